@@ -224,10 +224,9 @@ let serverTargets: [Target] = [
         "Server/Broker",
         [
             "BrokerCore", "Bytes", "ConsoleService", "ControlPlane", "DiskScheduler", "EtcdGateway", "EtcdStore",
-            "Files", "GroupService",
-            "HTTPServer", "LogStorage", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
-            "MirrorService", "Partitions", "RegistryService", "Replication", "Runtime", "SASL", "SchemaRegistry", "TLS",
-            "TransactionService",
+            "Files", "GroupService", "HTTPServer", "LogStorage", "MartletConfiguration", "MartletLogging",
+            "MartletMetrics", "Metadata", "MirrorService", "Partitions", "RegistryService", "Replication", "Runtime",
+            "SASL", "SchemaRegistry", "ShareService", "TLS", "TransactionService",
         ]),
     tests(
         "Server/Broker",
@@ -256,7 +255,7 @@ let featuresTargets: [Target] = [
         "Features/Groups/GroupCoordinator",
         [
             "BugInjection", "Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "MartletConfiguration", "Metadata",
+            "MartletConfiguration", "Metadata", "TextFormats",
         ]),
     tests(
         "Features/Groups/GroupCoordinator",
@@ -272,6 +271,21 @@ let featuresTargets: [Target] = [
             "Partitions", "RegularExpressions", "Replication", "Runtime",
         ]),
     library(
+        "Features/Shares/ShareDelivery",
+        [
+            "BugInjection", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration",
+            "Records", "TextFormats",
+        ]),
+    library(
+        "Features/Shares/ShareService",
+        [
+            "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "GroupCoordinator",
+            "GroupService", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging",
+            "MartletMetrics", "Metadata", "Partitions", "Records", "Replication", "Runtime", "ShareDelivery",
+            "TextFormats",
+        ]),
+    tests("Features/Shares/ShareDelivery", ["Bytes", "KafkaMessages", "KafkaProtocol"]),
+    library(
         "Features/Transactions/TransactionCoordinator",
         [
             "BugInjection", "Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections",
@@ -284,9 +298,9 @@ let featuresTargets: [Target] = [
         "Features/Transactions/TransactionService",
         [
             "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "GroupCoordinator",
-            "GroupService", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
-            "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Partitions", "Records",
-            "RegularExpressions", "Replication", "Runtime", "TransactionCoordinator",
+            "GroupService", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections", "MartletLogging",
+            "MartletMetrics", "Metadata", "Partitions", "Records", "RegularExpressions", "Replication", "Runtime",
+            "TransactionCoordinator",
         ]),
     library(
         "Features/Mirrors/Mirroring",
@@ -360,8 +374,8 @@ let clientTargets: [Target] = [
         "Client/MartletClient",
         [
             "Admin", "AvroSchemas", "Bytes", "HTTPClient", "JSONSchemas", "KafkaClientCore", "KafkaConnections",
-            "KafkaProtocol", "MartletCollections", "PlainText", "Records", "RegistryProtocol", "Runtime", "SASL",
-            "SchemaClient", "SchemaCore", "TextFormats",
+            "KafkaMessages", "KafkaProtocol", "MartletCollections", "PlainText", "Records", "RegistryProtocol",
+            "Runtime", "SASL", "SchemaClient", "SchemaCore", "TextFormats",
         ]),
     tests("Client/MartletClient", ["Bytes", "KafkaProtocol", "MartletTesting"]),
     library(
@@ -373,9 +387,9 @@ let clientTargets: [Target] = [
     library(
         "Client/TopicRecords",
         [
-            "Admin", "AvroSchemas", "Bytes", "CMartletSystem", "KafkaClientCore", "KafkaConnections", "KafkaProtocol",
-            "ProtobufSchemas", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry",
-            "TextFormats",
+            "Admin", "AvroSchemas", "Bytes", "CMartletSystem", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
+            "KafkaProtocol", "ProtobufSchemas", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaCore",
+            "SchemaRegistry", "TextFormats",
         ]),
     tests("Client/TopicRecords", ["Bytes", "KafkaClientCore"]),
     library(
@@ -403,8 +417,9 @@ let cliTargets: [Target] = [
     library(
         "CLI/RecordStreams",
         [
-            "Admin", "ArgumentParsing", "Bytes", "CommandSession", "KafkaClientCore", "KafkaProtocol", "PlainText",
-            "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaRegistry", "TextFormats", "TopicRecords",
+            "Admin", "ArgumentParsing", "Bytes", "CommandSession", "KafkaClientCore", "KafkaMessages", "KafkaProtocol",
+            "PlainText", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaRegistry", "TextFormats",
+            "TopicRecords",
         ]),
     library(
         "CLI/OfflineTools",

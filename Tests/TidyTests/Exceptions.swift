@@ -41,7 +41,10 @@ enum Exceptions {
             "Sources/Server/BrokerCore/Context/Renewable.swift",
             "any thread takes the newest certificate, once for a connection"
         ),
-
+        (
+            "Sources/Features/Shares/ShareService/Sessions/ShareSessions.swift",
+            "one count of the sessions of all shards"
+        ),
         ("Sources/Support/MartletLogging/", "levels that can be changed while the program runs"),
         ("Sources/Support/BugInjection/", "which bug is on, only in a build with PLANTED_BUGS"),
         ("Sources/Support/Bytes/Buffer.swift", "one bit by which memory for another thread is handed over once"),
@@ -64,7 +67,7 @@ enum Exceptions {
     ]
 
     /// Names that the compiler or the standard library uses.
-    static let calledByTheLanguage: Set = ["customMirror", "projectedValue", "underestimatedCount"]
+    static let calledByTheLanguage: Set = ["customMirror", "errorDescription", "projectedValue", "underestimatedCount"]
 
     /// What a core would have to name in order to read a clock, throw dice, touch a file or a socket, or end the process.
     /// Glibc's short names (`read`, `open`) are out of reach without an import that the table does not allow, and are good

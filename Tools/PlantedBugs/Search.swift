@@ -103,7 +103,9 @@ extension PlantedBug {
             .staleEndTxnAccepted, .abortForgottenAfterRestart:
             [.transactions]
         case .markersBeforeDecisionIsStored: [.crashPoints]
-        case .compactionOvertakesRoll, .returningReplicaKeepsLog, .mirrorKeepsEligibleReplicas, .slowMirrorDoesNotProbe:
+        case .compactionOvertakesRoll, .returningReplicaKeepsLog, .mirrorKeepsEligibleReplicas, .slowMirrorDoesNotProbe,
+            .shareStartChosenAgain, .shareDeliversAbortedRecords, .acceptAcknowledgedBeforeStored,
+            .acquiredRecordsNotStored, .archivingRecordsNotStored, .failedDeadLetterTakenForWritten:
             [.combined]
         }
     }

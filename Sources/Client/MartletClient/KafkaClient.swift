@@ -38,7 +38,9 @@ public struct KafkaClient: Sendable {
     ///
     /// If `body` throws or the task is cancelled, that wait is limited to ``Configuration/closeTimeout``.
     ///
-    /// - Parameter configuration: nil for ``Configuration/producer``.
+    /// - Parameters:
+    ///   - configuration: nil for ``Configuration/producer``.
+    ///   - body: the producer's scope.
     /// - Throws: what `body` throws, else what ``KafkaProducer/flush()`` does; `invalidArgument`.
     @discardableResult
     public func withProducer<Value>(
@@ -90,7 +92,7 @@ public struct KafkaClient: Sendable {
     ///
     /// - Parameters:
     ///   - subscription: what it reads.
-    ///   - start: replaces ``KafkaConsumer/Configuration/start``.
+    ///   - start: replaces ``KafkaConsumer/Configuration/start``. With `untilEnd`, nil replaces `.latest` there by `.earliest`.
     ///   - configuration: nil for ``Configuration/consumer``.
     ///   - body: the consumer's scope.
     /// - Throws: what `body` throws. Before that, a ``KafkaError``: `invalidArgument`; without a group also `notFound`,
@@ -101,7 +103,11 @@ public struct KafkaClient: Sendable {
         configuration: KafkaConsumer.Configuration? = nil, _ body: (KafkaConsumer) async throws -> Value
     ) async throws -> Value {
         var configuration = configuration ?? self.configuration.consumer
-        configuration.start = start ?? configuration.start
+        switch (subscription, configuration.start) {
+        case (.topics(_, untilEnd: true), .latest?), (.partitions(_, untilEnd: true), .latest?):
+            configuration.start = start ?? .earliest
+        default: configuration.start = start ?? configuration.start
+        }
         let consumer = try await KafkaConsumer.open(subscription, configuration, admin: admin)
         return try await withCleanUp {
             try await body(consumer)

@@ -8,9 +8,12 @@ public enum FinalizedFeatures {
     static let eligibleLeaderReplicas = ClusterImage.eligibleReplicasFeature
     static let group = "group.version"
     static let transaction = "transaction.version"
+    static let share = "share.version"
+    static let streams = "streams.version"
 
     public static let initial: [(name: String, level: Int16)] = [
-        (metadataVersion, 30), (kraftVersion, 1), (eligibleLeaderReplicas, 1), (group, 1), (transaction, 2),
+        (metadataVersion, 30), (kraftVersion, 1), (eligibleLeaderReplicas, 1), (group, 1), (transaction, 2), (share, 1),
+        (streams, 1),
     ]
 
     /// The feature levels that this version supports, for a broker's registration and for ApiVersions.
@@ -20,6 +23,8 @@ public enum FinalizedFeatures {
         SupportedFeature(name: eligibleLeaderReplicas, minimum: 0, maximum: 1),
         SupportedFeature(name: group, minimum: 0, maximum: 1),
         SupportedFeature(name: transaction, minimum: 0, maximum: 2),
+        SupportedFeature(name: share, minimum: 0, maximum: 1),
+        SupportedFeature(name: streams, minimum: 0, maximum: 1),
     ]
 }
 

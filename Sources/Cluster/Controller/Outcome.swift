@@ -21,8 +21,10 @@ extension Outcome {
 
 extension AlterClientQuotasResponse.EntryData: Outcome {}
 extension AlterConfigsResponse.AlterConfigsResourceResponse: Outcome {}
-extension AlterPartitionReassignmentsResponse: Outcome {}
 extension AlterPartitionReassignmentsResponse.ReassignablePartitionResponse: Outcome {}
+extension AlterPartitionReassignmentsResponse: Outcome {}
+extension AlterShareGroupOffsetsResponse.AlterShareGroupOffsetsResponsePartition: Outcome {}
+extension AlterShareGroupOffsetsResponse: Outcome {}
 extension AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult: Outcome {}
 extension ConsumerGroupDescribeResponse.DescribedGroup: Outcome {}
 extension ConsumerGroupHeartbeatResponse: Outcome {}
@@ -30,14 +32,22 @@ extension CreateAclsResponse.AclCreationResult: Outcome {}
 extension CreatePartitionsResponse.CreatePartitionsTopicResult: Outcome {}
 extension CreateTopicsResponse.CreatableTopicResult: Outcome {}
 extension DeleteAclsResponse.DeleteAclsFilterResult: Outcome {}
+extension DeleteShareGroupOffsetsResponse.DeleteShareGroupOffsetsResponseTopic: Outcome {}
+extension DeleteShareGroupOffsetsResponse: Outcome {}
 extension DeleteTopicsResponse.DeletableTopicResult: Outcome {}
 extension DescribeAclsResponse: Outcome {}
 extension DescribeQuorumResponse: Outcome {}
+extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup: Outcome {}
+extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition: Outcome {}
+extension DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult: Outcome {}
+extension DescribeUserScramCredentialsResponse: Outcome {}
 extension ElectLeadersResponse.PartitionResult: Outcome {}
 extension IncrementalAlterConfigsResponse.AlterConfigsResourceResponse: Outcome {}
 extension ListPartitionReassignmentsResponse: Outcome {}
+extension ManageMirrorsResponse: Outcome {}
+extension ShareGroupDescribeResponse.DescribedGroup: Outcome {}
+extension ShareGroupHeartbeatResponse: Outcome {}
+extension StreamsGroupDescribeResponse.DescribedGroup: Outcome {}
+extension StreamsGroupHeartbeatResponse: Outcome {}
 extension UnregisterBrokerResponse: Outcome {}
 extension UpdateFeaturesResponse: Outcome {}
-extension DescribeUserScramCredentialsResponse: Outcome {}
-extension DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult: Outcome {}
-extension ManageMirrorsResponse: Outcome {}

@@ -56,7 +56,7 @@ extension AllowedValues {
             }
             return .success(value)
         case (.offsetReset, .text(let text)):
-            return OffsetResetPolicy.isValid(text)
+            return OffsetResetPolicy(text) != nil
                 ? .success(value)
                 : .failure(
                     "The value must be either 'earliest', 'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'.")

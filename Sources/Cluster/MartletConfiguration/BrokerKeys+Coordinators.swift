@@ -38,13 +38,13 @@ extension BrokerKeys {
             about: "Number of updates to a share partition's state that are written between two snapshots of it."),
         int("share.coordinator.threads", 1, .atLeast(1), about: "Number of threads of Kafka's share coordinator."),
         int(
-            "share.coordinator.write.timeout.ms", 5000, .atLeast(1),
-            about: "Milliseconds that a share coordinator waits until all replicas have what it wrote."),
-        int(
             "share.coordinator.append.linger.ms", -1, .atLeast(-1),
             about: "Milliseconds that a share coordinator gathers records before it writes them; -1: depends on load."),
         int(
             "share.coordinator.cached.buffer.max.bytes", 1_048_588, .atLeast(524_288), update: .clusterWide,
             about: "Largest write buffer in bytes that a share coordinator keeps for reuse."),
+        list(
+            "group.share.assignors", "simple",
+            about: "Assignor that divides partitions among the members of share groups. Only simple exists."),
     ].withoutEffect
 }

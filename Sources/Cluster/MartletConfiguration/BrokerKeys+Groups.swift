@@ -37,7 +37,7 @@ extension BrokerKeys {
             "group.coordinator.rebalance.protocols",
             "classic,consumer,streams",
             .someElements(["consumer", "classic", "share", "streams"]),
-            about: "Group protocols that clients may use. Without consumer, only classic groups are served."),
+            about: "Group protocols that clients may use. Classic and share groups are always served."),
         int(
             "group.consumer.assignment.interval.ms", 1000, .atLeast(0), update: .clusterWide,
             about: "Shortest time in ms between two assignments in a consumer group. Groups may override it."),

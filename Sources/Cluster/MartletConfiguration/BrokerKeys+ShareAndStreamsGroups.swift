@@ -9,9 +9,6 @@ extension BrokerKeys {
         int(
             "group.share.max.assignment.interval.ms", 15_000, .atLeast(0),
             about: "Largest share.assignment.interval.ms that a group may set."),
-        list(
-            "group.share.assignors", "simple",
-            about: "Assignor that divides partitions among the members of share groups."),
         int(
             "group.share.delivery.count.limit", 5, .between(2, 10),
             about: "Largest number of times that a share group delivers a record. Groups may override it."),
@@ -102,5 +99,14 @@ extension BrokerKeys {
         int(
             "group.streams.max.standby.replicas", 2, .atLeast(0),
             about: "Largest streams.num.standby.replicas that a group may set."),
-    ].withoutEffect
+        string(
+            "errors.deadletterqueue.topic.name.prefix", "dlq.", update: .clusterWide,
+            about: "What the names of the dead-letter topics of share groups have to begin with."),
+        boolean(
+            "errors.deadletterqueue.auto.create.topics.enable", false, update: .clusterWide,
+            about: "Whether a missing dead-letter topic is created with its first dead letter."),
+        int(
+            "share.coordinator.write.timeout.ms", 5000, .atLeast(1),
+            about: "Milliseconds that an acknowledgement waits for the state of its share group to be stored."),
+    ]
 }

@@ -1,7 +1,7 @@
 /// A key of a consumer, share or streams group.
 public struct GroupKey: Sendable {
     /// The type, default, range and documentation of the key.
-    public private(set) var definition: ConfigurationKey
+    public let definition: ConfigurationKey
     /// The broker's key for the default, if there is one.
     let brokerKey: String?
     /// The broker's keys for the smallest and the largest value that a group may set.
@@ -61,6 +61,28 @@ public struct GroupKey: Sendable {
             boolean(
                 "share.renew.acknowledge.enable", true, update: .clusterWide,
                 about: "Whether consumers of the group may extend the time that a record is locked for them.")),
+        GroupKey(
+            string(
+                "errors.deadletterqueue.topic.name", "", update: .clusterWide,
+                about:
+                    "Topic for the dead letters of records that are rejected or delivered too often. Empty: they are dropped."
+            )),
+        GroupKey(
+            boolean(
+                "errors.deadletterqueue.copy.record.enable", false, update: .clusterWide,
+                about: "Whether a dead letter has the key, value and headers of its record.")),
+        GroupKey(
+            int(
+                "martlet.share.retry.backoff.ms", 0, .atLeast(0), update: .clusterWide,
+                about: "Pause in ms before the second delivery of a record. It doubles with each further one.")),
+        GroupKey(
+            int(
+                "martlet.share.retry.backoff.max.ms", 300_000, .atLeast(0), update: .clusterWide,
+                about: "The pause before another delivery does not grow beyond so many ms.")),
+        GroupKey(
+            boolean(
+                "martlet.share.fair.locks.enable", true, update: .clusterWide,
+                about: "Whether the members that fetch from a partition get equal parts of its locks and records.")),
     ]
 
     private static let streams = [
@@ -84,7 +106,6 @@ public struct GroupKey: Sendable {
 
     private init(_ definition: ConfigurationKey, brokerKey: String? = nil, least: String? = nil, most: String? = nil) {
         self.definition = definition
-        self.definition.hasEffect = definition.name.hasPrefix("consumer.")
         self.brokerKey = brokerKey
         self.least = least
         self.most = most

@@ -21,6 +21,15 @@ public struct GroupSettings: Sendable {
             do { value = try key.definition.parse(text) } catch { throw SettingRefusal(message: error.message) }
             if case .integer(let number) = value { try check(number, key) }
         }
+        let prefix = live.text(of: "errors.deadletterqueue.topic.name.prefix")?.trimmed ?? ""
+        if let topic = overrides["errors.deadletterqueue.topic.name"]?.trimmed, !topic.isEmpty,
+            !topic.hasPrefix(prefix) || topic.hasPrefix("_") || topic.utf8.count > 249
+        {
+            throw SettingRefusal(
+                message:
+                    "errors.deadletterqueue.topic.name must be a topic's name that begins with '\(prefix)', and not with '_'"
+            )
+        }
         for kind in ["consumer", "share", "streams"] {
             let (session, heartbeat) = ("\(kind).session.timeout.ms", "\(kind).heartbeat.interval.ms")
             guard number(session, overrides) <= number(heartbeat, overrides) else { continue }
@@ -45,7 +54,7 @@ public struct GroupSettings: Sendable {
 
     /// Describes all settings of a group that has these settings of its own.
     public func describe(_ overrides: [String: String]) -> [SettingDescription] {
-        GroupKey.all.map { key in
+        GroupKey.all.filter { $0.definition.isOfKafka || overrides[$0.name] != nil }.map { key in
             var synonyms = key.brokerKey.map { live.synonyms(of: $0) } ?? []
             if key.brokerKey == nil, let text = key.definition.defaultText {
                 synonyms = [SettingDescription.Synonym(name: key.name, value: text, source: .defaultValue)]

@@ -1,34 +1,45 @@
-/// The position at which a reader without an offset begins.
-enum OffsetResetPolicy {
-    static func isValid(_ text: String) -> Bool {
+/// The position at which a reader without an offset begins (KIP-1106).
+public enum OffsetResetPolicy: Sendable, Equatable {
+    case earliest
+    case latest
+    case byDuration(milliseconds: Int64)
+
+    /// Reads `earliest`, `latest`, or `by_duration:PnDTnHnMn.nS` with at least one part and no negative one.
+    public init?(_ text: String) {
         let prefix = "by_duration:"
-        guard text.hasPrefix(prefix) else { return text == "earliest" || text == "latest" }
-        return isDuration(text.dropFirst(prefix.count))
+        switch text {
+        case "earliest": self = .earliest
+        case "latest": self = .latest
+        default:
+            guard text.hasPrefix(prefix), let seconds = Self.seconds(of: text.dropFirst(prefix.count)) else {
+                return nil
+            }
+            self = .byDuration(milliseconds: Int64(min(seconds * 1_000, 1e18)))
+        }
     }
 
-    /// Whether the text is a duration `PnDTnHnMn.nS` with at least one part. Negative parts are not allowed.
-    private static func isDuration(_ text: Substring) -> Bool {
-        var rest = text.uppercased()[...]
-        guard rest.popFirst() == "P" else { return false }
+    private static func seconds(of duration: Substring) -> Double? {
+        var rest = duration.uppercased()[...]
+        guard rest.popFirst() == "P" else { return nil }
         let parts = rest.split(separator: "T", maxSplits: 1, omittingEmptySubsequences: false)
-        let hasDays = !parts[0].isEmpty
-        guard areParts(parts[0], units: "D", fractionOf: nil) else { return false }
-        guard parts.count == 2 else { return hasDays }
-        return !parts[1].isEmpty && areParts(parts[1], units: "HMS", fractionOf: "S")
+        guard parts.last?.isEmpty == false, let days = seconds(in: parts[0], units: [("D", 86_400)]) else { return nil }
+        return parts.count == 1
+            ? days : seconds(in: parts[1], units: [("H", 3_600), ("M", 60), ("S", 1)]).map { $0 + days }
     }
 
-    /// Whether the text consists of numbers with units, in the order of `units`. Only the number of the `fractional`
-    /// unit may have a fraction.
-    private static func areParts(_ text: Substring, units: String, fractionOf fractional: Character?) -> Bool {
-        var (rest, units) = (text, units[...])
+    /// Adds up numbers with units, which have to be in this order. Only seconds may have a fraction.
+    private static func seconds(in text: Substring, units: [(letter: Character, seconds: Double)]) -> Double? {
+        var (rest, units, sum) = (text, units[...], 0.0)
         while !rest.isEmpty {
             let number = rest.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
             rest = rest.dropFirst(number.count)
-            guard let unit = rest.popFirst(), let place = units.firstIndex(of: unit) else { return false }
-            units = units[units.index(after: place)...]
             let pieces = number.split(separator: ".", omittingEmptySubsequences: false)
-            guard pieces.count <= (unit == fractional ? 2 : 1), pieces.allSatisfy({ !$0.isEmpty }) else { return false }
+            guard let letter = rest.popFirst(), let place = units.firstIndex(where: { $0.letter == letter }),
+                pieces.count <= (letter == "S" ? 2 : 1), pieces.allSatisfy({ !$0.isEmpty }), let value = Double(number)
+            else { return nil }
+            sum += value * units[place].seconds
+            units = units[(place + 1)...]
         }
-        return true
+        return sum
     }
 }

@@ -64,6 +64,7 @@ public struct TopicConfiguration: Sendable, Equatable {
     public internal(set) var remoteLogCopyDisabled = false
     public internal(set) var remoteLogDeleteOnDisable = false
     public internal(set) var schemaValidation = SchemaValidation()
+    public internal(set) var takesDeadLetters = false
 
     /// The configuration with the default of each key.
     public static let standard: TopicConfiguration = {

@@ -10,6 +10,7 @@ extension TopicKey {
         .messageTimestampType, .minCleanableDirtyRatio, .minCompactionLagMs, .minInSyncReplicas, .preallocate,
         .remoteLogCopyDisable, .remoteLogDeleteOnDisable, .remoteStorageEnable, .retentionBytes, .retentionMs,
         .segmentBytes, .segmentIndexBytes, .segmentJitterMs, .segmentMs, .uncleanLeaderElectionEnable, .mirrorOrigins,
+        .deadLetterQueue,
         .keySchemaValidation, .keySubjectNameStrategy, .valueSchemaValidation, .valueSubjectNameStrategy,
         keySchemaValidation.confluentAlias, keySubjectNameStrategy.confluentAlias,
         valueSchemaValidation.confluentAlias, valueSubjectNameStrategy.confluentAlias,
@@ -345,6 +346,12 @@ extension TopicKey {
     ) { $0.remoteLogDeleteOnDisable = $1.boolean }
 
     // MARK: Schema validation
+
+    public static let deadLetterQueue = TopicKey(
+        boolean(
+            "errors.deadletterqueue.group.enable", false,
+            about: "Whether share groups may write their dead letters to the topic (KIP-1191).")
+    ) { $0.takesDeadLetters = $1.boolean }
 
     public static let keySchemaValidation = schemaValidation(of: "key") {
         $0.schemaValidation.key.level = .init(spelling: $1.text)

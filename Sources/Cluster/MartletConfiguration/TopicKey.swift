@@ -25,7 +25,7 @@ public struct TopicKey: Sendable {
     /// set, because tools copy what is described to other clusters.
     public static func described(for overrides: [String: String]) -> [TopicKey] {
         allCases.filter {
-            overrides[$0.name] != nil || !$0.name.hasPrefix("martlet.") && !$0.name.hasPrefix("confluent.")
+            overrides[$0.name] != nil || $0.definition.isOfKafka
         }
     }
 }
@@ -86,4 +86,9 @@ extension TopicKey.BrokerKey {
         let product = number.multipliedReportingOverflow(by: factor)
         return String(product.overflow ? Int64.max : product.partialValue)
     }
+}
+
+extension ConfigurationKey {
+    /// Whether Apache Kafka 4.3 has the key.
+    var isOfKafka: Bool { !["martlet.", "confluent.", "errors.deadletterqueue."].contains(where: name.hasPrefix) }
 }

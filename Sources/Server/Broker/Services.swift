@@ -4,14 +4,15 @@ import ControlPlane
 import GroupService
 import MirrorService
 import RegistryService
+import ShareService
 import TransactionService
 
-/// The services of a broker. Each comes after those that it uses: transactions store offsets in groups, and mirrors write to groups and
+/// The services of a broker. Each comes after those that it uses: shares and transactions store state in groups, and mirrors write to groups and
 /// to the registry. They are stopped in the reverse order.
 let brokerServices: [any ShardService.Type] = [
     ControlApis.self,
     GroupManager.self,
-    TransactionManager.self,
+    ShareManager.self, TransactionManager.self,
     SchemaManager.self,
     MirrorManager.self,
     UsageMonitor.self, ConsoleManager.self,

@@ -12,6 +12,12 @@ extension KafkaMessage {
         return writer.bytes
     }
 
+    /// Reads a value; nil if it is malformed.
+    public init?(stored bytes: [UInt8]) {
+        guard let value = bytes.withUnsafeBytes({ try? Self(storedValue: ByteCursor($0)) }) else { return nil }
+        self = value
+    }
+
     /// Reads a value; nil for a record without one.
     ///
     /// - Throws: `DecodeError` if the value is truncated or malformed.

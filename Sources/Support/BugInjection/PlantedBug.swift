@@ -87,6 +87,13 @@ public enum PlantedBug: CaseIterable, Sendable {
     case staleEndTxnAccepted
     case abortForgottenAfterRestart
     case markersBeforeDecisionIsStored
+    // Share groups
+    case shareStartChosenAgain
+    case shareDeliversAbortedRecords
+    case acceptAcknowledgedBeforeStored
+    case acquiredRecordsNotStored
+    case archivingRecordsNotStored
+    case failedDeadLetterTakenForWritten
 }
 
 #if PLANTED_BUGS

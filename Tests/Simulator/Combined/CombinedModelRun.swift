@@ -11,7 +11,7 @@ import Runtime
 /// `east` has three or four brokers. `west` begins as a single broker, and grows and shrinks. One has a mirror of the other, or
 /// both have. After each life all faults end, and every replica is read and compared with the model.
 ///
-/// Every fourth seed also has quiet periods of minutes, for what only happens after a long time.
+/// Every fourth seed also has quiet periods of minutes, for what only happens after a long time. Every odd one has share groups.
 package final class CombinedModelRun: ModelRun {
     package static let lives = 4
     /// Lets producers, transactional ids and idle connections expire within a quiet period.
@@ -33,6 +33,8 @@ package final class CombinedModelRun: ModelRun {
     /// Each run has its own mixture, so that what is frequent does not hide what needs peace.
     private let operations: [Operation]
     private let hasQuietPeriods: Bool
+    private let hasQueues: Bool
+    private var queues: [QueueWorkload] = []
     private var writers: [SiteClient] = []
 
     package var trace: [String] { driver.trace }
@@ -46,7 +48,13 @@ package final class CombinedModelRun: ModelRun {
         var generator = SeededGenerator(seed: seed)
         driver = SimulationDriver(seed: generator.next())
         hasQuietPeriods = seed.isMultiple(of: 4)
-        let settings = hasQuietPeriods ? CombinedModelRun.shortExpiry : [:]
+        hasQueues = !seed.isMultiple(of: 2)
+        let settings =
+            hasQuietPeriods
+            ? Self.shortExpiry
+            : hasQueues
+                ? ["group.share.record.lock.duration.ms": "2000", "group.share.min.record.lock.duration.ms": "1000"]
+                : [:]
         let east = try Site(
             "east", firstID: 1, size: generator.chance(0.5) ? 3 : 4, settings, driver, seed: generator.next())
         let west = try Site("west", firstID: 11, size: 1, settings, driver, seed: generator.next())
@@ -115,6 +123,10 @@ package final class CombinedModelRun: ModelRun {
     private func begin() throws {
         for site in sites {
             try site.createTopics()
+            if hasQueues {
+                queues.append(
+                    try QueueWorkload(in: site, firstMachine: 220 + 2 * queues.count, driver, using: &generator))
+            }
             for number in 0..<3 {
                 let writer = try SiteClient(
                     on: 200 + writers.count, bootstrap: site.members.map(\.id), driver, seed: generator.next())
@@ -329,6 +341,7 @@ extension CombinedModelRun {
                 try driver.eventually("mirroring") { try compare(partition, of: source, copiedTo: target) }
             }
         }
+        for queue in queues { try driver.eventually("queue") { try queue.compare(with: history) } }
         for (site, catalog) in zip(sites, catalogs) {
             for holder in [site] + mirrors.filter({ $0.source === site }).map(\.target) {
                 try driver.eventually("catalog") { try catalog.check(in: holder, driver) }

@@ -47,7 +47,7 @@ struct CommittedRead: Sendable {
 }
 
 extension CommittedRead {
-    private typealias Row = (offset: Int64, number: Int)
+    typealias Row = (offset: Int64, number: Int)
 
     /// What the console shows of a partition, by a search or by pages from the newest record back, at most 150 records at a time.
     init(of partition: TopicPartition, bySearch: Bool, _ client: SiteClient) throws {
@@ -81,7 +81,7 @@ extension CommittedRead {
         logStartOffset = try client.bounds(of: partition).lowerBound
     }
 
-    private static func row(_ record: ConsumedRecord, _: TopicPartition) -> Row {
+    static func row(_ record: ConsumedRecord, _: TopicPartition) -> Row {
         (record.offset, Array(record.headers).first?.value.flatMap { Int(String(decoding: $0, as: UTF8.self)) } ?? -1)
     }
 }

@@ -85,16 +85,29 @@ extension RecordHistory {
         _ read: CommittedRead, of partition: TopicPartition, from start: Int64, isCompacted: Bool, in place: String
     ) throws {
         let seen = Set(read.records.map(\.number))
+        for number in lasting(of: partition, from: start, isCompacted: isCompacted) where !seen.contains(number) {
+            throw ModelFailure("contents: \(place) has lost \(describe(number))")
+        }
+    }
+
+    /// Of the committed records that no replica may have deleted or compacted.
+    func lastingOffsets(of partition: TopicPartition, isCompacted: Bool) -> [Int64] {
+        lasting(of: partition, from: deletions[partition]?.allowedStart ?? 0, isCompacted: isCompacted).compactMap {
+            records[$0].offset
+        }
+    }
+
+    private func lasting(of partition: TopicPartition, from start: Int64, isCompacted: Bool) -> [Int] {
         var newest: [String: Int64] = [:]
         for record in records where record.partition == partition && outcomes[record.transaction] != .aborted {
             newest[record.key] = max(newest[record.key] ?? -1, record.offset ?? .max)
         }
-        for (number, record) in records.enumerated() where record.partition == partition && !seen.contains(number) {
-            guard outcomes[record.transaction] == .committed, let offset = record.offset, offset >= start else {
-                continue
-            }
-            if isCompacted, record.isTombstone || newest[record.key] != offset { continue }
-            throw ModelFailure("contents: \(place) has lost \(describe(number))")
+        return records.indices.filter {
+            let record = records[$0]
+            guard record.partition == partition, outcomes[record.transaction] == .committed, let offset = record.offset,
+                offset >= start
+            else { return false }
+            return !isCompacted || !record.isTombstone && newest[record.key] == offset
         }
     }
 

@@ -175,16 +175,11 @@ package struct CheckList {
         let share = facts.groups.filter { $0.type?.lowercased() == "share" }.map(\.name)
         if !share.isEmpty {
             diagnosis.find(
-                .warning, "group.share", "share groups do not work here",
-                why: "Martlet does not serve them yet, and what they have acknowledged is not mirrored.",
-                fix: "change their applications to consumer groups, or keep them at the source:" + lines(share))
-        }
-        let streams = facts.groups.filter { $0.type?.lowercased() == "streams" }.map(\.name)
-        if !streams.isEmpty {
-            diagnosis.find(
-                .warning, "group.streams", "streams groups do not work here",
-                why: "Martlet does not serve that protocol yet. Their offsets are mirrored.",
-                fix: "start these applications here with group.protocol=classic:" + lines(streams))
+                .warning, "group.share", "the positions of share groups are not mirrored",
+                why: "Brokers do not tell which records after a group's start offset are accepted.",
+                fix:
+                    "when their workers have stopped at the source, copy their start offsets and settings (docs/QUEUES.md):"
+                    + lines(share))
         }
         // Brokers before Kafka 2.6 do not list the state.
         let active = facts.groups.filter { !["empty", "dead"].contains($0.state?.lowercased()) }

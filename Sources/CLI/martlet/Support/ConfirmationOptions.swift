@@ -2,9 +2,9 @@ import ArgumentParsing
 import CommandSession
 import PlainText
 
-/// For commands that delete something permanently. They ask first on a terminal.
+/// For commands that do something that cannot be undone. They ask first on a terminal.
 struct ConfirmationOptions: ParsableArguments {
-    @Flag(name: .long(short: "y"), help: "Do not ask before deleting.")
+    @Flag(name: .long(short: "y"), help: "Do not ask for confirmation.")
     var yes = false
 
     /// To be called before the session begins, so that Ctrl-C still ends the command.
@@ -18,17 +18,21 @@ struct ConfirmationOptions: ParsableArguments {
     }
 
     /// Like `confirmDeletion`, for what a script too must not do by accident: without a terminal it needs `--yes`.
-    func requireConfirmation(warning: String) throws {
+    func requireConfirmation(warning: String, action: String = "Delete it", declined: String = "nothing is deleted")
+        throws
+    {
         let terminal = Terminal.current()
         guard !yes else { return }
-        guard terminal.isInputInteractive else { throw ValidationError("\(warning). Add --yes to delete it") }
-        try ask("\(warning). Delete it?", on: terminal)
+        guard terminal.isInputInteractive else {
+            throw ValidationError("\(warning). Add --yes to \(action.lowercased())")
+        }
+        try ask("\(warning). \(action)?", declined: declined, on: terminal)
     }
 
-    private func ask(_ question: String, on terminal: Terminal) throws {
+    private func ask(_ question: String, declined: String = "nothing is deleted", on terminal: Terminal) throws {
         terminal.writeError("\(question) [y/N] ")
         if ["y", "yes"].contains(readLine()?.trimmingSpace.lowercased()) { return }
-        terminal.writeError("nothing is deleted\n")
+        terminal.writeError("\(declined)\n")
         throw ExitCode.failure
     }
 }

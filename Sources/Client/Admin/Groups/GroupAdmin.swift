@@ -56,58 +56,6 @@ public struct GroupAdmin {
         }
     }
 
-    /// Describes a group of either protocol.
-    public func describe(
-        _ name: String, completion: @escaping (Result<GroupDescription, ClientError>) -> Void
-    ) {
-        var request = ConsumerGroupDescribeRequest()
-        request.groupIds = [name]
-        let what = "describing group \(name)"
-        client.sendToCoordinator(
-            of: .group(name), request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) }
-        ) { [weak client] result in
-            guard let client else { return }
-            switch result {
-            case .failure(let error) where error.code == .unsupportedVersion:
-                client.admin.groups.describeClassicGroup(name, completion: completion)
-            case .failure(let error): completion(.failure(error))
-            case .success(let response):
-                guard let row = response.groups.first else { return completion(.failure(.leftOut(name))) }
-                switch ErrorCode(rawValue: row.errorCode) {
-                case .none:
-                    completion(
-                        .success(GroupDescription(row, coordinator: client.knownCoordinator(of: .group(name)) ?? -1)))
-                case .groupIdNotFound, .unsupportedVersion:
-                    client.admin.groups.describeClassicGroup(name, completion: completion)
-                case let error: completion(.failure(ClientError(error.rawValue, row.errorMessage, doing: what)))
-                }
-            }
-        }
-    }
-
-    private func describeClassicGroup(
-        _ name: String, completion: @escaping (Result<GroupDescription, ClientError>) -> Void
-    ) {
-        var request = DescribeGroupsRequest()
-        request.groups = [name]
-        client.sendToCoordinator(
-            of: .group(name), request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) }
-        ) { [weak client] result in
-            completion(
-                result.flatMap { response in
-                    guard let row = response.groups.first else { return .failure(.leftOut(name)) }
-                    let isGone = row.errorCode == 0 && row.groupState == "Dead"
-                    let code = isGone ? ErrorCode.groupIdNotFound.rawValue : row.errorCode
-                    guard code == 0 else {
-                        // Brokers say the name again, and no more than the code.
-                        return .failure(ClientError(code, doing: "describing group \(name)"))
-                    }
-                    return .success(
-                        GroupDescription(row, coordinator: client?.knownCoordinator(of: .group(name)) ?? -1))
-                })
-        }
-    }
-
     /// Deletes a group without members, and its offsets.
     public func delete(_ name: String, completion: @escaping (Result<Void, ClientError>) -> Void) {
         var request = DeleteGroupsRequest()
@@ -189,62 +137,6 @@ extension ListedGroup {
         protocolType = row.protocolType
         state = row.groupState.isEmpty ? nil : row.groupState
         type = row.groupType.isEmpty ? nil : row.groupType
-    }
-}
-
-extension GroupDescription {
-    fileprivate init(_ row: ConsumerGroupDescribeResponse.DescribedGroup, coordinator: Int32) {
-        name = row.groupId
-        kind = .consumer
-        state = row.groupState
-        protocolType = ConsumerProtocolBytes.protocolType
-        assignor = row.assignorName
-        epoch = row.groupEpoch
-        self.coordinator = coordinator
-        members = row.members.map(Member.init).sorted { $0.id < $1.id }
-    }
-
-    fileprivate init(_ row: DescribeGroupsResponse.DescribedGroup, coordinator: Int32) {
-        name = row.groupId
-        kind = .classic
-        state = row.groupState
-        protocolType = row.protocolType
-        assignor = row.protocolData
-        epoch = nil
-        self.coordinator = coordinator
-        let isConsumers = row.protocolType == ConsumerProtocolBytes.protocolType
-        members = row.members.map { Member($0, isConsumer: isConsumers) }.sorted { $0.id < $1.id }
-    }
-}
-
-extension GroupDescription.Member {
-    fileprivate init(_ row: ConsumerGroupDescribeResponse.Member) {
-        id = row.memberId
-        instanceId = row.instanceId
-        clientId = row.clientId
-        host = shownHost(row.clientHost)
-        assignment = row.assignment.partitions
-        target = row.targetAssignment.partitions
-        subscription = row.subscribedTopicNames.sorted()
-    }
-
-    fileprivate init(_ row: DescribeGroupsResponse.DescribedGroupMember, isConsumer: Bool) {
-        id = row.memberId
-        instanceId = row.groupInstanceId
-        clientId = row.clientId
-        host = shownHost(row.clientHost)
-        target = nil
-        // Members of other kinds, as Kafka Connect's, tell each other something else.
-        assignment = isConsumer ? ConsumerProtocolBytes.assignment(row.memberAssignment) ?? [] : []
-        subscription = isConsumer ? ConsumerProtocolBytes.subscription(row.memberMetadata)?.topics.sorted() : nil
-    }
-}
-
-extension ConsumerGroupDescribeResponse.Assignment {
-    fileprivate var partitions: [TopicPartition] {
-        topicPartitions.flatMap { row in
-            row.partitions.map { TopicPartition(topic: row.topicName, partition: $0) }
-        }.sorted()
     }
 }
 

@@ -21,6 +21,10 @@ public struct GroupDescription: Sendable, Equatable {
         case classic
         /// The broker assigns them (KIP-848).
         case consumer
+        /// The members share partitions, and acknowledge each record (KIP-932).
+        case share
+        /// The broker assigns the tasks of Kafka Streams (KIP-1071).
+        case streams
     }
 
     public struct Member: Sendable, Equatable {

@@ -19,11 +19,13 @@ package struct GroupReport: Equatable {
         /// unknown.
         let oldestUnread: Int64?
         package let member: GroupDescription.Member?
+        /// In a share group, whose start offset takes the place of the committed one.
+        package var share: ShareProgress?
 
         /// The number of unread records; nil if unknown. Below 0 if the committed offset is beyond the log's end,
         /// because the topic was deleted and created again.
         package var lag: Int64? {
-            guard let committed, let end else { return nil }
+            guard share == nil, let committed, let end else { return share?.lag }
             let (lag, overflow) = end.subtractingReportingOverflow(committed.offset)
             return overflow ? nil : lag
         }
@@ -55,7 +57,7 @@ package struct GroupReport: Equatable {
     init(
         _ description: GroupDescription, committed: [TopicPartition: GroupOffset],
         starts: [TopicPartition: Int64], ends: [TopicPartition: Result<Int64, ClientError>],
-        oldestUnread: [TopicPartition: Int64], now: Int64
+        oldestUnread: [TopicPartition: Int64], shares: [TopicPartition: ShareProgress] = [:], now: Int64
     ) {
         self.description = description
         unknownEnds = ends.compactMapValues { if case .failure(let error) = $0 { error } else { nil } }
@@ -67,7 +69,8 @@ package struct GroupReport: Equatable {
         rows = Set(committed.keys).union(readers.keys).sorted().map {
             Row(
                 partition: $0, committed: committed[$0], start: starts[$0], end: try? ends[$0]?.get(),
-                oldestUnread: oldestUnread[$0], member: readers[$0])
+                oldestUnread: oldestUnread[$0], member: description.kind == .share ? nil : readers[$0],
+                share: shares[$0])
         }
     }
 
@@ -113,6 +116,14 @@ extension GroupAdmin {
     /// Gathers what the report about a group is computed from.
     package func report(on group: String, completion: @escaping AdminCompletion<GroupReport>) {
         let described = orFail(completion) { (description: GroupDescription) in
+            guard description.kind != .share else {
+                let found = orFail(completion) { (shares: [TopicPartition: ShareProgress]) in
+                    measure(description, shares.mapValues { GroupOffset(offset: $0.start) }, shares) {
+                        completion(.success($0))
+                    }
+                }
+                return progress(ofShareGroup: group, completion: found)
+            }
             client.committedOffsets(
                 of: group, completion: orFail(completion) { measure(description, $0) { completion(.success($0)) } })
         }
@@ -121,6 +132,7 @@ extension GroupAdmin {
 
     private func measure(
         _ description: GroupDescription, _ committed: [TopicPartition: GroupOffset],
+        _ shares: [TopicPartition: ShareProgress] = [:],
         completion: @escaping (GroupReport) -> Void
     ) {
         let assigned = Set(description.members.flatMap(\.assignment))
@@ -131,7 +143,7 @@ extension GroupAdmin {
                     completion(
                         GroupReport(
                             description, committed: committed, starts: starts.compactMapValues { try? $0.get() },
-                            ends: ends, oldestUnread: times, now: client.loop.wallClockMs))
+                            ends: ends, oldestUnread: times, shares: shares, now: client.loop.wallClockMs))
                 }
             }
         }
@@ -157,6 +169,7 @@ extension GroupReport: JSONRepresentable {
                 "committed": .nullable(row.committed?.offset), "end": .nullable(row.end), "lag": .nullable(row.lag),
                 "uncommitted": .nullable(row.uncommitted), "lagSeconds": seconds(row.lagMilliseconds(now: now)),
                 "member": .nullable(row.member?.id), "metadata": .nullable(row.committed?.metadata),
+                "share": row.share?.json,
             ])
         }
         return JSON(members: [

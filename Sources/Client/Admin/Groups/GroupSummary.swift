@@ -1,6 +1,7 @@
 import Bytes
 import KafkaClientCore
 import KafkaMessages
+import KafkaProtocol
 import Runtime
 import TextFormats
 
@@ -47,7 +48,7 @@ extension GroupAdmin {
     ) {
         var summaries = groups.map { GroupSummary(group: $0) }
         var (logs, waiting) = (Logs?.none, [Int: [TopicOffsets]]())
-        let problems = ResultCollector<[ClientError]>(count: 2) {
+        let problems = ResultCollector<[ClientError]>(count: 3) {
             completion(
                 .success(
                     PartialList(
@@ -60,6 +61,15 @@ extension GroupAdmin {
             } else {
                 waiting[place] = counted
             }
+        }
+        fetchShares(of: groups) { place, progress in
+            let counted = progress.filter { topic == nil || $0.key.topic == topic }
+            let lags = counted.values.compactMap(\.lag)
+            summaries[place] = GroupSummary(
+                group: groups[place], topics: Set(counted.keys.map(\.topic)).sorted(),
+                lag: lags.isEmpty || lags.count < counted.count ? nil : lags.sum { $0 })
+        } completion: {
+            problems.put($0, at: 2)
         }
         let listed = orFail(completion) { (topics: PartialList<TopicSummary>) in
             logs = Dictionary(topics.items.map { ($0.name, $0.partitions) }) { first, _ in first }
@@ -79,32 +89,54 @@ extension GroupAdmin {
         client.describeCluster(topics: []) { _ in fetchOffsets(of: groups, visit: add) { problems.put($0, at: 0) } }
     }
 
-    /// - Parameters:
-    ///   - visit: gets the place of a group in `groups`, and its offsets.
-    ///   - completion: gets the first failure, if there is one.
     private func fetchOffsets(
         of groups: [ListedGroup], visit: @escaping (Int, [TopicOffsets]) -> Void,
         completion: @escaping ([ClientError]) -> Void
     ) {
-        let parts = Dictionary(grouping: groups.indices) { groups[$0].coordinator }.values.flatMap {
+        func request(_ names: [String]) -> OffsetFetchRequest {
+            var request = OffsetFetchRequest()
+            request.groups = names.map {
+                var row = OffsetFetchRequest.OffsetFetchRequestGroup()
+                (row.groupId, row.topics) = ($0, nil)
+                return row
+            }
+            return request
+        }
+        ask(
+            about: groups, areShared: false, request, versions: 8...9,
+            rows: { $0.groups.map { ($0.groupId, $0.topics) } }, visit, completion)
+    }
+
+    private func fetchShares(
+        of groups: [ListedGroup], visit: @escaping (Int, [TopicPartition: ShareProgress]) -> Void,
+        completion: @escaping ([ClientError]) -> Void
+    ) {
+        ask(
+            about: groups, areShared: true, { DescribeShareGroupOffsetsRequest($0) }, versions: 0...1,
+            rows: { $0.groups.map { ($0.groupId, $0.progress) } }, visit, completion)
+    }
+
+    /// Asks the coordinators about the share groups, or about the others. `visit` gets the place of a group in `groups`, and its row;
+    /// `completion` the first failure, if there is one.
+    private func ask<Request: KafkaRequest, Row>(
+        about groups: [ListedGroup], areShared: Bool, _ request: ([String]) -> Request, versions: ClosedRange<Int16>,
+        rows: @escaping (Request.Response) -> [(String, Row)], _ visit: @escaping (Int, Row) -> Void,
+        _ completion: @escaping ([ClientError]) -> Void
+    ) {
+        let chosen = groups.indices.filter { (groups[$0].type == "share") == areShared }
+        let parts = Dictionary(grouping: chosen) { groups[$0].coordinator }.values.flatMap {
             $0.chunks(ofCount: Self.groupsInRequest)
         }
         let results = ResultCollector<Result<Void, ClientError>>(count: parts.count) {
             completion(Array(PartialList($0).problems.prefix(1)))
         }
         for (number, part) in parts.enumerated() {
-            var request = OffsetFetchRequest()
-            request.groups = part.map {
-                var row = OffsetFetchRequest.OffsetFetchRequestGroup()
-                (row.groupId, row.topics) = (groups[$0].name, nil)
-                return row
-            }
-            let timeout = client.configuration.requestTimeout
-            client.attempt(request, to: .node(groups[part[0]].coordinator), timeout: timeout, versions: 8...9) {
-                result in
+            let (node, timeout) = (groups[part[0]].coordinator, client.configuration.requestTimeout)
+            client.attempt(request(part.map { groups[$0].name }), to: .node(node), timeout: timeout, versions: versions)
+            { result in
                 let places = Dictionary(part.map { (Name(groups[$0].name), $0) }) { first, _ in first }
-                for row in (try? result.get().groups) ?? [] {
-                    if let place = places[Name(row.groupId)] { visit(place, row.topics) }
+                for (name, row) in (try? rows(result.get())) ?? [] {
+                    if let place = places[Name(name)] { visit(place, row) }
                 }
                 results.put(result.map { _ in }, at: number)
             }

@@ -14,6 +14,7 @@ extension GroupAdmin {
     package func deleteOffsets(
         of group: String, selected topics: [PartitionSelection], completion: @escaping AdminCompletion<OffsetDeletion>
     ) {
+        var isShared = false
         let fetched = orFail(completion) { (offsets: [TopicPartition: GroupOffset]) in
             var chosen: Set<TopicPartition> = []
             for selection in topics {
@@ -22,8 +23,15 @@ extension GroupAdmin {
                 chosen.formUnion(found)
             }
             let partitions = chosen.sorted()
-            deleteOffsets(of: group, in: partitions) { completion($0.map { .requested(partitions, outcomes: $0) }) }
+            let deleted = orFail(completion) { completion(.success(.requested(partitions, outcomes: $0))) }
+            guard isShared else { return deleteOffsets(of: group, in: partitions, completion: deleted) }
+            setStartOffsets(
+                of: group, to: Dictionary(uniqueKeysWithValues: partitions.map { ($0, -1) }), completion: deleted)
         }
-        describe(group, completion: orFail(completion) { _ in client.committedOffsets(of: group, completion: fetched) })
+        let described = orFail(completion) { (description: GroupDescription) in
+            isShared = description.kind == .share
+            positions(of: group, isShared: isShared, completion: fetched)
+        }
+        describe(group, completion: described)
     }
 }

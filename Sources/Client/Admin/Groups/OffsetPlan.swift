@@ -130,7 +130,7 @@ extension GroupAdmin {
             case .success(let found):
                 guard found.members.isEmpty else { return completion(.success(.failure(.groupInUse(found)))) }
             }
-            plan(group, in: topics, to: target, completion: completion)
+            plan(group, isShared: (try? result.get().kind) == .share, in: topics, to: target, completion: completion)
         }
     }
 
@@ -151,11 +151,16 @@ extension GroupAdmin {
             }
             completion(.success(errors))
         }
-        setOffsets(of: group, to: offsets, completion: committed)
+        describe(group) {
+            guard (try? $0.get().kind) == .share else {
+                return setOffsets(of: group, to: offsets, completion: committed)
+            }
+            setStartOffsets(of: group, to: offsets.mapValues(\.offset), completion: committed)
+        }
     }
 
     private func plan(
-        _ group: String, in topics: [PartitionSelection], to target: OffsetTarget,
+        _ group: String, isShared: Bool, in topics: [PartitionSelection], to target: OffsetTarget,
         completion: @escaping AdminCompletion<OffsetPlan>
     ) {
         let fetched = orFail(completion) { (committed: [TopicPartition: GroupOffset]) in
@@ -180,7 +185,7 @@ extension GroupAdmin {
             }
             client.describeCluster(topics: names, completion: found)
         }
-        client.committedOffsets(of: group, completion: fetched)
+        positions(of: group, isShared: isShared, completion: fetched)
     }
 
     private func plan(

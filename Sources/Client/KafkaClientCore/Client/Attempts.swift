@@ -13,6 +13,8 @@ final class Attempts<Response> {
     private let willRetry: (_ client: Client, _ failure: Outcome) -> Void
     private let completion: (Outcome) -> Void
     private var backoff: Backoff
+    /// Whether any attempt may have taken effect.
+    private var isInDoubt = false
     /// For how long the next attempt waits for a response.
     private var attemptTimeout: Interval
 
@@ -44,7 +46,9 @@ final class Attempts<Response> {
         attemptTimeout = min(attemptTimeout + attemptTimeout, longest)
     }
 
-    private func finished(_ outcome: Outcome) {
+    private func finished(_ last: Outcome) {
+        if case .failure(let error) = last, error.isInDoubt { isInDoubt = true }
+        let outcome = last.mapError { isInDoubt ? $0.inDoubt : $0 }
         let isRetriable =
             switch outcome {
             case .success(let response): refusal(response).isRetriable

@@ -18,3 +18,14 @@ public struct ConsumedRecord {
     /// The bytes of its key, value and headers.
     @inlinable public var size: Int { (key?.count ?? 0) + (value?.count ?? 0) + headers.byteCount }
 }
+
+extension ConsumedRecord {
+    @inline(__always)
+    init(_ record: RecordView, in header: RecordBatchHeader, isAborted: Bool = false) {
+        self.init(
+            offset: header.offset(of: record), timestamp: header.timestamp(of: record),
+            timestampType: header.attributes.timestampType,
+            leaderEpoch: header.partitionLeaderEpoch, key: record.key, value: record.value, headers: record.headers,
+            isAborted: isAborted)
+    }
+}

@@ -25,7 +25,9 @@ extension Consumer {
         (isInterrupted, fetchedBytes) = (false, records.count)
         let isCommittedOnly = configuration.isolationLevel == .readCommitted
         let end = isCommittedOnly ? partitionResponse.header.lastStableOffset : partitionResponse.header.highWatermark
-        var filter = AbortedTransactionFilter(isCommittedOnly ? partitionResponse.header.abortedTransactions ?? [] : [])
+        var filter = AbortedTransactionFilter(
+            isCommittedOnly
+                ? partitionResponse.header.abortedTransactions?.map { ($0.producerId, $0.firstOffset) } ?? [] : [])
         var batches = RecordBatches(records)
         var hasAny = false
         do {
@@ -88,12 +90,7 @@ extension Consumer {
             let offset = header.offset(of: record)
             guard offset >= position else { continue }
             delegate?.consumer(
-                self,
-                received: ConsumedRecord(
-                    offset: offset, timestamp: header.timestamp(of: record),
-                    timestampType: header.attributes.timestampType, leaderEpoch: header.partitionLeaderEpoch,
-                    key: record.key, value: record.value, headers: record.headers, isAborted: isAborted),
-                from: partition)
+                self, received: ConsumedRecord(record, in: header, isAborted: isAborted), from: partition)
             if isInterrupted {
                 // The delegate may have given this partition a new position, which must stay.
                 if let current = positions[partition], current.phase == .ready {
@@ -107,6 +104,6 @@ extension Consumer {
 }
 
 /// A batch whose checksum or codec is wrong.
-private struct DamagedBatch: Error, CustomStringConvertible {
+struct DamagedBatch: Error, CustomStringConvertible {
     var description: String { "the batch is damaged" }
 }

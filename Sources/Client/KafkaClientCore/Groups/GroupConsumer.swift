@@ -33,6 +33,8 @@ public final class GroupConsumer {
     /// The partitions whose committed offsets are being fetched, with the number of their assignment.
     private var starting: [TopicPartition: Int] = [:]
     private var assignments = 0
+    /// How many partitions each topic had when the member first heard of it; 0 if it did not exist.
+    private var firstCounts: [String: Int] = [:]
     private var pendingReleases = 0
     private var isClosed = false
 
@@ -84,6 +86,9 @@ public final class GroupConsumer {
 
     private func metadataChanged() {
         guard !isClosed else { return }
+        for topic in configuration.topics where firstCounts[topic] == nil {
+            firstCounts[topic] = client.metadata.topics[topic]?.partitions.count ?? (client.isMissing(topic) ? 0 : nil)
+        }
         let refusal = configuration.topics.compactMap(client.reason).first { !$0.isRetriable }
         if let refusal { fail(refusal) } else { member.metadataChanged() }
     }
@@ -116,7 +121,7 @@ public final class GroupConsumer {
         client.committedOffsets(of: configuration.group, in: partitions(of: assignment)) { [weak self] result in
             guard let self, !isClosed, !partitions(of: assignment).isEmpty else { return }
             switch result {
-            case .success(let offsets): read(partitions(of: assignment), from: offsets)
+            case .success(let offsets): findEnds(of: assignment, offsets.mapValues(\.offset))
             case .failure(let error) where error.isRetriable:
                 _ = client.loop.schedule(after: client.configuration.retryBackoff) { [weak self] in
                     self?.fetchOffsets(of: assignment)
@@ -126,10 +131,28 @@ public final class GroupConsumer {
         }
     }
 
-    private func read(_ partitions: [TopicPartition], from offsets: [TopicPartition: GroupOffset]) {
+    /// "The end" is looked up once and committed, or the next owner would skip what has arrived since. All records of a partition
+    /// that is younger than the member are new to it.
+    private func findEnds(of assignment: Int, _ committed: [TopicPartition: Int64]) {
+        var wanted: [TopicPartition: StartPosition] = [:]
+        for partition in partitions(of: assignment) where committed[partition] == nil && configuration.start == .latest
+        {
+            wanted[partition] = partition.partition < firstCounts[partition.topic] ?? .max ? .latest : .earliest
+        }
+        guard !wanted.isEmpty else { return read(partitions(of: assignment), from: committed, ends: [:]) }
+        client.listOffsets(wanted, isolationLevel: configuration.fetching.isolationLevel) { [weak self] results in
+            guard let self, !isClosed, !partitions(of: assignment).isEmpty else { return }
+            let ends = results.filter { self.starting[$0.key] == assignment }.compactMapValues { try? $0.get().offset }
+            read(partitions(of: assignment), from: committed, ends: ends)
+        }
+    }
+
+    private func read(
+        _ partitions: [TopicPartition], from offsets: [TopicPartition: Int64], ends: [TopicPartition: Int64]
+    ) {
         for partition in partitions {
-            let committed = offsets[partition]?.offset
-            guard let start = committed.map(StartPosition.offset) ?? configuration.start else {
+            let committed = offsets[partition]
+            guard let start = (committed ?? ends[partition]).map(StartPosition.offset) ?? configuration.start else {
                 return fail(
                     ClientError(
                         .broker(.offsetOutOfRange), "group \(configuration.group) has no offset of \(partition)"))
@@ -137,6 +160,7 @@ public final class GroupConsumer {
             (starting[partition], commits.owned[partition]) = (nil, committed ?? -1)
             consumer.assign(partition, from: start)
         }
+        if !ends.isEmpty { commitOrWarn(ends) {} }
         delegate?.groupConsumer(self, assigned: partitions)
     }
 
@@ -166,7 +190,11 @@ public final class GroupConsumer {
             commits.owned[partition].map { $0 != offset || !commits.isIdle } == true
                 && client.metadata.topics[partition.topic] != nil
         }
-        commits.commit(offsets ?? [:], within: .seconds(10)) { [weak self] result in
+        commitOrWarn(offsets ?? [:], then: then)
+    }
+
+    private func commitOrWarn(_ offsets: [TopicPartition: Int64], then: @escaping () -> Void) {
+        commits.commit(offsets, within: .seconds(10)) { [weak self] result in
             if let self, case .failure(let error) = result { delegate?.groupConsumer(self, couldNotCommit: error) }
             then()
         }

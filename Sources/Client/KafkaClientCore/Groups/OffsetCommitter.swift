@@ -29,6 +29,8 @@ final class OffsetCommitter {
     private var queue = Deque<Commit>()
     private var isCommitting = false
     private var losses = 0
+    /// Whether the coordinator has not known a topic of the present commit.
+    private var hasUnknownTopic = false
 
     init(client: Client, member: any GroupMember) { (self.client, self.member) = (client, member) }
 
@@ -61,7 +63,7 @@ final class OffsetCommitter {
 
     private func startNext() {
         guard !isCommitting, let commit = queue.popFirst() else { return }
-        isCommitting = true
+        (isCommitting, hasUnknownTopic) = (true, false)
         client.retrying(timeout: commit.deadline - client.loop.now, round: { self.attempt(commit, $0) }) {
             [self] result in
             let isStored = (try? result.get()) != nil
@@ -75,16 +77,22 @@ final class OffsetCommitter {
     }
 
     private func attempt(_ commit: Commit, _ responded: @escaping (Result<Void, ClientError>) -> Void) {
-        guard !commit.offsets.isEmpty else { return responded(.success(())) }
+        // A topic that neither the coordinator nor the metadata knows is deleted, and must not hold up the others.
+        let offsets = commit.offsets.filter { !hasUnknownTopic || !client.isMissing($0.key.topic) }
+        guard !offsets.isEmpty else { return responded(.success(())) }
         let what = "committing offsets of group \(member.identity.group)"
         if let partition = commit.offsets.keys.filter({ owned[$0] == nil || commit.losses != losses }).min() {
             return responded(.failure(ClientError(.partitionsLost, "\(what): \(partition) is not this member's")))
         }
-        commit.send(commit.offsets, member.identity) { [member] result in
+        commit.send(offsets, member.identity) { [self] result in
+            if (try? result.get())?.contains(.unknownTopicOrPartition) == true {
+                hasUnknownTopic = true
+                client.refreshMetadata()
+            }
             responded(
                 result.flatMap { codes in
                     guard let code = codes.first(where: { $0 != .none }) else {
-                        return codes.count == commit.offsets.count ? .success(()) : .failure(.leftOut("a partition"))
+                        return codes.count == offsets.count ? .success(()) : .failure(.leftOut("a partition"))
                     }
                     return .failure(ClientError(member.commitFailed(code).rawValue, doing: what))
                 })
@@ -93,6 +101,9 @@ final class OffsetCommitter {
 }
 
 extension Client {
+    /// Whether the last metadata says that the topic does not exist.
+    package func isMissing(_ topic: String) -> Bool { metadata.topicErrors[topic] == .unknownTopicOrPartition }
+
     fileprivate func commitOffsets(
         _ offsets: OffsetCommitter.Offsets, as member: MemberIdentity, completion: @escaping OffsetCommitter.Responded
     ) {

@@ -7,16 +7,14 @@ import Runtime
 extension Producer {
     /// Puts a record into its partition's batch, or aside until its topic is known.
     func accept(_ record: BorrowedRecord, to topic: String, ordinal: Int, delivery: DeliveryHandler?) {
-        var entry: UnroutedRecord {
-            UnroutedRecord(
-                ordinal: ordinal, record: record.copy(for: topic), delivery: delivery, acceptedAt: client.loop.now)
-        }
         // Records of one topic keep their order, also while they wait.
-        if unrouted.isEmpty || unrouted[topic] == nil, let routed = route(record, to: topic, ordinal, delivery) {
-            if case .failure(let error) = routed { report(entry, error) }
+        // A refusal by the known metadata may be out of date, so such a record waits for new metadata too.
+        if unrouted.isEmpty || unrouted[topic] == nil, case .success? = route(record, to: topic, ordinal, delivery) {
             return
         }
-        unrouted[topic, default: []].append(entry)
+        unrouted[topic, default: []].append(
+            UnroutedRecord(
+                ordinal: ordinal, record: record.copy(for: topic), delivery: delivery, acceptedAt: client.loop.now))
         wakeUp(at: client.loop.now + configuration.metadataTimeout)
         client.track(topic: topic)
         if unrouted[topic]?.count == 1, client.metadata.topicErrors[topic] != nil { client.refreshMetadata() }

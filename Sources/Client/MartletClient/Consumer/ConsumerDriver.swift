@@ -1,5 +1,6 @@
 import Bytes
 import KafkaClientCore
+import KafkaConnections
 import KafkaProtocol
 import MartletCollections
 
@@ -149,10 +150,22 @@ final class ConsumerDriver: Driver {
         noteCompletion()
     }
 
+    /// The end of a deleted topic would never be reached.
+    private func awaitTopic(_ topic: String) {
+        warn("waiting for topic \(topic)")
+        _ = client.loop.schedule(after: client.configuration.callTimeout) { [weak self] in
+            guard let self, client.isMissing(topic),
+                partitions.contains(where: { $0.topic == topic && $1.end != nil && !$1.isFinished })
+            else { return }
+            queue.withLock { $0.fail(KafkaError(.topicDeleted(topic))) }
+        }
+    }
+
     /// Offsets mean nothing in another topic of the same name, so they are neither read from nor committed.
     private func checkTopics() {
         for (topic, error) in client.metadata.topicErrors
-        where error.isRetriable && missingTopics.insert(topic).inserted { warn("waiting for topic \(topic)") }
+        where error.isRetriable && missingTopics.insert(topic).inserted { awaitTopic(topic) }
+        missingTopics.subtract(client.metadata.topics.keys)
         for (name, topic) in client.metadata.topics where !topic.id.isZero {
             guard let earlier = topicIDs.updateValue(topic.id, forKey: name), earlier != topic.id else { continue }
             let replaced = partitions.keys.filter { $0.topic == name }

@@ -73,6 +73,7 @@ extension KafkaConsumer {
                 partitionFetchBytes > 0 && fetchMinimumBytes >= 0,
                 "partitionFetchBytes must be positive, and fetchMinimumBytes not negative")
             if case .offset? = offsetReset { throw KafkaError(.invalidArgument, "offsetReset cannot be an offset") }
+            if case .offset(..<0)? = start { throw KafkaError(.invalidArgument, "an offset must not be negative") }
             var core = ConsumerConfiguration()
             (core.isolationLevel, core.offsetReset, core.failureBackoff) = (
                 isolation.core, offsetReset?.core, .seconds(1)

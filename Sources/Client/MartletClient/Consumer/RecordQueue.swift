@@ -180,8 +180,14 @@ struct RecordQueue {
 
     mutating func move(to offsets: Offsets) {
         discard(Set(offsets.keys))
+        for (partition, offset) in offsets {
+            // An abort still has to bring back the records that were handed out before.
+            let uncommitted = partitions[partition].flatMap {
+                position(of: partition) == $0.committed ? nil : $0.committed
+            }
+            partitions[partition] = Progress(position: offset, committed: min(uncommitted ?? offset, offset))
+        }
         if let current = cursor?.chunk.partition, offsets[current] != nil { cursor = nil }
-        for (partition, offset) in offsets { partitions[partition] = Progress(position: offset, committed: offset) }
     }
 
     /// Returns where the partitions with uncommitted records have to be moved to.

@@ -55,6 +55,8 @@ final class Reply<Value: Sendable>: Sendable {
 
     deinit { promise.resolve(.failure(.closed.with { [isChange] in $0.isInDoubt = isChange })) }
 
+    var isAwaited: Bool { !promise.isResolved }
+
     func callAsFunction(_ result: Result<Value, ClientError>) { resolve(result.mapError(KafkaError.init)) }
 
     func resolve(_ outcome: Promise<Value>.Outcome) { promise.resolve(outcome) }

@@ -37,17 +37,21 @@ public struct KafkaProducer: Sendable {
     @discardableResult
     public func send(contentsOf records: some Sequence<ProducerRecord>) async throws -> [RecordMetadata] {
         var (results, places): ([Promise<RecordMetadata>], [RecordMetadata]) = ([], [])
+        var areAccepted = false
         do {
             for record in records {
                 let result = Promise<RecordMetadata>()
                 try await enqueue(record) { result.resolve($0) }
                 results.append(result)
             }
+            areAccepted = true
             driver.post { $0.flush(Reply(Promise())) }
             for result in results { places.append(try await result.value()) }
             return places
         } catch let error as KafkaError {
-            throw error.with { $0.isInDoubt = !results.isEmpty }
+            throw error.with {
+                $0.isInDoubt = $0.isInDoubt || results.count > (areAccepted && $0.code != .cancelled ? 1 : 0)
+            }
         }
     }
 

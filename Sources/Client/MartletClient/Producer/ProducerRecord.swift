@@ -29,12 +29,13 @@ public struct ProducerRecord: Sendable {
     }
 
     /// A record with text in UTF-8.
+    @_disfavoredOverload
     public init(
-        topic: String, key: String? = nil, value: String, headers: [Header] = [], partition: Int? = nil,
+        topic: String, key: String? = nil, value: String?, headers: [Header] = [], partition: Int? = nil,
         timestamp: Date? = nil
     ) {
         self.init(
-            topic: topic, key: key.map { Array($0.utf8) }, value: Array(value.utf8), headers: headers,
+            topic: topic, key: key.map { Array($0.utf8) }, value: value.map { Array($0.utf8) }, headers: headers,
             partition: partition, timestamp: timestamp)
     }
 }

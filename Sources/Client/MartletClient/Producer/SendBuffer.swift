@@ -33,7 +33,7 @@ struct SendBuffer {
         -> Admission
     {
         guard self.session == session else { return .refused(.closed) }
-        if let loss { return .refused(loss) }
+        if let loss { return .refused(refusal(after: loss)) }
         guard usedBytes < limit else {
             let (promise, ticket) = (Promise<Void>(), tickets.upperBound)
             waiters[ticket] = (entry, record, promise)
@@ -80,7 +80,7 @@ struct SendBuffer {
 
     mutating func noteLoss(_ error: KafkaError) {
         loss = loss ?? error
-        refuseWaiters(error)
+        refuseWaiters(refusal(after: error))
     }
 
     mutating func open(session: Int) { (self.session, loss) = (session, nil) }
@@ -88,6 +88,11 @@ struct SendBuffer {
     mutating func close() {
         session = nil
         refuseWaiters(.closed)
+    }
+
+    /// A later record is not at fault, and is not written. In a transaction the first error decides about all.
+    private func refusal(after loss: KafkaError) -> KafkaError {
+        session == 0 ? KafkaError(.invalidState, loss.message) : loss
     }
 
     private mutating func refuseWaiters(_ error: KafkaError) {

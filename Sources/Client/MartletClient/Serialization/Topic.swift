@@ -1,3 +1,5 @@
+public import FoundationEssentials
+
 /// A topic with the types of its keys and values.
 public struct Topic<Key: Sendable, Value: Sendable>: Sendable {
     public let name: String
@@ -11,7 +13,8 @@ public struct Topic<Key: Sendable, Value: Sendable>: Sendable {
     /// Makes a record for this topic.
     ///
     /// - Throws: `serialization`, or the error of a schema registry.
-    public func record(key: Key, value: Value, headers: [Header] = [], partition: Int? = nil) async throws
+    public func record(key: Key, value: Value, headers: [Header] = [], partition: Int? = nil, timestamp: Date? = nil)
+        async throws
         -> ProducerRecord
     {
         var context = SerdeContext(topic: name, isKey: true, headers: headers)
@@ -20,7 +23,7 @@ public struct Topic<Key: Sendable, Value: Sendable>: Sendable {
             context = SerdeContext(topic: name, isKey: false, headers: headers)
             return ProducerRecord(
                 topic: name, key: key, value: try await self.value.serialize(value, context), headers: headers,
-                partition: partition)
+                partition: partition, timestamp: timestamp)
         } catch {
             throw KafkaError(error, doing: "encoding a \(context.part) for \(name)")
         }

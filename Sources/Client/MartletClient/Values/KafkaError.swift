@@ -1,8 +1,9 @@
+public import FoundationEssentials
 import KafkaClientCore
 import KafkaProtocol
 
 /// Why a call failed, and whether to repeat it. See <doc:Errors>.
-public struct KafkaError: Error, Equatable, Sendable, CustomStringConvertible {
+public struct KafkaError: LocalizedError, Equatable, Sendable, CustomStringConvertible {
     /// The kind of an error.
     public enum Code: Sendable {
         /// The task was cancelled.
@@ -28,6 +29,8 @@ public struct KafkaError: Error, Equatable, Sendable, CustomStringConvertible {
         case offsetOutOfRange
         /// The group has given partitions to another member, which reads their uncommitted records again.
         case partitionsLost
+        /// A record of a share group was acknowledged too late, and is delivered again.
+        case lockLost
         /// Another producer has the transactional id, or the transaction has timed out.
         case fenced
         /// The transaction failed for a passing reason.
@@ -57,11 +60,13 @@ public struct KafkaError: Error, Equatable, Sendable, CustomStringConvertible {
     public internal(set) var offset: Int64?
 
     public var description: String { isInDoubt ? "\(message) (it may have taken effect)" : message }
+    public var errorDescription: String? { description }
 
     static let cancelled = KafkaError(.cancelled, "the task was cancelled")
-    static let closed = KafkaError(.closed, "the scope has ended")
+    static let closed = KafkaError(.closed, "it was used after the end of the with… call that it came from")
 
-    init(_ code: Code, _ message: String) {
+    /// For a ``Serde`` of your own, and for tests of error handling.
+    public init(_ code: Code, _ message: String) {
         (self.code, self.message) = (code, message)
         isRetriable = code == .unavailable || code == .transactionAborted
     }
@@ -99,6 +104,7 @@ extension KafkaError.Code {
                 .broker(.clusterAuthorizationFailed), .broker(.transactionalIdAuthorizationFailed):
                 .authorization
             case .broker(.unknownTopicOrPartition), .broker(.unknownTopicId), .broker(.groupIdNotFound): .notFound
+            case .broker(.invalidRecordState): .lockLost
             case .broker(.topicAlreadyExists): .topicExists
             case .broker(.invalidTopicException): .invalidArgument
             case .broker(.offsetOutOfRange): .offsetOutOfRange

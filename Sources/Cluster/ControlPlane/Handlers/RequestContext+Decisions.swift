@@ -43,14 +43,4 @@ extension RequestContext {
             session.finishBusy()
         }
     }
-
-    /// The quota on creating and removing partitions that applies to the client; nil if there is none.
-    ///
-    /// - Parameter version: the first version of the API whose clients know THROTTLING_QUOTA_EXCEEDED.
-    func mutationLimit(strictFrom version: Int16) -> MutationLimit? {
-        let quotas = shard.environment.quotas
-        guard quotas.isEnabled else { return nil }
-        return quotas.table.quota(.controllerMutation, user: principal.name, clientID: Name(request.clientID))
-            .map { MutationLimit(quota: $0, isStrict: self.version >= version) }
-    }
 }

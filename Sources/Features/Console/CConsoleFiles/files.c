@@ -102,6 +102,9 @@ static const unsigned char pages_mirrors_js[] = {
 static const unsigned char pages_overview_js[] = {
 #embed "web/pages/overview.js"
 };
+static const unsigned char pages_queue_js[] = {
+#embed "web/pages/queue.js"
+};
 static const unsigned char pages_schemas_js[] = {
 #embed "web/pages/schemas.js"
 };
@@ -189,6 +192,7 @@ static const martlet_console_file files[] = {
     FILE_AT("/console/pages/login.js", pages_login_js),
     FILE_AT("/console/pages/mirrors.js", pages_mirrors_js),
     FILE_AT("/console/pages/overview.js", pages_overview_js),
+    FILE_AT("/console/pages/queue.js", pages_queue_js),
     FILE_AT("/console/pages/schemas.js", pages_schemas_js),
     FILE_AT("/console/pages/settings.js", pages_settings_js),
     FILE_AT("/console/pages/topic-changes.js", pages_topic_changes_js),

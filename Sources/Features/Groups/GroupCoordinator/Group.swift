@@ -6,28 +6,31 @@ import MartletCollections
 /// A group, by the protocol that it uses now.
 enum Group {
     case classic(ClassicGroup)
-    case consumer(ConsumerGroup)
+    case modern(ModernGroup)
 }
 
 extension Group {
+    /// nil for a classic group.
+    var kind: GroupKind? { if case .modern(let group) = self { group.kind } else { nil } }
+
     var typeName: String {
         switch self {
         case .classic: "classic"
-        case .consumer: "consumer"
+        case .modern(let group): group.kind.rawValue
         }
     }
 
     var protocolType: Name {
         switch self {
         case .classic(let group): group.protocolType ?? ""
-        case .consumer: "consumer"
+        case .modern(let group): Name(group.kind.rawValue)
         }
     }
 
     var stateName: String {
         switch self {
         case .classic(let group): group.state.name
-        case .consumer(let group): group.state.name
+        case .modern(let group): group.stateName
         }
     }
 
@@ -35,14 +38,14 @@ extension Group {
     var generation: Int32 {
         switch self {
         case .classic(let group): group.generation
-        case .consumer(let group): group.epoch
+        case .modern(let group): group.epoch
         }
     }
 
     var isEmpty: Bool {
         switch self {
         case .classic(let group): group.state == .empty
-        case .consumer(let group): group.members.isEmpty
+        case .modern(let group): group.members.isEmpty
         }
     }
 
@@ -50,23 +53,24 @@ extension Group {
     func isSubscribed(to topic: Name) -> Bool {
         switch self {
         case .classic(let group): group.isSubscribed(to: topic)
-        case .consumer(let group): group.isSubscribed(to: topic)
+        case .modern(let group): group.isSubscribed(to: topic)
         }
     }
 
     /// Checks whether the sender of a request may commit offsets.
     func checkCommit(_ request: OffsetCommitRequest, by committer: Committer) -> ErrorCode {
+        if kind == .share { return .groupIdNotFound }
         // Producers from before KIP-447 cannot name a member.
         if committer == .producer, !request.namesMember { return .none }
         return switch self {
         case .classic(let group): group.checkCommit(request, by: committer)
-        case .consumer(let group): group.checkCommit(request, by: committer)
+        case .modern(let group): group.checkCommit(request, by: committer)
         }
     }
 
     /// The member that commits, if it does so with an epoch older than its newest; else nil.
-    func lateMember(of request: OffsetCommitRequest) -> ConsumerMember? {
-        guard case .consumer(let group) = self, let member = group.members[request.member] else { return nil }
+    func lateMember(of request: OffsetCommitRequest) -> ModernMember? {
+        guard case .modern(let group) = self, let member = group.members[request.member] else { return nil }
         return request.generationIdOrMemberEpoch < member.current.epoch ? member : nil
     }
 
@@ -74,7 +78,14 @@ extension Group {
     func checkFetch(member: Name?, epoch: Int32) -> ErrorCode {
         switch self {
         case .classic: .none
-        case .consumer(let group): group.checkFetch(member: member, epoch: epoch)
+        case .modern(let group): group.checkFetch(member: member, epoch: epoch)
         }
     }
+}
+
+/// The protocols in which the broker assigns: KIP-848, KIP-932 and KIP-1071.
+public enum GroupKind: String, CaseIterable, Sendable {
+    case consumer
+    case share
+    case streams
 }

@@ -39,6 +39,7 @@ struct GroupAdministration {
         for key in store.offsets.pending.keys where key.group == name {
             store.write(.offset(key.stored, nil), &effects)
         }
+        store.deleteShares(of: name, &effects)
         store.remove(name, group, &effects)
         history.note(
             GroupEvent(time: effects.now.wall, generation: group.generation, kind: .deleted, reason: "on request"),
@@ -66,10 +67,9 @@ struct GroupAdministration {
     func describeConsumer(_ name: Name) -> ConsumerGroupDescribeResponse.DescribedGroup {
         var row = ConsumerGroupDescribeResponse.DescribedGroup()
         row.groupId = name.text
-        guard case .consumer(let group) = store.groups[name] else {
+        guard let group = store.modernIfAny(name), group.kind == .consumer else {
             row.errorCode = ErrorCode.groupIdNotFound.rawValue
-            row.errorMessage =
-                store.groups[name] == nil ? "Group \(name) not found." : "Group \(name) is not a consumer group."
+            row.errorMessage = store.absence(of: name, as: .consumer).message
             return row
         }
         row.groupState = group.state.name
@@ -80,7 +80,7 @@ struct GroupAdministration {
         return row
     }
 
-    private func describe(_ member: ConsumerMember, target: PartitionSet)
+    private func describe(_ member: ModernMember, target: PartitionSet)
         -> ConsumerGroupDescribeResponse.Member
     {
         var row = ConsumerGroupDescribeResponse.Member()

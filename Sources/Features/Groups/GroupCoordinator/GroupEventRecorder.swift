@@ -66,7 +66,7 @@ extension ClassicMember {
     var noted: NotedMember { NotedMember(id: id, instanceID: instanceID, clientID: Name(clientID), host: host) }
 }
 
-extension ConsumerMember {
+extension ModernMember {
     var noted: NotedMember {
         NotedMember(
             id: id, instanceID: metadata.instanceID, clientID: metadata.clientID, host: metadata.host)
@@ -79,7 +79,7 @@ extension NotedMember {
             id: request.member, instanceID: request.instance, clientID: Name(client.clientID), host: client.host)
     }
 
-    init(_ request: ConsumerGroupHeartbeatRequest, _ client: GroupClient) {
+    init(_ request: some ModernHeartbeat, _ client: GroupClient) {
         self.init(
             id: request.member, instanceID: request.instance, clientID: Name(client.clientID), host: client.host)
     }

@@ -22,7 +22,7 @@ struct GroupExplainer {
             generation: group.generation, events: events)
         switch group {
         case .classic(let group): addAwaited(of: group, name, effects, to: &explanation)
-        case .consumer(let group): addAwaited(of: group, name, effects, to: &explanation)
+        case .modern(let group): addAwaited(of: group, name, effects, to: &explanation)
         }
         return explanation
     }
@@ -75,7 +75,7 @@ struct GroupExplainer {
     // MARK: Consumer groups
 
     private func addAwaited(
-        of group: ConsumerGroup, _ name: Name, _ effects: Effects<GroupMachine>,
+        of group: ModernGroup, _ name: Name, _ effects: Effects<GroupMachine>,
         to explanation: inout GroupExplanation
     ) {
         if group.assignment.isTargetStale {
@@ -88,10 +88,10 @@ struct GroupExplainer {
 
     /// Returns nil if the member has nothing to do but to wait for others.
     private func awaited(
-        _ member: ConsumerMember, of group: ConsumerGroup, _ name: Name, _ effects: Effects<GroupMachine>
+        _ member: ModernMember, of group: ModernGroup, _ name: Name, _ effects: Effects<GroupMachine>
     ) -> AwaitedMember? {
         let timer = GroupTimer.consumerRebalance(name, member: member.id)
-        let timeout = store.rules.sessionTimeout(of: member, in: name)
+        let timeout = store.sessionTimeout(of: member, in: name)
         let sessionEnd = effects.moment(of: .consumerSession(name, member: member.id))
         var awaited = AwaitedMember(
             member: member.noted, task: "", lastHeard: sessionEnd.map { $0 - timeout }, sessionEnd: sessionEnd)

@@ -1,5 +1,6 @@
 public import Bytes
 import Coordination
+import KafkaMessages
 import MartletCollections
 import Metadata
 
@@ -7,7 +8,7 @@ import Metadata
 public struct GroupCounts: Sendable, Equatable {
     /// The number of classic groups by state, with Kafka's names of the states. States without groups are left out.
     public var classic: [String: Int] = [:]
-    public var consumer: [String: Int] = [:]
+    public var modern: [GroupKind: [String: Int]] = [:]
     /// How many offsets are stored, one for each partition and group.
     public var offsets = 0
 
@@ -34,6 +35,9 @@ extension GroupMachine {
 
     public var groupNames: some Sequence<Name> { store.groups.current.keys }
 
+    /// The stored states of the partitions of share groups, by group.
+    public var shares: [Name: ShareStates] { store.shares.groups }
+
     public func has(_ group: Name) -> Bool { store.groups[group] != nil }
 
     public var counts: GroupCounts {
@@ -44,13 +48,19 @@ extension GroupMachine {
 
     /// For how many partitions a group has an offset.
     public func offsetCount(of group: Name) -> Int {
-        store.offsets.groups[group]?.values.reduce(0) { $0 + $1.count } ?? 0
+        store.offsets.groups[group]?.values.reduce(0) { $0 + $1.count } ?? store.shares.groups[group]?.count ?? 0
     }
 
     /// Returns nil if the group does not exist.
     public func measure(_ name: Name) -> MeasuredGroup? {
         guard let group = store.groups[name] else { return nil }
         var measured = MeasuredGroup(name: name, members: group.memberCount, partitions: [])
+        for (key, state) in store.shares.groups[name] ?? [:] {
+            guard let topic = store.image.topics[key.topic] else { continue }
+            measured.partitions.append(
+                .init(topic: Name(topic.name), partition: key.partition, committed: state.startOffset))
+        }
+        if group.kind == .share { return measured }
         let committed = store.offsets.groups[name] ?? [:]
         for (topic, partitions) in committed {
             for (partition, offset) in partitions {
@@ -75,7 +85,7 @@ extension Group {
                 guard let topic = topics[row.key.text] else { return }
                 result[row.key] = row.value.filter { topic.partitions.indices.contains(Int($0)) }
             }
-        case .consumer(let group):
+        case .modern(let group):
             var result: [Name: Set<Int32>] = [:]
             for member in group.members.values {
                 for (id, partitions) in member.current.assigned {
@@ -90,7 +100,7 @@ extension Group {
     var memberCount: Int {
         switch self {
         case .classic(let group): group.members.count
-        case .consumer(let group): group.members.count
+        case .modern(let group): group.members.count
         }
     }
 }

@@ -21,9 +21,9 @@ public struct GroupMachine: CoordinatorMachine {
     private let classicRebalancer: ClassicRebalancer
     private let classicMembers: ClassicMembership
     private let classicJoins: ClassicJoinHandler
-    private let consumerReconciler: ConsumerReconciler
-    private let consumerMembers: ConsumerMembership
-    private let consumerHeartbeats: ConsumerHeartbeatHandler
+    private let modernReconciler: ModernReconciler
+    private let modernMembers: ModernMembership
+    private let modernHeartbeats: ModernHeartbeatHandler
     private let migration: GroupMigration
     private let adapter: ClassicMemberAdapter
     /// Classic groups that a revert has removed, until `reverted` responds to the requests that wait in them.
@@ -48,15 +48,15 @@ public struct GroupMachine: CoordinatorMachine {
             store: store, history: history, rebalancer: classicRebalancer, membership: classicMembers)
         let patterns = PatternResolver(store: store, compiler: patterns)
         migration = GroupMigration(store: store, history: history, rebalancer: classicRebalancer)
-        consumerReconciler = ConsumerReconciler(store: store, history: history, offload: offload)
-        consumerMembers = ConsumerMembership(
-            store: store, history: history, patterns: patterns, reconciler: consumerReconciler, migration: migration)
-        consumerHeartbeats = ConsumerHeartbeatHandler(
-            store: store, history: history, patterns: patterns, reconciler: consumerReconciler, migration: migration,
-            membership: consumerMembers)
+        modernReconciler = ModernReconciler(store: store, history: history, offload: offload)
+        modernMembers = ModernMembership(
+            store: store, history: history, patterns: patterns, reconciler: modernReconciler, migration: migration)
+        modernHeartbeats = ModernHeartbeatHandler(
+            store: store, history: history, patterns: patterns, reconciler: modernReconciler, migration: migration,
+            membership: modernMembers)
         adapter = ClassicMemberAdapter(
-            store: store, history: history, reconciler: consumerReconciler, migration: migration,
-            membership: consumerMembers)
+            store: store, history: history, reconciler: modernReconciler, migration: migration,
+            membership: modernMembers)
     }
 
     private var admin: GroupAdministration { GroupAdministration(store: store, history: history, offsets: offsets) }
@@ -81,7 +81,16 @@ public struct GroupMachine: CoordinatorMachine {
         case .heartbeat(let request, let client): heartbeat(request, client, token, &effects)
         case .leaveGroup(let request, let client): leave(request, client, token, &effects)
         case .consumerGroupHeartbeat(let request, let client):
-            consumerHeartbeats.heartbeat(request, client, token, &effects)
+            effects.reply(token, .consumerGroupHeartbeat(modernHeartbeats.respond(to: request, client, &effects)))
+        case .shareGroupHeartbeat(let request, let client):
+            effects.reply(token, .shareGroupHeartbeat(modernHeartbeats.respond(to: request, client, &effects)))
+        case .streamsGroupHeartbeat(let request, let client):
+            effects.reply(token, .streamsGroupHeartbeat(modernHeartbeats.respond(to: request, client, &effects)))
+        case .describeShareGroup(let group): effects.reply(token, .describeShareGroup(admin.describeShare(Name(group))))
+        case .describeStreamsGroup(let group):
+            effects.reply(token, .describeStreamsGroup(admin.describeStreams(Name(group))))
+        case .shareState(let group, let command):
+            effects.reply(token, .shareState(ShareStateManager(store: store, group: group).handle(command, &effects)))
         case .commitOffsets(let request, let client):
             offsets.commit(request, by: .consumer(version: client.version), token, &effects)
         case .commitPendingOffsets(let request, let producer):
@@ -109,8 +118,9 @@ public struct GroupMachine: CoordinatorMachine {
         case .metadataChanged(let image, let removedTopics):
             store.metadataChanged(to: image, removedTopics)
             offsets.deleteOffsets(of: removedTopics, &effects)
+            if !removedTopics.isEmpty { store.deleteOrphanedShares(&effects) }
         case .rulesChanged(let rules): store.rules = rules
-        case .assigned(let result): consumerReconciler.assigned(result, &effects)
+        case .assigned(let result): modernReconciler.assigned(result, &effects)
         }
     }
 
@@ -119,10 +129,12 @@ public struct GroupMachine: CoordinatorMachine {
         case .classicJoin(let group): classicRebalancer.joinPhaseEnded(group, &effects)
         case .classicSync(let group): classicRebalancer.syncPhaseEnded(group, &effects)
         case .classicMember(let group, let member): classicMembers.memberExpired(group, member, &effects)
-        case .consumerSession(let group, let member): consumerMembers.sessionEnded(group, member, &effects)
-        case .consumerRebalance(let group, let member): consumerMembers.rebalanceTimedOut(group, member, &effects)
-        case .consumerAssignment(let group): consumerReconciler.assignmentDue(group, &effects)
-        case .offsetExpiry: offsets.expireOffsets(&effects)
+        case .consumerSession(let group, let member): modernMembers.sessionEnded(group, member, &effects)
+        case .consumerRebalance(let group, let member): modernMembers.rebalanceTimedOut(group, member, &effects)
+        case .consumerAssignment(let group): modernReconciler.assignmentDue(group, &effects)
+        case .offsetExpiry:
+            store.deleteOrphanedShares(&effects)
+            offsets.expireOffsets(&effects)
         }
     }
 
@@ -143,7 +155,7 @@ public struct GroupMachine: CoordinatorMachine {
         for (name, group) in store.groups.current {
             switch group {
             case .classic(let group): classicMembers.loaded(name, group, &effects)
-            case .consumer(let group): consumerMembers.loaded(name, group, &effects)
+            case .modern(let group): modernMembers.loaded(name, group, &effects)
             }
         }
     }
@@ -156,7 +168,10 @@ public struct GroupMachine: CoordinatorMachine {
         switch store.groups[request.group] {
         case nil: classicJoins.create(request, client, token, &effects)
         case .classic(let group): classicJoins.join(group, request, client, token, &effects)
-        case .consumer(let group):
+        case .modern(let group) where group.kind == .share || group.kind == .streams && !group.members.isEmpty:
+            effects.reply(
+                token, .joinGroup(.refusal(.inconsistentGroupProtocol, member: request.member, client.version)))
+        case .modern(let group):
             guard group.members.isEmpty else { return adapter.join(group, request, client, token, &effects) }
             guard request.member.isEmpty else { return classicJoins.refuseUnknown(request, client, token, &effects) }
             let classic = migration.convertEmptyToClassic(request.group, group, &effects)
@@ -167,33 +182,33 @@ public struct GroupMachine: CoordinatorMachine {
     private func sync(
         _ request: SyncGroupRequest, _ client: GroupClient, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
     ) {
-        switch store.groups[request.group] {
+        switch store.groupWithClassicMembers(request.group) {
         case nil: effects.reply(token, .syncGroup(.refusal(.unknownMemberId)))
         case .classic(let group): classicRebalancer.sync(group, request, client, token, &effects)
-        case .consumer(let group): adapter.sync(group, request, client, token, &effects)
+        case .modern(let group): adapter.sync(group, request, client, token, &effects)
         }
     }
 
     private func heartbeat(
         _ request: HeartbeatRequest, _ client: GroupClient, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
     ) {
-        switch store.groups[request.group] {
+        switch store.groupWithClassicMembers(request.group) {
         case nil: effects.reply(token, .heartbeat(HeartbeatResponse(.unknownMemberId)))
         case .classic(let group): classicMembers.heartbeat(group, request, token, &effects)
-        case .consumer(let group): adapter.heartbeat(group, request, client, token, &effects)
+        case .modern(let group): adapter.heartbeat(group, request, client, token, &effects)
         }
     }
 
     private func leave(
         _ request: LeaveGroupRequest, _ client: GroupClient, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
     ) {
-        switch store.groups[request.group] {
+        switch store.groupWithClassicMembers(request.group) {
         case nil:
             var response = LeaveGroupResponse()
             response.members = request.leaving(client.version).map { $0.left(.unknownMemberId) }
             effects.reply(token, .leaveGroup(response.flattened(for: client.version)))
         case .classic(let group): classicMembers.leave(group, request, client, token, &effects)
-        case .consumer(let group): adapter.leave(group, request, client, token, &effects)
+        case .modern(let group): adapter.leave(group, request, client, token, &effects)
         }
     }
 
@@ -212,6 +227,7 @@ public struct GroupMachine: CoordinatorMachine {
     public mutating func commit(upTo version: StateVersion) {
         store.groups.commit(upTo: version)
         store.offsets.commit(upTo: version)
+        store.shares.commit(upTo: version)
     }
 
     public mutating func revert(to version: StateVersion) {
@@ -220,6 +236,7 @@ public struct GroupMachine: CoordinatorMachine {
         self.restored.formUnion(restored)
         self.displaced += displaced
         store.offsets.revert(to: version)
+        store.shares.revert(to: version)
     }
 
     /// Responds to the requests that wait in removed groups, and sets the missing deadlines of groups that were changed
@@ -236,7 +253,7 @@ public struct GroupMachine: CoordinatorMachine {
         switch store.groups[name] {
         case nil: break
         case .classic(let group)?: classicMembers.startDeadlines(of: name, group, &effects)
-        case .consumer(let group)?: consumerMembers.startDeadlines(of: name, group, &effects)
+        case .modern(let group)?: modernMembers.startDeadlines(of: name, group, &effects)
         }
     }
 }

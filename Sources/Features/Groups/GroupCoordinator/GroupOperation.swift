@@ -33,6 +33,9 @@ public enum GroupOperation: Sendable {
     case leaveGroup(LeaveGroupRequest, GroupClient)
     case consumerGroupHeartbeat(ConsumerGroupHeartbeatRequest, GroupClient)
 
+    case shareGroupHeartbeat(ShareGroupHeartbeatRequest, GroupClient)
+    case streamsGroupHeartbeat(StreamsGroupHeartbeatRequest, GroupClient)
+    case shareState(Name, ShareStateCommand)
     /// The sender has checked that the topics and partitions exist.
     case commitOffsets(OffsetCommitRequest, GroupClient)
     /// The same within a transaction, of which the sender has checked that this partition is a part (TxnOffsetCommit).
@@ -46,6 +49,8 @@ public enum GroupOperation: Sendable {
     /// One group, as DescribeGroups shows it.
     case describeGroup(String, GroupClient)
     case describeConsumerGroup(String)
+    case describeShareGroup(String)
+    case describeStreamsGroup(String)
     case listGroups(ListGroupsRequest)
     case deleteGroup(String)
     /// Requests the recent events of a group, and for the members that it waits for.
@@ -67,12 +72,17 @@ public enum GroupReply: Sendable {
     case heartbeat(HeartbeatResponse)
     case leaveGroup(LeaveGroupResponse)
     case consumerGroupHeartbeat(ConsumerGroupHeartbeatResponse)
+    case shareGroupHeartbeat(ShareGroupHeartbeatResponse)
+    case streamsGroupHeartbeat(StreamsHeartbeatReply)
+    case shareState(Result<ShareStates, MemberRefusal>)
     case commitOffsets(OffsetCommitResponse)
     case endTransaction
     case fetchOffsets(OffsetFetchResponse.OffsetFetchResponseGroup)
     case deleteOffsets(OffsetDeleteResponse)
     case describeGroup(DescribeGroupsResponse.DescribedGroup)
     case describeConsumerGroup(ConsumerGroupDescribeResponse.DescribedGroup)
+    case describeShareGroup(ShareGroupDescribeResponse.DescribedGroup)
+    case describeStreamsGroup(StreamsGroupDescribeResponse.DescribedGroup)
     case listGroups([ListGroupsResponse.ListedGroup])
     case deleteGroup(ErrorCode)
     case explainGroup(GroupExplanation?)

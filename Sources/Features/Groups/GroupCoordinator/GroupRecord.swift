@@ -15,6 +15,9 @@ public enum GroupRecord: CoordinatorRecord {
     case consumerTargetMember(Name, member: Name, ConsumerGroupTargetAssignmentMemberValue?)
     case consumerCurrent(Name, member: Name, ConsumerGroupCurrentMemberAssignmentValue?)
     case consumerPattern(Name, pattern: Name, ConsumerGroupRegularExpressionValue?)
+    /// Makes a share group or a streams group of the records of a consumer group.
+    case kind(Name, GroupKindValue?)
+    case sharePartition(Name, TopicIDPartition, SharePartitionValue?)
 
     // MARK: Writing
 
@@ -51,6 +54,14 @@ public enum GroupRecord: CoordinatorRecord {
         case .consumerCurrent(let group, let member, let value):
             var key = ConsumerGroupCurrentMemberAssignmentKey()
             (key.groupId, key.memberId) = (group.text, member.text)
+            return try pair(key, value, 0)
+        case .kind(let group, let value):
+            var key = GroupKindKey()
+            key.groupId = group.text
+            return try pair(key, value, 0)
+        case .sharePartition(let group, let partition, let value):
+            var key = SharePartitionKey()
+            (key.groupId, key.topicId, key.partition) = (group.text, partition.topic, partition.partition)
             return try pair(key, value, 0)
         case .consumerPattern(let group, let pattern, let value):
             var key = ConsumerGroupRegularExpressionKey()
@@ -96,6 +107,12 @@ public enum GroupRecord: CoordinatorRecord {
         case ConsumerGroupRegularExpressionKey.recordType:
             let key = try ConsumerGroupRegularExpressionKey(from: &key, version: 0)
             return .consumerPattern(Name(key.groupId), pattern: Name(key.regularExpression), try read(value))
+        case GroupKindKey.recordType:
+            return .kind(Name(try GroupKindKey(from: &key, version: 0).groupId), try read(value))
+        case SharePartitionKey.recordType:
+            let key = try SharePartitionKey(from: &key, version: 0)
+            return .sharePartition(
+                Name(key.groupId), TopicIDPartition(topic: key.topicId, partition: key.partition), try read(value))
         default: return nil
         }
     }
@@ -118,3 +135,5 @@ extension ConsumerGroupTargetAssignmentMetadataKey: GroupKeyMessage {}
 extension ConsumerGroupTargetAssignmentMemberKey: GroupKeyMessage {}
 extension ConsumerGroupCurrentMemberAssignmentKey: GroupKeyMessage {}
 extension ConsumerGroupRegularExpressionKey: GroupKeyMessage {}
+extension GroupKindKey: GroupKeyMessage {}
+extension SharePartitionKey: GroupKeyMessage {}

@@ -50,9 +50,22 @@ extension GroupOperation {
                 response.errorCode = error.rawValue
                 return GroupRefusal(.deleteOffsets(response))
             }
-        case .consumerGroupHeartbeat(let request, let client): request.refusal(client, rules)
+        case .consumerGroupHeartbeat(let request, let client):
+            request.refusal(client, rules, GroupReply.consumerGroupHeartbeat)
+        case .shareGroupHeartbeat(let request, let client):
+            request.refusal(client, rules, GroupReply.shareGroupHeartbeat)
+        case .streamsGroupHeartbeat(let request, let client):
+            request.refusal(client, rules, GroupReply.streamsGroupHeartbeat)
+        case .describeShareGroup(let group):
+            GroupOperation.nameError(group).map {
+                GroupRefusal(.describeShareGroup(.init(group, MemberRefusal($0, ""))))
+            }
+        case .describeStreamsGroup(let group):
+            GroupOperation.nameError(group).map {
+                GroupRefusal(.describeStreamsGroup(.init(group, MemberRefusal($0, ""))))
+            }
         case .describeConsumerGroup(let group):
-            (rules.servesConsumerProtocol ? GroupOperation.nameError(group) : .unsupportedVersion).map { error in
+            (rules.kinds.contains(.consumer) ? GroupOperation.nameError(group) : .unsupportedVersion).map { error in
                 var row = ConsumerGroupDescribeResponse.DescribedGroup()
                 row.groupId = group
                 row.errorCode = error.rawValue
@@ -60,7 +73,7 @@ extension GroupOperation {
             }
         // Offsets may belong to a group with an empty name, which can be described and deleted, too.
         case .commitOffsets, .fetchOffsets, .describeGroup, .deleteGroup: nil
-        case .commitPendingOffsets, .endTransaction: nil
+        case .commitPendingOffsets, .endTransaction, .shareState: nil
         case .listGroups, .explainGroup, .refused, .metadataChanged, .rulesChanged, .assigned: nil
         }
     }
@@ -93,11 +106,13 @@ extension SyncGroupRequest {
     }
 }
 
-extension ConsumerGroupHeartbeatRequest {
-    fileprivate func refusal(_ client: GroupClient, _ rules: GroupRules) -> GroupRefusal? {
-        do throws(ConsumerRefusal) {
-            guard rules.servesConsumerProtocol else { throw ConsumerRefusal(.unsupportedVersion, "") }
-            try check(client.version, assignors: rules.assignors)
+extension ModernHeartbeat {
+    fileprivate func refusal(_ client: GroupClient, _ rules: GroupRules, _ reply: (Reply) -> GroupReply)
+        -> GroupRefusal?
+    {
+        do throws(MemberRefusal) {
+            guard rules.kinds.contains(Self.kind) else { throw MemberRefusal(.unsupportedVersion, "") }
+            try check(client.version, rules)
             return nil
         } catch {
             // The history explains why members cannot join. A refused request to leave does not belong there.
@@ -106,7 +121,7 @@ extension ConsumerGroupHeartbeatRequest {
                 ? nil
                 : GroupRefusal.Memory(
                     group: group, member: NotedMember(self, client), error: error.code, reason: error.message)
-            return GroupRefusal(.consumerGroupHeartbeat(error.response), memory)
+            return GroupRefusal(reply(Self.reply(refusing: error)), memory)
         }
     }
 }

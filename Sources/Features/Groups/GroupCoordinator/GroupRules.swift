@@ -1,5 +1,7 @@
 public import Bytes
+import KafkaMessages
 public import MartletConfiguration
+import TextFormats
 
 /// The settings of the broker and of single groups that concern groups. Times are in milliseconds.
 public struct GroupRules: Sendable {
@@ -12,13 +14,13 @@ public struct GroupRules: Sendable {
     public var offsetRetention: Int64 = 10_080 * 60_000
     public var offsetExpiryInterval: Int64 = 600_000
 
-    public var servesConsumerProtocol = true
+    public var kinds = Set(GroupKind.allCases)
     public var assignors: [Name] = ["uniform", "range"]
-    public var maximumConsumerSize = Int(Int32.max)
+    public var maximumSizes: [GroupKind: Int] = [.share: 200]
     public var migration = Migration.bidirectional
     public var patternRefreshInterval: Int64 = 600_000
-    private var consumerDefaults = ConsumerTimes()
-    private var consumerTimes: [Name: ConsumerTimes] = [:]
+    public var defaults: [GroupKind: Overridable] = [:]
+    private var overrides: [Name: [GroupKind: Overridable]] = [:]
 
     /// In which directions a group with members may change its protocol.
     public enum Migration: String, Sendable {
@@ -31,12 +33,28 @@ public struct GroupRules: Sendable {
         var downgrades: Bool { self == .downgrade || self == .bidirectional }
     }
 
-    /// The times that a consumer group can set for itself.
-    public struct ConsumerTimes: Sendable, Equatable {
+    /// What a modern group can set for itself.
+    public struct Overridable: Sendable, Equatable {
         public var heartbeatInterval: Int64 = 5_000
         public var sessionTimeout: Int64 = 45_000
         public var assignmentInterval: Int64 = 1_000
+        /// Only streams groups have these two.
+        public var initialDelay: Int64 = 0
+        public var standbyCount: Int64 = 0
+
+        fileprivate func overridden(for kind: GroupKind, by text: (String) -> String?) -> Self {
+            func read(_ name: String) -> Int64? { text("\(kind.rawValue).\(name)").flatMap { Int64($0.trimmed) } }
+            return Self(
+                heartbeatInterval: read("heartbeat.interval.ms") ?? heartbeatInterval,
+                sessionTimeout: read("session.timeout.ms") ?? sessionTimeout,
+                assignmentInterval: read("assignment.interval.ms") ?? assignmentInterval,
+                initialDelay: read("initial.rebalance.delay.ms") ?? initialDelay,
+                standbyCount: read("num.standby.replicas") ?? standbyCount)
+        }
     }
+
+    /// The groups in which redrives keep their progress. If their offsets expired, old dead letters would be sent back again.
+    private(set) var redriveGroups: Set<Name> = []
 
     /// Kafka's defaults.
     public init() {}
@@ -53,44 +71,38 @@ public struct GroupRules: Sendable {
         offsetRetention =
             number("offsets.retention.minutes", 10_080).multipliedReportingOverflow(by: 60_000).partialValue
         offsetExpiryInterval = number("offsets.retention.check.interval.ms", offsetExpiryInterval)
-        maximumConsumerSize = Int(number("group.consumer.max.size", Int64(maximumConsumerSize)))
         if let text = live.text(of: "group.consumer.assignors") { assignors = GroupRules.list(text).map { Name($0) } }
         if let text = live.text(of: "group.coordinator.rebalance.protocols") {
-            servesConsumerProtocol = GroupRules.list(text).contains("consumer")
+            // As in Kafka, share groups do not depend on this list.
+            kinds = Set(GroupRules.list(text).compactMap(GroupKind.init) + [.share])
         }
         if let text = live.text(of: "group.consumer.migration.policy") {
             migration = Migration(rawValue: text.lowercased()) ?? migration
         }
-        consumerDefaults.heartbeatInterval = number("group.consumer.heartbeat.interval.ms", 5_000)
-        consumerDefaults.sessionTimeout = number("group.consumer.session.timeout.ms", 45_000)
-        consumerDefaults.assignmentInterval = number("group.consumer.assignment.interval.ms", 1_000)
-        for (group, own) in groups {
-            var times = consumerDefaults
-            func read(_ name: String, into value: inout Int64) {
-                if let text = own[name], let number = Int64(text) { value = number }
+        for (group, own) in groups where own["errors.deadletterqueue.topic.name"]?.isEmpty == false {
+            redriveGroups.insert(Name(redriveProgressGroup(of: group.text)))
+        }
+        for kind in GroupKind.allCases {
+            maximumSizes[kind] = Int(number("group.\(kind.rawValue).max.size", .max))
+            let standard = Overridable().overridden(for: kind) { live.text(of: "group.\($0)") }
+            defaults[kind] = standard
+            for (group, own) in groups where own.keys.contains(where: { $0.hasPrefix(kind.rawValue) }) {
+                overrides[group, default: [:]][kind] = standard.overridden(for: kind) { own[$0] }
             }
-            read("consumer.heartbeat.interval.ms", into: &times.heartbeatInterval)
-            read("consumer.session.timeout.ms", into: &times.sessionTimeout)
-            read("consumer.assignment.interval.ms", into: &times.assignmentInterval)
-            if times != consumerDefaults { consumerTimes[group] = times }
         }
     }
 
-    public func consumerTimes(of group: Name) -> ConsumerTimes { consumerTimes[group] ?? consumerDefaults }
-
-    private static func list(_ text: String) -> [String] {
-        text.split(separator: ",").map { part in
-            String(part.drop { $0 == " " }.reversed().drop { $0 == " " }.reversed())
-        }
+    func settings(of group: Name, _ kind: GroupKind) -> Overridable {
+        overrides[group]?[kind] ?? defaults[kind] ?? Overridable()
     }
+
+    func maximumSize(of kind: GroupKind) -> Int { maximumSizes[kind] ?? .max }
+
+    private static func list(_ text: String) -> [String] { text.split(separator: ",").map { String($0).trimmed } }
 }
 
 extension GroupRules {
     /// The shortest pause before another attempt at something that may stay impossible (a static member is away, the
     /// log accepts no records), in milliseconds. Rebalance timeouts of members may be 0.
     static let minimumRetryDelay: Int64 = 1_000
-
-    func sessionTimeout(of member: ConsumerMember, in name: Name) -> Int64 {
-        member.metadata.classic.map { Int64($0.sessionTimeout) } ?? consumerTimes(of: name).sessionTimeout
-    }
 }

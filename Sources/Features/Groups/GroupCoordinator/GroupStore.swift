@@ -2,6 +2,7 @@ import BugInjection
 import Bytes
 import Coordination
 import KafkaMessages
+import KafkaProtocol
 import MartletCollections
 import Metadata
 
@@ -9,6 +10,7 @@ import Metadata
 final class GroupStore {
     var groups = GroupTable()
     var offsets = OffsetsTable()
+    var shares = ShareTable()
     var rules: GroupRules
     private(set) var image: ClusterImage
 
@@ -21,6 +23,10 @@ final class GroupStore {
     var assignments: [Name: RunningAssignment] = [:]
     /// By group: the patterns that its next heartbeats evaluate.
     var duePatterns: [Name: ArraySlice<Name>] = [:]
+    /// By streams group: until when its first target is delayed, by `CoordinatorTime.clock`.
+    var initialDelays: [Name: Int64] = [:]
+    /// By streams group: the member that has asked all to shut down.
+    var shutdowns: [Name: Name] = [:]
 
     init(image: ClusterImage, rules: GroupRules) {
         self.image = image
@@ -36,14 +42,31 @@ final class GroupStore {
 
     /// The present state of a group.
     ///
-    /// - Precondition: there is a consumer group of that name.
-    func consumer(_ name: Name) -> ConsumerGroup {
-        guard case .consumer(let group) = groups[name] else { preconditionFailure("no consumer group \(name)") }
+    /// - Precondition: there is a modern group of that name.
+    func modern(_ name: Name) -> ModernGroup {
+        guard case .modern(let group) = groups[name] else { preconditionFailure("no modern group \(name)") }
         return group
     }
 
-    func consumerIfAny(_ name: Name) -> ConsumerGroup? {
-        if case .consumer(let group) = groups[name] { group } else { nil }
+    func modernIfAny(_ name: Name) -> ModernGroup? {
+        if case .modern(let group) = groups[name] { group } else { nil }
+    }
+
+    /// The group, unless it is of a kind that cannot have members of the classic protocol.
+    func groupWithClassicMembers(_ name: Name) -> Group? {
+        groups[name].flatMap { $0.kind ?? .consumer == .consumer ? $0 : nil }
+    }
+
+    /// The error for a group that does not exist, or is of another kind.
+    func absence(of name: Name, as kind: GroupKind) -> MemberRefusal {
+        MemberRefusal(
+            .groupIdNotFound, "Group \(name) \(groups[name] == nil ? "not found" : "is not a \(kind.rawValue) group").")
+    }
+
+    func settings(of name: Name) -> GroupRules.Overridable { rules.settings(of: name, groups[name]?.kind ?? .consumer) }
+
+    func sessionTimeout(of member: ModernMember, in name: Name) -> Int64 {
+        member.metadata.classic.map { Int64($0.sessionTimeout) } ?? settings(of: name).sessionTimeout
     }
 
     // MARK: Writing
@@ -61,12 +84,12 @@ final class GroupStore {
         case .classic:
             effects.write(.classicGroup(name, nil))
             groups.set(name, nil, in: effects.version)
-        case .consumer(let group): removeConsumer(name, group, &effects)
+        case .modern(let group): removeModern(name, group, &effects)
         }
     }
 
     /// Deletes all records of a group.
-    func removeConsumer(_ name: Name, _ group: ConsumerGroup, _ effects: inout Effects<GroupMachine>) {
+    func removeModern(_ name: Name, _ group: ModernGroup, _ effects: inout Effects<GroupMachine>) {
         let members = group.members.keys.sorted()
         for pattern in group.patterns.keys.sorted() {
             write(.consumerPattern(name, pattern: pattern, nil), &effects)
@@ -76,7 +99,9 @@ final class GroupStore {
         write(.consumerTarget(name, nil), &effects)
         if group.hasPartitionsRecord { write(.consumerPartitions(name), &effects) }
         for member in members { write(.consumerMember(name, member: member, nil), &effects) }
+        if group.kind != .consumer { write(.kind(name, nil), &effects) }
         write(.consumerGroup(name, nil), &effects)
+        (initialDelays[name], shutdowns[name]) = (nil, nil)
         topics.invalidate(name)
         awaited = awaited.filter { !$0.isOfConsumer(name) }
         abandonWork(of: name)
@@ -89,7 +114,7 @@ final class GroupStore {
     }
 
     /// Deletes all records of a member.
-    func removeConsumerMember(_ name: Name, _ member: Name, _ effects: inout Effects<GroupMachine>) {
+    func removeModernMember(_ name: Name, _ member: Name, _ effects: inout Effects<GroupMachine>) {
         write(.consumerCurrent(name, member: member, nil), &effects)
         write(.consumerTargetMember(name, member: member, nil), &effects)
         write(.consumerMember(name, member: member, nil), &effects)
@@ -106,9 +131,10 @@ final class GroupStore {
             if value != nil, groups[group] == nil { groups.found(group, in: version) }
             offsets.apply(key, value, in: version)
         case .classicGroup(let group, let value): applyClassic(group, value, in: version)
-        case .consumerGroup, .consumerPartitions, .consumerMember, .consumerTarget, .consumerTargetMember,
+        case .sharePartition(let group, let partition, let value): shares.set(group, partition, value, in: version)
+        case .kind, .consumerGroup, .consumerPartitions, .consumerMember, .consumerTarget, .consumerTargetMember,
             .consumerCurrent, .consumerPattern:
-            applyConsumer(record, in: version)
+            applyModern(record, in: version)
         }
     }
 
@@ -126,27 +152,27 @@ final class GroupStore {
     private func applyClassic(_ name: Name, _ value: GroupMetadataValue?, in version: StateVersion) {
         switch groups[name] {
         // A group that becomes a consumer group deletes its classic record. The consumer group stays.
-        case .consumer where value == nil: return
+        case .modern where value == nil: return
         default: groups.set(name, value.map { .classic(ClassicGroup($0)) }, in: version)
         }
     }
 
-    private func applyConsumer(_ record: GroupRecord, in version: StateVersion) {
+    private func applyModern(_ record: GroupRecord, in version: StateVersion) {
         let name = record.group
         if case .consumerGroup(_, nil) = record {
-            if case .consumer = groups[name] { groups.set(name, nil, in: version) }
+            if case .modern = groups[name] { groups.set(name, nil, in: version) }
             return
         }
-        var group: ConsumerGroup
-        if case .consumer(let found) = groups[name] {
+        var group: ModernGroup
+        if case .modern(let found) = groups[name] {
             group = found
         } else {
             // A tombstone has no effect if the group is gone or is a classic group now.
             guard !record.isTombstone else { return }
-            group = ConsumerGroup()
+            group = ModernGroup()
         }
         group.apply(record)
-        groups.set(name, .consumer(group), in: version)
+        groups.set(name, .modern(group), in: version)
     }
 }
 
@@ -163,7 +189,8 @@ extension GroupRecord {
         case .offset(let key, _): Name(key.group)
         case .classicGroup(let group, _), .consumerGroup(let group, _), .consumerPartitions(let group),
             .consumerMember(let group, _, _), .consumerTarget(let group, _), .consumerTargetMember(let group, _, _),
-            .consumerCurrent(let group, _, _), .consumerPattern(let group, _, _):
+            .consumerCurrent(let group, _, _), .consumerPattern(let group, _, _), .kind(let group, _),
+            .sharePartition(let group, _, _):
             group
         }
     }
@@ -174,6 +201,8 @@ extension GroupRecord {
         case .offset(_, let value): value == nil
         case .classicGroup(_, let value): value == nil
         case .consumerGroup(_, let value): value == nil
+        case .kind(_, let value): value == nil
+        case .sharePartition(_, _, let value): value == nil
         case .consumerPartitions: true
         case .consumerMember(_, _, let value): value == nil
         case .consumerTarget(_, let value): value == nil

@@ -73,7 +73,9 @@ final class GroupTally {
         switch group {
         case nil: break
         case .classic(let group)?: self.change(&counts.classic, group.state.name, change)
-        case .consumer(let group)?: self.change(&counts.consumer, group.state.name, change)
+        case .modern(let group)?:
+            self.change(&counts.modern[group.kind, default: [:]], group.stateName, change)
+            if counts.modern[group.kind]?.isEmpty == true { counts.modern[group.kind] = nil }
         }
     }
 

@@ -30,12 +30,6 @@ extension LeaveGroupRequest.MemberIdentity {
     var instance: Name? { groupInstanceId.map { Name($0) } }
 }
 
-extension ConsumerGroupHeartbeatRequest {
-    var group: Name { Name(groupId) }
-    var member: Name { Name(memberId) }
-    var instance: Name? { instanceId.map { Name($0) } }
-}
-
 /// The sender of an offset commit.
 enum Committer: Equatable {
     /// By OffsetCommit of this version.

@@ -57,6 +57,10 @@ package final class GroupManager: ShardService {
             ServedApi(.offsetDelete, self, OffsetDeleteHandler.handle),
             ServedApi(.consumerGroupHeartbeat, self, ConsumerGroupHeartbeatHandler.handle),
             ServedApi(.consumerGroupDescribe, self, ConsumerGroupDescribeHandler.handle),
+            ServedApi(.shareGroupHeartbeat, self, ShareGroupHeartbeatHandler.handle),
+            ServedApi(.shareGroupDescribe, self, ShareGroupDescribeHandler.handle),
+            ServedApi(.streamsGroupHeartbeat, self, StreamsGroupHeartbeatHandler.handle),
+            ServedApi(.streamsGroupDescribe, self, StreamsGroupDescribeHandler.handle),
         ]
     }
 

@@ -48,7 +48,7 @@ final class MarkerSender {
 
     init(_ view: ClusterView, _ markers: MarkerWriter, _ topics: TopicTable, _ writer: PartitionWriter) {
         (self.markers, self.topics, self.writer) = (markers, topics, writer)
-        links = BatchingLinks(view, writer)
+        links = BatchingLinks(view, writer, purpose: "transactions")
     }
 
     /// Sends `markersWritten` to the coordinator, never before this call has returned.
@@ -72,7 +72,7 @@ final class MarkerSender {
             }
         }
         for (leader, partitions) in elsewhere.sorted(by: { $0.key < $1.key }) {
-            links.send(row(delivery, PartitionSet(partitions)), partitionCount: partitions.count, to: leader) {
+            links.send(row(delivery, PartitionSet(partitions)), weight: partitions.count, to: leader) {
                 [self] result in
                 let errors = result?.errors ?? [:]
                 for partition in partitions {
@@ -139,12 +139,12 @@ final class MarkerSender {
 }
 
 extension WriteTxnMarkersRequest: BatchedRequest {
-    init(_ rows: [WritableTxnMarker]) {
+    package init(_ rows: [WritableTxnMarker]) {
         self.init()
         markers = rows
     }
 
-    static func rowResponses(in response: Response) -> [Response.WritableTxnMarkerResult] { response.markers }
+    package static func rowResponses(in response: Response) -> [Response.WritableTxnMarkerResult] { response.markers }
 }
 
 extension WriteTxnMarkersResponse.WritableTxnMarkerResult {

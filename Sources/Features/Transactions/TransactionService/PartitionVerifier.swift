@@ -26,7 +26,7 @@ final class PartitionVerifier {
 
     init(_ view: ClusterView, _ host: TransactionHost, _ topics: TopicTable, _ writer: PartitionWriter) {
         (self.host, self.topics, self.writer) = (host, topics, writer)
-        links = BatchingLinks(view, writer)
+        links = BatchingLinks(view, writer, purpose: "transactions")
     }
 
     /// `then` runs once, after this call has returned, with the coordinator's error.
@@ -53,7 +53,7 @@ final class PartitionVerifier {
                 for waiter in waiters { waiter.then(reply.error(of: waiter.partition)) }
             }
         }
-        links.send(.init(claim, partitions), partitionCount: waiters.count, to: leader) { result in
+        links.send(.init(claim, partitions), weight: waiters.count, to: leader) { result in
             let errors = result?.errors ?? [:]
             for waiter in waiters { waiter.then(errors[waiter.partition] ?? .coordinatorNotAvailable) }
         }
@@ -61,12 +61,12 @@ final class PartitionVerifier {
 }
 
 extension AddPartitionsToTxnRequest: BatchedRequest {
-    init(_ rows: [AddPartitionsToTxnTransaction]) {
+    package init(_ rows: [AddPartitionsToTxnTransaction]) {
         self.init()
         transactions = rows
     }
 
-    static func rowResponses(in response: Response) -> [Response.AddPartitionsToTxnResult] {
+    package static func rowResponses(in response: Response) -> [Response.AddPartitionsToTxnResult] {
         response.resultsByTransaction
     }
 }

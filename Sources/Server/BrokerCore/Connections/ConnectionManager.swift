@@ -47,7 +47,7 @@ package final class ConnectionManager {
         limits = ConnectionLimits(
             configuration.network, maximum: view.context.connectionLimit,
             window: QuotaWindow(configuration.quotas.clients))
-        environment.closed = { [unowned self] in closed($0) }
+        environment.closeObservers.append { [unowned self] in closed($0) }
         environment.warn = { client in
             peers.send(0) { $0.unsupportedClients.warn(of: client, at: $0.environment.loop.nowMs) }
         }

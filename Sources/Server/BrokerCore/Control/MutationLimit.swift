@@ -1,3 +1,5 @@
+import Bytes
+import Metadata
 import Quotas
 
 /// The quota on creating and removing partitions that applies to a request.
@@ -10,5 +12,17 @@ package struct MutationLimit: Sendable {
     package init(quota: ClientQuota, isStrict: Bool) {
         self.quota = quota
         self.isStrict = isStrict
+    }
+}
+
+extension RequestContext {
+    /// The quota on creating and removing partitions that applies to the client; nil if there is none.
+    ///
+    /// - Parameter version: the first version of the API whose clients know THROTTLING_QUOTA_EXCEEDED.
+    package func mutationLimit(strictFrom version: Int16) -> MutationLimit? {
+        let quotas = shard.environment.quotas
+        guard quotas.isEnabled else { return nil }
+        return quotas.table.quota(.controllerMutation, user: principal.name, clientID: Name(request.clientID))
+            .map { MutationLimit(quota: $0, isStrict: self.version >= version) }
     }
 }

@@ -104,12 +104,7 @@ enum FetchHandler {
     }
 
     private static func limits(_ parameters: FetchParameters, _ context: RequestContext) -> FetchLimits {
-        let session = context.session
-        var maximum = min(
-            Int(parameters.maxBytes), context.view.context.configuration.network.maximumFetchBytes)
-        if let quota = session.usage.fetchQuota, parameters.replicaId < 0 {
-            maximum = min(maximum, session.quotas.largestFetch(quota))
-        }
+        let maximum = FetchingClient(context).largestFetch(of: parameters.maxBytes, hasQuota: parameters.replicaId < 0)
         return FetchLimits(
             minimumBytes: min(Int(parameters.minBytes), maximum), maximumBytes: max(maximum, 0),
             maximumWait: .milliseconds(Int64(max(parameters.maxWaitMs, 0))))

@@ -10,7 +10,7 @@ import Partitions
 /// keys; 5 the error TRANSACTION_ABORTABLE; 6 share groups.
 ///
 /// The first request for a coordinator of groups or of transactions creates the topic with their state. There are no
-/// coordinators for share groups yet.
+/// share coordinators: a share group's state is with its group coordinator.
 enum FindCoordinatorHandler {
     private static let groupType: Int8 = 0
     private static let transactionType: Int8 = 1

@@ -35,7 +35,7 @@ package final class SessionEnvironment {
     /// Finds the address by which clients of a listener reach a broker.
     var endpoint: (NodeID, ListenerInfo) -> NodeEndpoint? = { _, _ in nil }
     /// Called with each session that has ended.
-    var closed: (ClientSession) -> Void = { _ in }
+    package var closeObservers: [(ClientSession) -> Void] = []
 
     init(loop: EventLoop, requests: RequestMetrics, quotas: ShardQuotas, access: AccessManager, memory: MemoryReleaser)
     {
@@ -269,7 +269,7 @@ package final class ClientSession: ConnectionHandler {
         pending.end()
     }
 
-    var leaderHints: LeaderHints {
+    package var leaderHints: LeaderHints {
         LeaderHints { [environment, listener = identity.listener] in environment.endpoint($0, listener) }
     }
 
@@ -337,6 +337,6 @@ package final class ClientSession: ConnectionHandler {
         busy.cancel?()
         busy = BusyRequest()
         produces.removeAll()
-        environment.closed(self)
+        for observer in environment.closeObservers { observer(self) }
     }
 }

@@ -4,21 +4,23 @@ import Partitions
 
 /// Names in the response the leader of a partition that this broker does not lead, which saves the client a Metadata
 /// request (KIP-951).
-struct LeaderHints {
+package struct LeaderHints {
     private let endpoint: (NodeID) -> NodeEndpoint?
     /// The endpoints of the named brokers.
-    private(set) var endpoints: [NodeEndpoint] = []
+    package private(set) var endpoints: [NodeEndpoint] = []
 
     /// - Parameter endpoint: where clients of the connection's listener reach a broker; nil if they do not.
     init(_ endpoint: @escaping (NodeID) -> NodeEndpoint?) { self.endpoint = endpoint }
 
     /// Whether the error says that the client knows another leader than the present one.
-    static func areDue(after error: ErrorCode) -> Bool {
+    package static func areDue(after error: ErrorCode) -> Bool {
         error == .notLeaderOrFollower || error == .fencedLeaderEpoch
     }
 
     /// Returns the partition's leader, if the error says that the client knows another one.
-    mutating func leader(of partition: Int32, _ topic: TopicEntry?, because error: ErrorCode) -> LeaderIdAndEpoch? {
+    package mutating func leader(of partition: Int32, _ topic: TopicEntry?, because error: ErrorCode)
+        -> LeaderIdAndEpoch?
+    {
         guard LeaderHints.areDue(after: error), let route = topic?.route(partition),
             route.leader != .none, let endpoint = endpoint(route.leader)
         else { return nil }

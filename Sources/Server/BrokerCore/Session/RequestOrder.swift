@@ -18,7 +18,7 @@ struct RequestOrder {
 
     private(set) var isBusy = false
     /// The peer has finished sending: the connection closes once every response is out.
-    private var hasInputEnded = false
+    private(set) var hasInputEnded = false
     private(set) var holdsFrame = false
     /// When the frame that is being held first arrived; nil if none is.
     private var heldSince: MonotonicTime?

@@ -52,7 +52,9 @@ public enum FetchedRecords: Sendable {
     /// - Throws: if the segment's file cannot be read.
     public func bytes() throws(FileError) -> [UInt8] {
         switch self {
-        case .memory(let read): return read.slices.flatMap(\.bytes)
+        case .memory(let read):
+            return read.slices.reduce(into: []) { bytes, slice in slice.withUnsafeBytes { bytes.append(contentsOf: $0) }
+            }
         case .file(let read):
             var (bytes, done) = ([UInt8](repeating: 0, count: read.count), 0)
             try bytes.withUnsafeMutableBufferPointer { (bytes) throws(FileError) in

@@ -32,6 +32,7 @@ public struct ConsumerGroupMetadataValue: KafkaMessage {
 
     public var epoch: Int32 = 0
     public var metadataHash: Int64 = 0
+    public var isNotReady = false
     public init() {}
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -40,6 +41,7 @@ public struct ConsumerGroupMetadataValue: KafkaMessage {
         try cursor.taggedFields { (tag, field) throws(DecodeError) in
             switch tag {
             case 0: metadataHash = try field.int64()
+            case 10000: isNotReady = try field.bool()
             default: return false
             }
             return true
@@ -50,10 +52,16 @@ public struct ConsumerGroupMetadataValue: KafkaMessage {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(epoch)
         let hasMetadataHash = metadataHash != 0
-        writer.writeTagCount(hasMetadataHash)
+        let hasIsNotReady = isNotReady
+        writer.writeTagCount(hasMetadataHash, hasIsNotReady)
         if hasMetadataHash {
             let start = writer.beginTaggedField(0)
             writer.write(metadataHash)
+            writer.insertSize(at: start)
+        }
+        if hasIsNotReady {
+            let start = writer.beginTaggedField(10000)
+            writer.write(isNotReady)
             writer.insertSize(at: start)
         }
     }
@@ -185,6 +193,7 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
     public var rebalanceTimeoutMs: Int32 = -1
     public var serverAssignor: String? = ""
     public var classicMemberMetadata: ClassicMemberMetadata?
+    public var streamsMetadata: StreamsMetadata?
     public init() {}
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -200,6 +209,7 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
         try cursor.taggedFields { (tag, field) throws(DecodeError) in
             switch tag {
             case 0: classicMemberMetadata = try field.nullableStructure(version: version)
+            case 10000: streamsMetadata = try field.nullableStructure(version: version)
             default: return false
             }
             return true
@@ -217,10 +227,16 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
         writer.write(rebalanceTimeoutMs)
         try writer.write(serverAssignor, compact: true)
         let hasClassicMemberMetadata = classicMemberMetadata != nil
-        writer.writeTagCount(hasClassicMemberMetadata)
+        let hasStreamsMetadata = streamsMetadata != nil
+        writer.writeTagCount(hasClassicMemberMetadata, hasStreamsMetadata)
         if hasClassicMemberMetadata {
             let start = writer.beginTaggedField(0)
             try writer.writeNullable(classicMemberMetadata, version: version)
+            writer.insertSize(at: start)
+        }
+        if hasStreamsMetadata {
+            let start = writer.beginTaggedField(10000)
+            try writer.writeNullable(streamsMetadata, version: version)
             writer.insertSize(at: start)
         }
     }
@@ -259,6 +275,52 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             try writer.write(metadata, compact: true)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 3 }
+    }
+
+    public struct StreamsMetadata: KafkaStructure {
+        public var processId = ""
+        public var host: String?
+        public var port: UInt16 = 0
+        public var clientTags: [ClientTag] = []
+        public init() {}
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            processId = try cursor.string(compact: true)
+            host = try cursor.nullableString(compact: true)
+            port = try cursor.uint16()
+            clientTags = try cursor.array(compact: true, version: version)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(processId, compact: true)
+            try writer.write(host, compact: true)
+            writer.write(port)
+            try writer.writeArray(clientTags, compact: true, version: version)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 6 }
+    }
+
+    public struct ClientTag: KafkaStructure {
+        public var key = ""
+        public var value = ""
+        public init() {}
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            key = try cursor.string(compact: true)
+            value = try cursor.string(compact: true)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(key, compact: true)
+            try writer.write(value, compact: true)
             writer.writeUnsignedVarint(0)
         }
 

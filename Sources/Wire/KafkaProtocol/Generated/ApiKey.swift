@@ -96,6 +96,7 @@ public enum ApiKey: Int16, CaseIterable, Sendable {
     case forwardSchema = 1001
     case describeUsage = 1002
     case impersonate = 1003
+    case shareState = 1004
 }
 
 extension ApiVersionTable {
@@ -193,5 +194,6 @@ extension ApiVersionTable {
         Row(.forwardSchema, "ForwardSchema", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.describeUsage, "DescribeUsage", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.impersonate, "Impersonate", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.shareState, "ShareState", 0...0, flexibleFrom: 0, on: [.broker]),
     ]
 }

@@ -22,6 +22,36 @@ struct BadDayTests {
         }
     }
 
+    @Test func anAcknowledgementAfterAKillFailsAndItsRecordComesAgain() async throws {
+        try await FaultyProxy.run { test, proxy in
+            try await test.client.admin.alterSettings(of: .group(test.name), ["share.auto.offset.reset": "earliest"])
+            try await test.write("a", "b")
+            try await test.client.withShareConsumer(group: test.name, topics: [test.name]) { consumer in
+                let deliveries = try await consumer.take(2)
+                deliveries[0].accept()
+                try await consumer.commit()
+                proxy.broker.kill()
+                try proxy.broker.start()
+                deliveries[1].accept()
+                await expectError(.lockLost) { try await consumer.commit() }
+                let again = try await consumer.take(1)[0].record
+                #expect(again.withUnsafeValue { $0.map(Array.init) } == Array("b".utf8))
+            }
+        }
+    }
+
+    @Test func readingUntilTheEndDoesNotStartThere() async throws {
+        try await FaultyProxy.run(configure: { $0.consumer.start = .latest }) { test, _ in
+            try await test.client.withProducer {
+                try await $0.send(ProducerRecord(topic: test.name, key: "gone", value: nil))
+            }
+            try await test.client.withConsumer(.topics([test.name], untilEnd: true)) { consumer in
+                let values = try await consumer.records.reduce(into: []) { $0.append($1.value) }
+                #expect(values == [nil])
+            }
+        }
+    }
+
     @Test func aBrokerThatHangsIsAskedAgain() async throws {
         try await FaultyProxy.run(configure: { $0.requestTimeout = .seconds(2) }) { test, proxy in
             proxy.once(.produce, .hang)

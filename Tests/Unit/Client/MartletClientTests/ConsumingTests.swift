@@ -29,6 +29,31 @@ struct ConsumingTests {
         }
     }
 
+    @Test func aGroupLooksForTheEndOnlyOnce() async throws {
+        try await Fixture.run { test in
+            try await test.write("old")
+            var manual = test.client.configuration.consumer
+            manual.commitsAutomatically = false
+            try await test.client.withConsumer(
+                .group(test.name, topics: [test.name]), from: .latest, configuration: manual
+            ) { try await $0.nextChange() }
+            #expect(try await test.committed() == 1)
+        }
+    }
+
+    @Test func aDeletedTopicDoesNotHoldUpTheCommitsOfAnother() async throws {
+        try await Fixture.run { test in
+            let other = Fixture(client: test.client)
+            for each in [test, other] { try await each.write("a") }
+            try await test.client.withConsumer(.group(test.name, topics: [test.name, other.name])) { consumer in
+                _ = try await consumer.take(2)
+                try await test.client.admin.deleteTopic(other.name)
+                try await consumer.commit()
+            }
+            #expect(try await test.committed() == 1)
+        }
+    }
+
     @Test func wellCompressedRecordsPassASmallQueue() async throws {
         try await Fixture.run { test in
             var (writing, reading) = (KafkaProducer.Configuration(), test.client.configuration.consumer)

@@ -30,6 +30,16 @@ struct ProducingTests {
         }
     }
 
+    @Test func anAddedPartitionTakesRecordsAtOnce() async throws {
+        try await Fixture.run { test in
+            try await test.client.withProducer { producer in
+                try await producer.send(test.record("a"))
+                try await test.client.admin.increasePartitions(of: test.name, to: 2)
+                try await producer.send(test.record("b", in: 1))
+            }
+        }
+    }
+
     @Test func tasksKeepTheirOrderThroughASmallBuffer() async throws {
         try await Fixture.run(partitions: 3) { test in
             var configuration = KafkaProducer.Configuration()
@@ -104,7 +114,7 @@ struct ProducingTests {
                 try await test.client.withProducer { producer in
                     try await producer.enqueue(test.record("x", in: 7))
                     await expectError(.notFound) { try await producer.flush() }
-                    await expectError(.notFound) { try await producer.enqueue(test.record("y")) }
+                    await expectError(.invalidState) { try await producer.enqueue(test.record("y")) }
                 }
             }
         }

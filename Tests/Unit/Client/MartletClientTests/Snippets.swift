@@ -105,7 +105,9 @@ struct Snippets {
                         try await producer.withTransaction(consuming: consumer) { transaction in
                             for record in batch {
                                 try await transaction.enqueue(
-                                    ProducerRecord(topic: "copies", key: record.key, value: record.value))
+                                    ProducerRecord(
+                                        topic: "copies", key: record.key, value: record.value, headers: record.headers,
+                                        timestamp: record.timestamp))
                             }
                         }
                     } catch let error as KafkaError where error.isRetriable {
@@ -155,6 +157,20 @@ struct Snippets {
                 "avro-orders", key: .string, value: .avro(Order.self, schema: schema, registry: client.schemaRegistry))
             try await client.withProducer { producer in
                 try await producer.enqueue(orders.record(key: "ann", value: Order(item: "tea", count: 2)))
+            }
+        }
+    }
+}
+
+private func queues(client: KafkaClient, send: (ConsumerRecord) async throws -> Void) async throws {
+    try await client.admin.alterSettings(of: .group("mailers"), ["share.auto.offset.reset": "earliest"])
+    try await client.withShareConsumer(group: "mailers", topics: ["mails"]) { consumer in
+        for try await delivery in consumer.deliveries {
+            do {
+                try await send(delivery.record)
+                delivery.accept()
+            } catch {
+                delivery.release()
             }
         }
     }

@@ -37,6 +37,20 @@ struct TransactingTests {
         }
     }
 
+    @Test func anAbortBringsBackWhatWasHandedOutBeforeASeek() async throws {
+        try await Fixture.run { test in
+            try await test.write("a", "b", "c")
+            try await test.client.withTransactionalProducer(id: test.name) { producer in
+                try await test.member(isManual: true) { consumer in
+                    _ = try await consumer.take(1)
+                    try await consumer.seek(test[0], to: .offset(2))
+                    try? await producer.withTransaction(consuming: consumer) { _ in throw Planned() }
+                    #expect(try await consumer.take(1) == ["a"])
+                }
+            }
+        }
+    }
+
     @Test func aFencedProducerStaysFenced() async throws {
         try await Fixture.run { test in
             try await test.client.withTransactionalProducer(id: test.name) { old in

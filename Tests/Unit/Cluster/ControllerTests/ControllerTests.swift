@@ -62,7 +62,7 @@ import Testing
         #expect(
             image.features == [
                 "metadata.version": 30, "kraft.version": 1, "eligible.leader.replicas.version": 1, "group.version": 1,
-                "transaction.version": 2,
+                "transaction.version": 2, "share.version": 1, "streams.version": 1,
             ])
         #expect(image.configuration(of: .allBrokers) == ["min.insync.replicas": "2"])
         #expect(cluster.controller.bootstrap().records.isEmpty)

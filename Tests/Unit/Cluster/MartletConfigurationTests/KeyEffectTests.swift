@@ -8,18 +8,19 @@ import Testing
 struct KeyEffectTests {
     /// Keys whose names are composed, or a constant, in the code that reads them, and those that are read beside their table.
     private let composed: Set<String> = [
+        "group.consumer.max.size", "group.share.max.size", "group.streams.max.size",
         "martlet.console.anonymous.remote", "martlet.console.enable", "martlet.console.hosts",
         "martlet.metrics.groups", "martlet.metrics.partitions", "martlet.metrics.topics",
         "sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.credentials.client.secret",
         "sasl.oauthbearer.scope", "sasl.oauthbearer.token.endpoint.url", BrokerKeys.authorizerMode,
     ]
 
-    /// The texts in quotes in all sources except the tables of keys, and the lists of how keys change.
+    /// The texts in quotes in all sources except the client library, the tables of keys, and the lists of how keys change.
     private let readers: Set<String> = {
         let sources = packageFolder.appending(path: "Sources")
         let files = FileManager.default.enumerator(at: sources, includingPropertiesForKeys: nil)
         let paths = (files?.compactMap { $0 as? URL } ?? []).filter { file in
-            file.pathExtension == "swift"
+            file.pathExtension == "swift" && !file.pathComponents.contains("MartletClient")
                 && !["BrokerKeys", "GroupKey", "TopicKey"].contains { file.lastPathComponent.hasPrefix($0) }
         }
         return paths.reduce(into: []) { texts, path in

@@ -50,9 +50,7 @@ import Testing
         text += table(BrokerKeys.all.filter { !$0.hasEffect }, "changes", change)
         text += safeguards()
         let group = GroupKey.all.map(\.definition)
-        text += "\n## Groups\n\n" + table(group.filter { $0.name.hasPrefix("consumer.") }, "default from", brokerKeys)
-        text += "\nOf share and streams groups, kept and shown, without effect yet:\n\n"
-        text += table(group.filter { !$0.name.hasPrefix("consumer.") }, "default from", brokerKeys)
+        text += "\n## Groups\n\n" + table(group, "default from", brokerKeys)
         text += "\n## Client metrics: kept and shown, without effect yet\n\n"
         text += table(ClientMetricsSettings.keys, "default from", brokerKeys)
         return text

@@ -40,6 +40,7 @@ import Testing
             "martlet.value.subject.name.strategy": "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy",
             "confluent.key.subject.name.strategy": "TopicRecordNameStrategy",
             "confluent.value.subject.name.strategy": "RecordNameStrategy",
+            "errors.deadletterqueue.group.enable": "true",
         ]
         #expect(Set(overrides.keys) == Set(TopicKey.allCases.filter { $0 != .mirrorOrigins }.map(\.name)))
         for (name, text) in overrides {

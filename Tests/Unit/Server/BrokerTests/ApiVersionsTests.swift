@@ -51,7 +51,7 @@ import Testing
     @Test(.needs(.wire)) func everyRangeIsTheReferences() throws {
         let golden = try #require(try golden())
         let response = try advertised(version: 4)
-        #expect(response.apiKeys.count == 59)
+        #expect(response.apiKeys.count == 68)
         for row in response.apiKeys {
             let reference = try #require(golden.apiKeys.first { $0.apiKey == row.apiKey })
             #expect(row.minVersion == reference.minVersion, "minimum of \(row.apiKey)")

@@ -314,6 +314,11 @@ import Testing
         (pending.transactionalId, pending.groupId, pending.topics) = ("open", "g", [.init()])
         (pending.topics[0].name, pending.topics[0].partitions) = ("t", [.init()])
         _ = try broker.client.call(pending, version: 3)
+        var start = AlterShareGroupOffsetsRequest()
+        (start.groupId, start.topics) = ("queue", [.init()])
+        (start.topics[0].topicName, start.topics[0].partitions) = ("t", [.init()])
+        try broker.client.findCoordinator(of: "queue")
+        #expect(try broker.client.call(start, version: 0).errorCode == 0)
         let source = try Served()
         defer { withExtendedLifetime(source) {} }
         try source.client.createTopic("copied", partitions: 1)

@@ -89,7 +89,7 @@ extension BrokerLogTests {
         try old.send(.fetch, version: 1) { _ in }
         #expect(old.receiveEnd())
         let unserved = try WireClient(port: port, clientID: "vain-api")
-        try unserved.send(.shareFetch, version: 1) { _ in }
+        try unserved.send(.readShareGroupState, version: 0) { _ in }
         #expect(unserved.receiveEnd())
         for greeting in [[0x16, 0x03, 0x01, 0x02, 0x00, 0x01], Array("GET / HTTP/1.1\r\n\r\n".utf8)] {
             let foreign = try WireClient(port: port)
@@ -108,7 +108,7 @@ extension BrokerLogTests {
                 "WARNING broker: a client uses a version of an API that is too old address=127.0.0.1 client=vain-old "
                     + "api=Fetch version=1 served=\"4 to 18\" advice=\"update the client; Kafka 4 refuses it too\""
             ])
-        #expect(warnings("vain-api").count == 1 && warnings("api=ShareFetch").count == 1)
+        #expect(warnings("vain-api").count == 1 && warnings("api=ReadShareGroupState").count == 1)
         #expect(warnings("a client speaks TLS to a listener that is plaintext address=127.0.0.1 advice=").count == 1)
         #expect(warnings("a client speaks HTTP to a listener of Kafka's protocol address=127.0.0.1 advice=").count == 1)
     }

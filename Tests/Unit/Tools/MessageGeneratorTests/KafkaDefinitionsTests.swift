@@ -14,8 +14,9 @@ struct KafkaDefinitionsTests {
         let definitions = try KafkaDefinitionsTests.definitions(in: "\(home)/protocol/messages-4.3")
         let schemas = try readSchemas()
         var compared: Set<String> = []
+        let ownRecords = ["GroupKindKey", "GroupKindValue", "SharePartitionKey", "SharePartitionValue"]
         for schema in schemas where schema.api?.key ?? 0 < 1_000 {
-            for message in schema.messages {
+            for message in schema.messages where !ownRecords.contains(message.name) {
                 let definition = try #require(definitions[message.name], "Kafka has no \(message.name)")
                 compare(message, of: schema, with: definition)
                 compared.insert(message.name)

@@ -35,7 +35,10 @@ struct WireVectorTests {
             counts[vector.kind, default: 0] += 1
             versions[vector.message, default: []].insert(vector.version)
         }
-        let own = ApiKey.allCases.filter(\.isOwn).flatMap { ["\($0.name)Request", "\($0.name)Response"] }
+        let own =
+            ApiKey.allCases.filter(\.isOwn).flatMap { ["\($0.name)Request", "\($0.name)Response"] } + [
+                "GroupKindKey", "GroupKindValue", "SharePartitionKey", "SharePartitionValue",
+            ]
         #expect(Set(versions.keys) == Set(Codec.all.keys).subtracting(own))
         for type in allMessages where !own.contains("\(type)") {
             #expect(versions[String(describing: type)] == Set(type.versions), "\(type)")

@@ -6,8 +6,8 @@ struct GroupCommand: ParsableCommand {
             commandName: "group",
             abstract: "List, describe and explain consumer groups, and move or delete their offsets",
             discussion: """
-                These commands support both protocols: groups whose members assign the partitions among themselves \
-                (classic), and groups whose broker assigns them (consumer, KIP-848).
+                These commands support all protocols: groups whose members assign the partitions among themselves \
+                (classic), and groups whose broker assigns them (consumer, share, streams).
                 """,
             examples: [
                 Example("list all groups", "martlet group list"),
@@ -20,7 +20,7 @@ struct GroupCommand: ParsableCommand {
             subcommands: [
                 GroupListCommand.self, GroupDescribeCommand.self, GroupExplainCommand.self,
                 GroupResetOffsetsCommand.self,
-                GroupDeleteCommand.self, GroupDeleteOffsetsCommand.self,
+                GroupRedriveCommand.self, GroupDeleteCommand.self, GroupDeleteOffsetsCommand.self,
             ], seeAlso: ["martlet consume", "martlet topic describe"])
     }
 }

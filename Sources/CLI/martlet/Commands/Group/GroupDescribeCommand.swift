@@ -70,13 +70,14 @@ extension GroupDescription {
 extension GroupReport {
     func text(_ style: Style) -> String {
         var head = [style.bold(description.name.printable), description.stateText, description.kind.rawValue]
-        if description.protocolType != "consumer", !description.protocolType.isEmpty {
+        if !["consumer", "", description.kind.rawValue].contains(description.protocolType) {
             head.append("protocol \(description.protocolType.printable)")
         }
         if let epoch = description.epoch { head.append("epoch \(epoch)") }
         if !description.assignor.isEmpty { head.append("assignor \(description.assignor.printable)") }
         head.append("coordinator \(description.coordinator)")
         var text = head.joined(separator: "  ") + "\n"
+        if description.kind == .share { return text + shareText }
         if !rows.isEmpty { text += table }
         for member in description.members where member.assignment.isEmpty {
             text += "  \(member.id.printable) (\(member.whereabouts)) has no partitions\n"

@@ -2,6 +2,7 @@ import ArgumentParsing
 import Bytes
 import CommandSession
 import KafkaClientCore
+import KafkaMessages
 import PlainText
 import RecordStreams
 import Runtime
@@ -42,6 +43,7 @@ struct ConsumeCommand: ParsableCommand {
                 Example("Avro, Protobuf and JSON Schema records, readable", "martlet consume orders --decode"),
                 Example("only what is committed", "martlet consume orders --isolation read_committed"),
                 Example("share the partitions with other members of a group", "martlet consume orders --group billing"),
+                Example("take one job from a queue", "martlet consume mails --share --group mailers --count 1"),
                 Example(
                     "only the records that the group has not read yet",
                     "martlet consume orders --group billing --from beginning --until-end"),
@@ -56,6 +58,10 @@ struct ConsumeCommand: ParsableCommand {
     var partition: [Int32]
     @Option(name: .long(short: "g"), valueName: "GROUP", kind: .group, help: "Read as a member of this consumer group.")
     var group: String?
+    @Flag(help: "The group is a share group. Its settings say where it begins, and whether it reads aborted records.")
+    var share = false
+    @Option(valueName: "TYPE", help: "How --share acknowledges the records that it has printed.")
+    var acknowledge: AcknowledgeArgument = .accept
     @Option(
         name: .long(short: "f"), valueName: "START",
         help: """
@@ -93,6 +99,7 @@ struct ConsumeCommand: ParsableCommand {
         if let negative = partition.first(where: { $0 < 0 }) {
             throw ValidationError("--partition \(negative) must be 0 or more")
         }
+        try validateSharing()
         if let group {
             if group.isEmpty { throw ValidationError("--group has no name") }
             if !partition.isEmpty {
@@ -116,7 +123,14 @@ struct ConsumeCommand: ParsableCommand {
             output.filter = filter
             session.findPartitions(of: topics, numbers: partition) { partitions in
                 guard let group else { return read(partitions, to: output, session) }
-                var membership = GroupConsumerConfiguration(group: group, topics: Set(partitions.map(\.topic)).sorted())
+                let names = Set(partitions.map(\.topic)).sorted()
+                if share {
+                    return ShareConsumeRun(
+                        session: session, group: group, topics: names, type: acknowledge.type, limit: count,
+                        output: output
+                    ).start()
+                }
+                var membership = GroupConsumerConfiguration(group: group, topics: names)
                 membership.start = (from ?? .end).position(nowMs: session.eventLoop.wallClockMs)
                 membership.fetching = configuration
                 membership.fetching.offsetReset = membership.start
@@ -130,6 +144,15 @@ struct ConsumeCommand: ParsableCommand {
                 "--where skipped \(counted(count, "value")) of malformed JSON; --grep looks into those")
         }
         if let failure = decoder?.failure ?? filter?.decoder?.failure { throw failure }
+    }
+
+    private func validateSharing() throws {
+        if acknowledge != .accept, !share { throw ValidationError("--acknowledge needs --share") }
+        if share, group == nil { throw ValidationError("--share needs --group") }
+        guard share, from != nil || untilEnd || isolation != .readUncommitted || !filters.isEmpty else { return }
+        throw ValidationError(
+            "--share excludes --from, --until-end, --isolation and filters",
+            hint: "Set the group's share.auto.offset.reset or share.isolation.level, and end with --count.")
     }
 
     private var isBounded: Bool { untilEnd || until != nil || last != nil }
@@ -160,4 +183,12 @@ enum IsolationArgument: String, CaseIterable, ExpressibleByArgument {
     case readUncommitted = "read_uncommitted"
 
     var level: IsolationLevel { self == .readCommitted ? .readCommitted : .readUncommitted }
+}
+
+enum AcknowledgeArgument: String, CaseIterable, ExpressibleByArgument {
+    case accept
+    case release
+    case reject
+
+    var type: AcknowledgeType { self == .accept ? .accept : self == .release ? .release : .reject }
 }

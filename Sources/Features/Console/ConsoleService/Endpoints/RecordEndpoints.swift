@@ -157,7 +157,7 @@ enum RecordEndpoints {
                 }
                 var (sample, count) = (RecordPage(limit: 10, bytes: pageBytes), 0)
                 let respond = call.then { (step: (count: Int, coverage: RecordSearch.Coverage)) in
-                    let more = JSON(members: ["count": .integer(step.count), "start": query.cursor(selection)])
+                    let more = JSON(members: ["count": .integer(step.count), "start": selection.cursor(call)])
                     call.respond(HTTPResponse(records: sample.records, more.merging(query.progress(step.coverage))))
                 }
                 guard isDryRun else {

@@ -12,7 +12,6 @@ struct RecordQuery {
     static let maximumPartitions = 1_024
     private static let maximumRecordBytes = 4 << 20
     private static let maximumHeaders = 10_000
-    private static let cursorLifetimeMs: Int64 = 24 * 3_600_000
 
     let partitions: PartitionSelection
     let isolationLevel: IsolationLevel
@@ -65,10 +64,7 @@ struct RecordQuery {
                 partitions, from: start ?? fallback, until: end, isolationLevel: isolationLevel, client: call.client,
                 completion: call.then(then))
         }
-        guard let signed = call.caller.signer.verify(cursor, for: .cursor, nowMs: call.nowMs),
-            let selection = RecordSelection.decode(signed.content, topic: partitions.topic)
-        else { throw Problem(.badRequest, "the cursor is not valid, or has expired") }
-        resume(selection, then: then)
+        resume(try RecordSelection(cursor: cursor, of: partitions.topic, call), then: then)
     }
 
     /// Checks that the topic of an earlier selection still exists.
@@ -105,13 +101,24 @@ struct RecordQuery {
         return text
     }
 
-    func cursor(_ selection: RecordSelection) -> JSON {
-        .string(call.caller.signer.sign(selection.encoded, for: .cursor, until: call.nowMs + Self.cursorLifetimeMs))
-    }
-
-    func nextCursor(_ rest: RecordSelection) -> JSON { rest.ranges.isEmpty ? .null : cursor(rest) }
+    func nextCursor(_ rest: RecordSelection) -> JSON { rest.ranges.isEmpty ? .null : rest.cursor(call) }
 
     func progress(_ coverage: RecordSearch.Coverage) -> JSON {
         JSON(members: ["cursor": nextCursor(coverage.rest), "coverage": coverage.json])
+    }
+}
+
+extension RecordSelection {
+    private static let cursorLifetimeMs: Int64 = 24 * 3_600_000
+
+    init(cursor: String, of topic: String, _ call: APICall) throws {
+        guard let signed = call.caller.signer.verify(cursor, for: .cursor, nowMs: call.nowMs),
+            let selection = RecordSelection.decode(signed.content, topic: topic)
+        else { throw Problem(.badRequest, "the cursor is not valid, or has expired") }
+        self = selection
+    }
+
+    func cursor(_ call: APICall) -> JSON {
+        .string(call.caller.signer.sign(encoded, for: .cursor, until: call.nowMs + Self.cursorLifetimeMs))
     }
 }

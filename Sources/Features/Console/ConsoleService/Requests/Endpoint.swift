@@ -11,14 +11,16 @@ struct Endpoint: Sendable {
         case produce
         case read
         case stream
+        case take
+        case acknowledge
 
-        var usesSchemas: Bool { self != .login && self != .administration }
+        var usesSchemas: Bool { ![.login, .administration, .acknowledge].contains(self) }
 
         /// The right to the topic of the path that is checked before anything else is done.
         var right: AclOperation? {
             switch self {
             case .produce: .write
-            case .read, .stream: .read
+            case .read, .stream, .take, .acknowledge: .read
             case .login, .administration, .schemas: nil
             }
         }
@@ -27,6 +29,7 @@ struct Endpoint: Sendable {
     static var all: [Endpoint] {
         [
             SessionEndpoints.all, ClusterEndpoints.all, TopicEndpoints.all, RecordEndpoints.all, GroupEndpoints.all,
+            QueueEndpoints.all,
             SchemaEndpoints.all, AccessEndpoints.all,
         ].flatMap(\.self)
     }

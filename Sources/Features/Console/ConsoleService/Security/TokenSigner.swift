@@ -8,6 +8,7 @@ struct TokenSigner: Sendable, Equatable {
     enum Purpose: String {
         case session = "session."
         case cursor = "cursor."
+        case receipt = "job."
         case impersonation = "user."
     }
 

@@ -10,7 +10,7 @@ final class ConsoleWorker {
         case general = "console"
         case reading = "console-read"
 
-        init(_ kind: Endpoint.Kind) { self = kind == .read || kind == .stream ? .reading : .general }
+        init(_ kind: Endpoint.Kind) { self = [.read, .stream, .take].contains(kind) ? .reading : .general }
     }
 
     struct Job: Sendable {
@@ -65,7 +65,8 @@ final class ConsoleWorker {
 
     private func pool(for kind: Endpoint.Kind) -> ClientPool {
         if let known = pools[kind] { return known }
-        let capacity = min(kind == .stream ? 64 : kind == .produce ? 32 : 8, max(connectionLimit / 8, 2))
+        let capacity = min(
+            [.stream: 64, .take: 128, .produce: 32, .acknowledge: 32][kind] ?? 8, max(connectionLimit / 8, 2))
         let pool = ClientPool(self, capacity: capacity, queueLimit: kind == .stream ? 0 : connectionLimit / 4)
         pools[kind] = pool
         return pool

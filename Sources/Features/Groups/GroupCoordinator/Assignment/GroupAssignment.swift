@@ -33,7 +33,7 @@ struct GroupAssignment: Sendable, Equatable {
     private(set) var targetTime: Int64 = 0
     /// By member id.
     var targets: PersistentMap<Name, PartitionSet> = [:]
-    /// The member that holds each partition, also if the member has to give it up.
+    /// The member that holds each partition, also if the member has to give it up. Without meaning for what several may hold.
     private(set) var holders: PersistentMap<TopicIDPartition, Name> = [:]
     private var memberCount = 0
     /// How many members have their target.
@@ -83,17 +83,17 @@ struct GroupAssignment: Sendable, Equatable {
     /// `ReconciliationGoal` explains the parameters.
     func step(
         of id: Name, from current: CurrentAssignment, owned: PartitionSet?, subscriptionChanged: Bool,
-        reads: @escaping (UUID) -> Bool
+        reads: @escaping (UUID) -> Bool, isFree: @autoclosure () -> (TopicIDPartition) -> Bool
     ) -> CurrentAssignment? {
         guard subscriptionChanged || !current.isReconciled(to: targetEpoch) else { return nil }
         let goal = ReconciliationGoal(
             epoch: targetEpoch, target: targets[id] ?? [:], reads: reads, subscriptionChanged: subscriptionChanged,
-            owned: owned, isFree: { isFree($0, for: id) })
+            owned: owned, isFree: isFree())
         let next = current.next(toward: goal)
         return next == current ? nil : next
     }
 
-    private func isFree(_ partition: TopicIDPartition, for member: Name) -> Bool {
+    func isFree(_ partition: TopicIDPartition, for member: Name) -> Bool {
         guard let holder = holders[partition] else { return true }
         return holder == member
     }

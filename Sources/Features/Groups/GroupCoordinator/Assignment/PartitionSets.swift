@@ -7,9 +7,11 @@ typealias PartitionSet = [UUID: Set<Int32>]
 typealias DatedPartitions = [UUID: [Int32: Int32]]
 
 /// One partition of a topic that is known by its id.
-struct TopicIDPartition: Hashable, Sendable {
-    var topic: UUID
-    var partition: Int32
+public struct TopicIDPartition: Hashable, Sendable {
+    public var topic: UUID
+    public var partition: Int32
+
+    public init(topic: UUID, partition: Int32) { (self.topic, self.partition) = (topic, partition) }
 }
 
 extension [UUID: Set<Int32>] {

@@ -17,14 +17,14 @@ struct PatternResolver {
     static let matchesPerHeartbeat = 1_000
 
     /// Checks that a pattern that is new to the group is a valid regular expression.
-    func check(of change: MemberChange, in group: ConsumerGroup) throws(ConsumerRefusal) {
+    func check(of change: MemberChange, in group: ModernGroup) throws(MemberRefusal) {
         guard change.patternChanged, let pattern = change.after.metadata.pattern,
             !group.usedPatterns.contains(pattern)
         else { return }
         do {
             _ = try compiler.compile(pattern.text)
         } catch {
-            throw ConsumerRefusal(
+            throw MemberRefusal(
                 .invalidRegularExpression,
                 "SubscribedTopicRegex `\(pattern)` is not a valid regular expression: \(error.reason).")
         }
@@ -35,13 +35,13 @@ struct PatternResolver {
         _ change: MemberChange, _ name: Name, _ client: GroupClient, _ effects: inout Effects<GroupMachine>
     ) {
         dropUnused(name, &effects)
-        if let pattern = change.after.metadata.pattern, store.consumer(name).patterns[pattern] == nil {
+        if let pattern = change.after.metadata.pattern, store.modern(name).patterns[pattern] == nil {
             resolve(pattern, name, client, &effects)
         }
     }
 
     func dropUnused(_ name: Name, _ effects: inout Effects<GroupMachine>) {
-        let group = store.consumer(name)
+        let group = store.modern(name)
         guard !group.patterns.isEmpty else { return }
         for pattern in Set(group.patterns.keys).subtracting(group.usedPatterns).sorted() {
             store.write(.consumerPattern(name, pattern: pattern, nil), &effects)
@@ -51,7 +51,7 @@ struct PatternResolver {
     /// Evaluates the patterns of a group again if topics were created or deleted, and after `patternRefreshInterval` in
     /// any case. Many patterns are spread over the next heartbeats: each pattern has a member that sends them.
     func refresh(_ name: Name, _ client: GroupClient, _ effects: inout Effects<GroupMachine>) {
-        let group = store.consumer(name)
+        let group = store.modern(name)
         var due = store.duePatterns.removeValue(forKey: name) ?? duePatterns(of: group, effects.now)[...]
         guard !due.isEmpty else { return }
         var left = max(Self.matchesPerHeartbeat / (store.image.topics.count + 100), 1)
@@ -63,7 +63,7 @@ struct PatternResolver {
         if !due.isEmpty { store.duePatterns[name] = due }
     }
 
-    private func duePatterns(of group: ConsumerGroup, _ now: CoordinatorTime) -> [Name] {
+    private func duePatterns(of group: ModernGroup, _ now: CoordinatorTime) -> [Name] {
         guard !group.patterns.isEmpty else { return [] }
         let resolved = group.patterns.values
         let last = resolved.map(\.time).max() ?? 0
@@ -87,7 +87,7 @@ struct PatternResolver {
         value.version = store.image.position.offset
         value.timestamp = effects.now.wall
         // The group may read other topics now, although the metadata has not changed.
-        if store.consumer(name).patterns[pattern]?.topics != Set(value.topics.map { Name($0) }) {
+        if store.modern(name).patterns[pattern]?.topics != Set(value.topics.map { Name($0) }) {
             store.topics.invalidate(name)
         }
         store.write(.consumerPattern(name, pattern: pattern, value), &effects)

@@ -60,10 +60,11 @@ struct OffsetManager {
     private func mayCommit(
         _ partition: OffsetCommitRequest.OffsetCommitRequestPartition,
         of topic: OffsetCommitRequest.OffsetCommitRequestTopic, in request: OffsetCommitRequest,
-        by late: ConsumerMember
+        by late: ModernMember
     ) -> Bool {
         let id = topic.topicId.isZero ? store.image.topics.id(of: topic.name) ?? .zero : topic.topicId
-        let given = late.epoch(of: TopicIDPartition(topic: id, partition: partition.partitionIndex))
+        let assigned = store.modernIfAny(request.group)?.topology?.activeTasks(reading: topic.name) ?? id
+        let given = late.epoch(of: TopicIDPartition(topic: assigned, partition: partition.partitionIndex))
         return given.map { $0 <= request.generationIdOrMemberEpoch } ?? false
     }
 
@@ -159,7 +160,7 @@ struct OffsetManager {
     ) {
         var response = OffsetDeleteResponse()
         let name = Name(request.groupId)
-        guard let group = store.groups[name] else {
+        guard let group = store.groups[name], group.kind != .share else {
             response.errorCode = ErrorCode.groupIdNotFound.rawValue
             return effects.reply(token, .deleteOffsets(response))
         }
@@ -220,7 +221,7 @@ struct OffsetManager {
     func expireOffsets(_ effects: inout Effects<GroupMachine>) {
         effects.schedule(.offsetExpiry, after: store.rules.offsetExpiryInterval)
         let inTransactions = Set(store.offsets.pending.keys.map(\.group))
-        for (name, group) in store.groups.current {
+        for (name, group) in store.groups.current where !store.rules.redriveGroups.contains(name) {
             for (topic, partitions) in store.offsets.groups[name] ?? [:] {
                 if group.isSubscribed(to: topic), !group.isEmpty { continue }
                 for (partition, offset) in partitions where isExpired(offset, of: group, at: effects.now.wall) {
@@ -232,7 +233,9 @@ struct OffsetManager {
                 }
             }
             effects.separate()
-            if group.isEmpty, !store.offsets.has(name), !inTransactions.contains(name), isDisposable(group) {
+            if group.isEmpty, !store.offsets.has(name), store.shares.groups[name] == nil,
+                !inTransactions.contains(name), isDisposable(group)
+            {
                 store.remove(name, group, &effects)
             }
         }
@@ -249,7 +252,7 @@ struct OffsetManager {
     private func isDisposable(_ group: Group) -> Bool {
         switch group {
         case .classic(let group): group.pendingMembers.isEmpty
-        case .consumer: true
+        case .modern: true
         }
     }
 }
@@ -274,7 +277,7 @@ extension Group {
                 return max(group.stateTimestamp ?? offset.commitTimestamp, offset.commitTimestamp)
             }
             return group.protocolType == "consumer" && group.state == .stable ? offset.commitTimestamp : nil
-        case .consumer: return offset.commitTimestamp
+        case .modern: return offset.commitTimestamp
         }
     }
 }

@@ -19,7 +19,7 @@ enum ConsumerGroupHeartbeatHandler {
             ConsumerGroupHeartbeatRequest.self, maximumElements: limits.partitions + limits.topics)
         let denial =
             context.denial(.read, .group(body.groupId))
-            ?? body.subscribedTopicNames?.compactMap { context.denial(.describe, .topic($0)) }.first
+            ?? context.denial(ofTopics: body.subscribedTopicNames ?? [])
         if let denial { return context.respond(ConsumerGroupHeartbeatResponse(denial)) }
         let respond: (ConsumerGroupHeartbeatResponse) -> Void = context.respondLater()
         let client = context.client

@@ -1,6 +1,7 @@
 import Authorization
 import BrokerCore
 import Bytes
+import Controller
 import Coordination
 import GroupCoordinator
 import KafkaMessages
@@ -74,5 +75,44 @@ extension Result where Success == GroupReply, Failure == CoordinatorFailure {
             return part
         case .failure(let failure): return failed(failure.errorCode)
         }
+    }
+}
+
+/// A group in the response of ConsumerGroupDescribe, ShareGroupDescribe or StreamsGroupDescribe.
+protocol ModernGroupDescription: Outcome {
+    /// nil for the reply to another command.
+    init?(_ reply: GroupReply)
+    var groupId: String { get set }
+    var authorizedOperations: Int32 { get set }
+    /// The topics that a client has to be allowed to see.
+    var topics: [String] { get }
+}
+
+extension RequestContext {
+    func describe<Response: KafkaResponse, Row: ModernGroupDescription>(
+        _ groups: [String], via manager: GroupManager, _ command: (String) -> GroupOperation, withOperations: Bool,
+        messages: [ErrorCode: String] = [:],
+        into rows: WritableKeyPath<Response, [Row]>
+    ) {
+        respond(via: manager, groups: groups.withFewRepeats.map { ($0, command($0)) }, needs: .describe) {
+            (reply) -> Row? in
+            guard var row = Row(reply) else { return nil }
+            if let denial = denial(ofTopics: Set(row.topics)) { return Row(denial) { $0.groupId = row.groupId } }
+            if withOperations, row.errorCode == 0 {
+                row.authorizedOperations = access.operations(on: .group(row.groupId))
+            }
+            return row
+        } failed: { group, error in
+            Row(nil) { ($0.groupId, $0.errorCode, $0.errorMessage) = (group, error.rawValue, messages[error]) }
+        } response: {
+            var response = Response()
+            response[keyPath: rows] = $0
+            return response
+        }
+    }
+
+    /// nil if the client may describe all of them.
+    func denial(ofTopics topics: some Sequence<String>) -> ControllerError? {
+        topics.compactMap { denial(.describe, .topic($0)) }.first
     }
 }

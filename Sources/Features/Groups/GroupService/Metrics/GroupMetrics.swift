@@ -35,12 +35,14 @@ struct GroupMetrics: Sendable {
         }
         let newer = "kafka_server_group_coordinator_metrics"
         writer.begin("\(newer)_group_count", .gauge, "Groups by protocol.")
-        for (name, groups) in [("classic", counts.classic), ("consumer", counts.consumer)] {
+        for (name, groups) in [("classic", counts.classic)]
+            + GroupKind.allCases.map({ ($0.rawValue, counts.modern[$0] ?? [:]) })
+        {
             writer.sample(groups.values.reduce(0, +), [Dimension("protocol", name)])
         }
         writer.begin("\(newer)_consumer_group_count", .gauge, "Groups of the consumer protocol by state.")
         for state in ["Empty", "Assigning", "Reconciling", "Stable", "Dead"] {
-            writer.sample(counts.consumer[state] ?? 0, [Dimension("state", state.lowercased())])
+            writer.sample(counts.modern[.consumer]?[state] ?? 0, [Dimension("state", state.lowercased())])
         }
         writer.begin(
             "martlet_groups_without_series", .gauge, "Groups whose members and offsets have no series of their own.")

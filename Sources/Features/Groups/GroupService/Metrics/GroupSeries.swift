@@ -87,11 +87,11 @@ struct GroupSeries {
 }
 
 extension GroupCounts {
-    var groups: Int { classic.values.reduce(0, +) + consumer.values.reduce(0, +) }
+    var groups: Int { classic.values.reduce(0, +) + modern.values.flatMap(\.values).reduce(0, +) }
 
     mutating func add(_ other: GroupCounts) {
         classic.merge(other.classic, uniquingKeysWith: +)
-        consumer.merge(other.consumer, uniquingKeysWith: +)
+        modern.merge(other.modern) { $0.merging($1, uniquingKeysWith: +) }
         offsets += other.offsets
     }
 }

@@ -62,13 +62,13 @@ import Testing
 
     @Test func aBrokerMayNotServeTheProtocolAtAll() throws {
         var rules = GroupRules()
-        rules.servesConsumerProtocol = false
+        rules.kinds.remove(.consumer)
         expectRefusal(try ConsumerClient(GroupBench(rules: rules), "m").join(["t"]), .unsupportedVersion, nil)
     }
 
     @Test func aGroupMayBeFull() throws {
         var rules = GroupRules()
-        rules.maximumConsumerSize = 1
+        rules.maximumSizes[.consumer] = 1
         let bench = GroupBench(rules: rules)
         let one = ConsumerClient(bench, "one")
         try one.join(["t"])

@@ -176,18 +176,18 @@ final class GroupBench {
         let other = reloaded.store.groups.current
         for (name, group) in machine.store.groups.current {
             switch (group, other[name]) {
-            case (.consumer(let here), .consumer(let there)?): #expect(here == there, "group \(name)")
-            case (.consumer, _): Issue.record("the log has no consumer group \(name)")
+            case (.modern(let here), .modern(let there)?): #expect(here == there, "group \(name)")
+            case (.modern, _): Issue.record("the log has no consumer group \(name)")
             case (.classic(let here), .classic(let there)?) where here.state == .stable:
                 #expect(here.stored == there.stored, "group \(name)")
             case (.classic(let here), nil) where here.state == .stable:
                 Issue.record("the log has no classic group \(name)")
-            case (.classic, .consumer?): Issue.record("the log still has the consumer group \(name)")
+            case (.classic, .modern?): Issue.record("the log still has the consumer group \(name)")
             case (.classic, _): break
             }
         }
         for (name, group) in other where machine.store.groups[name] == nil {
-            if case .consumer = group { Issue.record("the log still has the group \(name)") }
+            if case .modern = group { Issue.record("the log still has the group \(name)") }
         }
     }
 
@@ -203,7 +203,7 @@ final class GroupBench {
                 for id in group.pendingMembers { expect(.classicMember(name, member: id)) }
                 if group.state == .preparing { expect(.classicJoin(name)) }
                 if group.isAwaitingSync { expect(.classicSync(name)) }
-            case .consumer(let group):
+            case .modern(let group):
                 for member in group.members.values {
                     expect(.consumerSession(name, member: member.id))
                     if !member.isClassic, member.current.state == .unrevoked {
@@ -220,7 +220,7 @@ final class GroupBench {
         for group in machine.store.groups.current.values {
             switch group {
             case .classic(let group): counts.classic[group.state.name, default: 0] += 1
-            case .consumer(let group): counts.consumer[group.walkedState.name, default: 0] += 1
+            case .modern(let group): counts.modern[group.kind, default: [:]][group.walkedState.name, default: 0] += 1
             }
         }
         #expect(machine.counts == counts)
@@ -268,8 +268,8 @@ final class GroupBench {
 
     // MARK: Looking
 
-    func group(_ name: String) -> ConsumerGroup? {
-        if case .consumer(let group) = machine.store.groups[Name(name)] { group } else { nil }
+    func group(_ name: String) -> ModernGroup? {
+        if case .modern(let group) = machine.store.groups[Name(name)] { group } else { nil }
     }
 
     func classicGroup(_ name: String) -> ClassicGroup? {
@@ -331,7 +331,7 @@ extension ClassicGroup {
     }
 }
 
-extension ConsumerGroup {
+extension ModernGroup {
     /// The state of the group, computed from all members.
     fileprivate var walkedState: GroupAssignment.State {
         if members.isEmpty { return .empty }

@@ -136,7 +136,7 @@ import Testing
         try refusal(malformed, "the embedded consumer protocol is malformed")
 
         var rules = GroupRules()
-        rules.maximumConsumerSize = 0
+        rules.maximumSizes[.consumer] = 0
         rules.initialRebalanceDelay = 0
         let small = GroupBench(rules: rules)
         _ = try classicMember(small)
@@ -222,7 +222,7 @@ import Testing
 
     @Test func aFullGroupTakesNoClassicMember() throws {
         var rules = GroupRules()
-        rules.maximumConsumerSize = 1
+        rules.maximumSizes[.consumer] = 1
         let bench = GroupBench(rules: rules)
         try ConsumerClient(bench, "new").join(["t"])
         #expect(try ClassicClient(bench, ["t"]).join()?.errorCode == ErrorCode.groupMaxSizeReached.rawValue)

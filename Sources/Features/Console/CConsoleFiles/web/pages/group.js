@@ -8,6 +8,7 @@ import { column, localList, numeric, prose, shortTable, sortable, table } from "
 import { lagHistory, lagTrend, recordLag } from "../trend.js";
 import { button, detailHeader, empty, link, muted, part, right, section, stateBadge, stats, tabs } from "../widgets.js";
 import { deleteGroup, resetGroup } from "./group-changes.js";
+import { queue } from "./queue.js";
 
 const CLIENT = column("Client", "client", (client, { host }) => [client ?? format.NONE, host && muted(` · ${host}`)]);
 
@@ -53,7 +54,7 @@ export function groupPage(signal, group) {
   return [
     detailHeader("groups", group,
       button("Reset offsets", () => resetGroup(group, topics())), button("Delete", () => deleteGroup(group))),
-    part(signal, poll, summary, needs),
+    part(signal, poll, data => [summary(data), data.type === "share" && queue(data)], needs),
     chart(signal, poll, {
       title: "Lag", series: { Records: "lag" }, unit: format.number, samples: () => lagHistory(group),
       placeholder: "The trend appears while this page is open.",

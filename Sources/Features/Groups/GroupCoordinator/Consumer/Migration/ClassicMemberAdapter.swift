@@ -10,18 +10,18 @@ import Metadata
 struct ClassicMemberAdapter {
     let store: GroupStore
     let history: GroupEventRecorder
-    let reconciler: ConsumerReconciler
+    let reconciler: ModernReconciler
     let migration: GroupMigration
-    let membership: ConsumerMembership
+    let membership: ModernMembership
 
     // MARK: Join
 
     func join(
-        _ group: ConsumerGroup, _ request: JoinGroupRequest, _ client: GroupClient, _ token: ReplyToken,
+        _ group: ModernGroup, _ request: JoinGroupRequest, _ client: GroupClient, _ token: ReplyToken,
         _ effects: inout Effects<GroupMachine>
     ) {
         let id = request.member.isEmpty ? Name(effects.makeID().description) : request.member
-        do throws(ConsumerRefusal) {
+        do throws(MemberRefusal) {
             let subscription = try check(request, id, group)
             guard client.version < 4 || !request.memberId.isEmpty || request.groupInstanceId != nil else {
                 return effects.reply(token, .joinGroup(.refusal(.memberIdRequired, member: id, client.version)))
@@ -47,23 +47,23 @@ struct ClassicMemberAdapter {
     }
 
     private func check(
-        _ request: JoinGroupRequest, _ id: Name, _ group: ConsumerGroup
-    ) throws(ConsumerRefusal) -> ClassicSubscription {
+        _ request: JoinGroupRequest, _ id: Name, _ group: ModernGroup
+    ) throws(MemberRefusal) -> ClassicSubscription {
         guard store.rules.migration != .disabled else {
-            throw ConsumerRefusal(.inconsistentGroupProtocol, "the group migration is disabled")
+            throw MemberRefusal(.inconsistentGroupProtocol, "the group migration is disabled")
         }
         try membership.checkCapacity(group, for: id)
         guard group.accepts(Name(request.protocolType), request.classicProtocols),
             let subscription = request.classicProtocols.first.flatMap({ ClassicSubscription($0.metadata) })
-        else { throw ConsumerRefusal(.inconsistentGroupProtocol, "the member's protocols are not supported") }
+        else { throw MemberRefusal(.inconsistentGroupProtocol, "the member's protocols are not supported") }
         return subscription
     }
 
     private func find(
-        _ id: Name, _ request: JoinGroupRequest, in group: ConsumerGroup
-    ) throws(ConsumerRefusal) -> MemberChange {
+        _ id: Name, _ request: JoinGroupRequest, in group: ModernGroup
+    ) throws(MemberRefusal) -> MemberChange {
         guard let instance = request.instance else {
-            let member = group.members[id] ?? ConsumerMember(id: id)
+            let member = group.members[id] ?? ModernMember(id: id)
             return MemberChange(before: member, after: member)
         }
         if request.memberId.isEmpty { return try group.claim(instance, for: id, classic: true) }
@@ -76,7 +76,7 @@ struct ClassicMemberAdapter {
     ) {
         var response = JoinGroupResponse()
         response.memberId = id.text
-        response.generationId = store.consumer(request.group).members[id]?.current.epoch ?? -1
+        response.generationId = store.modern(request.group).members[id]?.current.epoch ?? -1
         response.protocolType = "consumer"
         response.protocolName = request.protocols.first?.name
         effects.reply(token, .joinGroup(response))
@@ -100,18 +100,18 @@ struct ClassicMemberAdapter {
         from epoch: Int32, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
     ) {
         let name = request.group
-        let isStale = store.consumer(name).assignment.isTargetStale
+        let isStale = store.modern(name).assignment.isTargetStale
         if !isStale { reconciler.reconcile(name, id, owned, subscriptionChanged, &effects) }
         joined(id, request, token, &effects)
         migration.downgrade(
-            name, generation: epoch, without: [], rebalances: store.consumer(name).state != .stable,
+            name, generation: epoch, without: [], rebalances: store.modern(name).state != .stable,
             because: "its last member of the consumer protocol goes on with the classic one", &effects)
     }
 
     // MARK: Sync and heartbeat
 
     func sync(
-        _ group: ConsumerGroup, _ request: SyncGroupRequest, _ client: GroupClient, _ token: ReplyToken,
+        _ group: ModernGroup, _ request: SyncGroupRequest, _ client: GroupClient, _ token: ReplyToken,
         _ effects: inout Effects<GroupMachine>
     ) {
         guard let (member, classic) = group.classicMember(request.member, request.instance) else {
@@ -145,7 +145,7 @@ struct ClassicMemberAdapter {
     }
 
     func heartbeat(
-        _ group: ConsumerGroup, _ request: HeartbeatRequest, _ client: GroupClient, _ token: ReplyToken,
+        _ group: ModernGroup, _ request: HeartbeatRequest, _ client: GroupClient, _ token: ReplyToken,
         _ effects: inout Effects<GroupMachine>
     ) {
         var response = HeartbeatResponse()
@@ -169,7 +169,7 @@ struct ClassicMemberAdapter {
     /// Sets the deadline by which a member that is told to join must do so. Telling it again does not prolong the
     /// deadline.
     private func awaitJoin(
-        _ member: ConsumerMember, _ name: Name, _ effects: inout Effects<GroupMachine>
+        _ member: ModernMember, _ name: Name, _ effects: inout Effects<GroupMachine>
     ) {
         guard !store.awaited.contains(.consumerRebalance(name, member: member.id)) else { return }
         expectRequest(member.id, name, for: Int64(member.metadata.rebalanceTimeout), &effects)
@@ -186,14 +186,14 @@ struct ClassicMemberAdapter {
     // MARK: Leave
 
     func leave(
-        _ group: ConsumerGroup, _ request: LeaveGroupRequest, _ client: GroupClient, _ token: ReplyToken,
+        _ group: ModernGroup, _ request: LeaveGroupRequest, _ client: GroupClient, _ token: ReplyToken,
         _ effects: inout Effects<GroupMachine>
     ) {
         var response = LeaveGroupResponse()
         var leaving: Set<Name> = []
         var reason: String?
         for identity in request.leaving(client.version) {
-            do throws(ConsumerRefusal) {
+            do throws(MemberRefusal) {
                 leaving.insert(try group.leaving(identity, of: request.group).id)
                 reason = reason ?? identity.reason
                 response.members.append(identity.left(.none))
@@ -206,7 +206,7 @@ struct ClassicMemberAdapter {
     }
 }
 
-extension ConsumerGroup {
+extension ModernGroup {
     /// Whether a member with these protocols can join the other members of the classic protocol.
     func accepts(_ type: Name, _ protocols: [ClassicProtocol]) -> Bool {
         guard type == "consumer" else { return false }
@@ -220,7 +220,7 @@ extension ConsumerGroup {
 
     fileprivate func classicMember(
         _ id: Name, _ instance: Name?
-    ) -> (member: ConsumerMember, classic: ConsumerMember.ClassicSide)? {
+    ) -> (member: ModernMember, classic: ModernMember.ClassicSide)? {
         guard let member = instance.map({ staticMember($0) }) ?? members[id], member.id == id else { return nil }
         return member.metadata.classic.map { (member, $0) }
     }
@@ -232,7 +232,7 @@ extension ConsumerGroup {
     }
 
     /// Whether a member of the classic protocol has to join again, to give up partitions or to get new ones.
-    fileprivate func needsJoin(of member: ConsumerMember) -> Bool {
+    fileprivate func needsJoin(of member: ModernMember) -> Bool {
         if member.current.epoch < assignment.targetEpoch { return true }
         switch member.current.state {
         case .unrevoked: return true
@@ -243,7 +243,7 @@ extension ConsumerGroup {
 
     fileprivate func leaving(
         _ identity: LeaveGroupRequest.MemberIdentity, of name: Name
-    ) throws(ConsumerRefusal) -> ConsumerMember {
+    ) throws(MemberRefusal) -> ModernMember {
         if let instance = identity.instance {
             return try member(
                 identity.member.isEmpty ? instances[instance] ?? "" : identity.member, as: instance)

@@ -15,19 +15,19 @@ struct GroupMigration {
     // MARK: Upgrade
 
     /// Returns the consumer group that a classic group would become. Throws if the group cannot change its protocol.
-    func upgraded(_ classic: ClassicGroup, _ name: Name) throws(ConsumerRefusal) -> ConsumerGroup {
-        func refusal(_ reason: String) -> ConsumerRefusal {
-            ConsumerRefusal(
+    func upgraded(_ classic: ClassicGroup, _ name: Name) throws(MemberRefusal) -> ModernGroup {
+        func refusal(_ reason: String) -> MemberRefusal {
+            MemberRefusal(
                 .groupIdNotFound, "Cannot upgrade classic group \(name) to consumer group because \(reason).")
         }
         guard store.rules.migration.upgrades else { throw refusal("online upgrade is disabled") }
         guard classic.protocolType == "consumer" else {
             throw refusal("the group does not use the consumer embedded protocol")
         }
-        guard classic.members.count <= store.rules.maximumConsumerSize else {
+        guard classic.members.count <= store.rules.maximumSize(of: .consumer) else {
             throw refusal("the group size exceeds the consumer group maximum size")
         }
-        var members: [ConsumerMember] = []
+        var members: [ModernMember] = []
         for member in classic.orderedMembers {
             do throws(ClassicAssignment.Problem) {
                 members.append(try upgraded(member, of: classic))
@@ -41,16 +41,16 @@ struct GroupMigration {
                 }
             }
         }
-        return ConsumerGroup(epoch: classic.generation, metadataHash: 0, members: members)
+        return ModernGroup(epoch: classic.generation, metadataHash: 0, members: members)
     }
 
     private func upgraded(_ member: ClassicMember, of classic: ClassicGroup) throws(ClassicAssignment.Problem)
-        -> ConsumerMember
+        -> ModernMember
     {
         let metadata = classic.protocolName.flatMap(member.metadata(for:)) ?? member.protocols.first?.metadata ?? []
         guard let subscription = ClassicSubscription(metadata) else { throw .malformed }
         let assigned = try ClassicAssignment.read(member.assignment, store.image.topics)
-        var upgraded = ConsumerMember(id: member.id)
+        var upgraded = ModernMember(id: member.id)
         upgraded.metadata.instanceID = member.instanceID
         upgraded.metadata.rackID = subscription.rackID.map { Name($0) }
         upgraded.metadata.clientID = Name(member.clientID)
@@ -70,7 +70,7 @@ struct GroupMigration {
     /// Replaces a classic group by a consumer group. The deadlines of the classic group stay set: they have no effect,
     /// unless the write fails and the classic group returns.
     func convert(
-        _ name: Name, _ classic: ClassicGroup, to group: ConsumerGroup, _ effects: inout Effects<GroupMachine>
+        _ name: Name, _ classic: ClassicGroup, to group: ModernGroup, _ effects: inout Effects<GroupMachine>
     ) {
         classic.release(.rebalanceInProgress, &effects)
         store.write(.classicGroup(name, nil), &effects)
@@ -92,7 +92,7 @@ struct GroupMigration {
         for member in members {
             store.write(.consumerCurrent(name, member: member.id, member.current.value), &effects)
             effects.schedule(
-                .consumerSession(name, member: member.id), after: store.rules.sessionTimeout(of: member, in: name))
+                .consumerSession(name, member: member.id), after: store.sessionTimeout(of: member, in: name))
         }
         history.note(
             .converted, nil, "from classic: a member of the consumer protocol joins", of: name, effects.now)
@@ -102,14 +102,14 @@ struct GroupMigration {
 
     /// Whether the group becomes a classic one when these members leave: all others use the classic protocol, and the
     /// rules allow it.
-    func downgradesWithout(_ ids: Set<Name>, _ group: ConsumerGroup) -> Bool {
+    func downgradesWithout(_ ids: Set<Name>, _ group: ModernGroup) -> Bool {
         let count = group.members.count - ids.count
         return count > 0 && count <= store.rules.maximumSize && store.rules.migration.downgrades
             && group.members.allSatisfy { id, member in member.isClassic || ids.contains(id) }
     }
 
     /// Whether the group becomes a classic one when a member of the classic protocol takes over this instance id.
-    func downgrades(byTakingOver instance: Name, in group: ConsumerGroup) -> Bool {
+    func downgrades(byTakingOver instance: Name, in group: ModernGroup) -> Bool {
         guard let holder = group.staticMember(instance), !holder.isClassic else { return false }
         return group.members.values.allSatisfy { $0.isClassic || $0.id == holder.id }
             && group.members.count <= store.rules.maximumSize && store.rules.migration.downgrades
@@ -122,7 +122,7 @@ struct GroupMigration {
         _ name: Name, generation: Int32, without ids: Set<Name>, rebalances: Bool, because reason: String,
         _ effects: inout Effects<GroupMachine>
     ) {
-        let group = store.consumer(name)
+        let group = store.modern(name)
         let members = group.orderedMembers.filter { !ids.contains($0.id) }.compactMap { member in
             member.metadata.classic.map { classic in
                 var assignment = group.assignment.targets[member.id] ?? [:]
@@ -133,7 +133,7 @@ struct GroupMigration {
                         assignment, for: classic.protocols.first?.metadata ?? [], store.image.topics))
             }
         }
-        store.removeConsumer(name, group, &effects)
+        store.removeModern(name, group, &effects)
         let classic = ClassicGroup(generation: generation, members: members, at: effects.now.wall)
         store.groups.set(name, .classic(classic), in: effects.version)
         effects.write(.classicGroup(name, classic.record(at: effects.now.wall)))
@@ -144,9 +144,9 @@ struct GroupMigration {
 
     /// Turns a consumer group without members into a classic one. The group's history does not mention it.
     func convertEmptyToClassic(
-        _ name: Name, _ group: ConsumerGroup, _ effects: inout Effects<GroupMachine>
+        _ name: Name, _ group: ModernGroup, _ effects: inout Effects<GroupMachine>
     ) -> ClassicGroup {
-        store.removeConsumer(name, group, &effects)
+        store.removeModern(name, group, &effects)
         let classic = ClassicGroup()
         store.groups.set(name, .classic(classic), in: effects.version)
         return classic
@@ -154,7 +154,7 @@ struct GroupMigration {
 }
 
 extension ClassicMember {
-    init(_ member: ConsumerMember, _ classic: ConsumerMember.ClassicSide, assignment: [UInt8]) {
+    init(_ member: ModernMember, _ classic: ModernMember.ClassicSide, assignment: [UInt8]) {
         id = member.id
         instanceID = member.metadata.instanceID
         clientID = member.metadata.clientID.text

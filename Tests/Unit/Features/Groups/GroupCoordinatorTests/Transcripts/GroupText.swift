@@ -76,6 +76,8 @@ enum GroupText {
         case .explainGroup(let explanation): described(explanation)
         case .consumerGroupHeartbeat(let response): described(response.errorCode, response)
         case .describeConsumerGroup(let row): described(row.errorCode, row)
+        case .shareGroupHeartbeat, .streamsGroupHeartbeat, .shareState, .describeShareGroup, .describeStreamsGroup:
+            preconditionFailure("no transcript has such a request")
         }
     }
 
@@ -120,6 +122,8 @@ enum GroupText {
             stored("offset \(key.group.isEmpty ? "\"\"" : key.group) \(key.topic)/\(key.partition)", value)
         case .classicGroup(let group, let value): stored("group \(group)", value)
         case .consumerGroup(let group, let value): stored("consumer-group \(group)", value)
+        case .kind(let group, let value): stored("kind \(group)", value)
+        case .sharePartition(let group, let partition, let value): stored("share \(group) \(partition)", value)
         case .consumerPartitions(let group): TranscriptRecord("consumer-partitions \(group)", nil)
         case .consumerMember(let group, let member, let value): stored("member \(group)/\(member)", value)
         case .consumerTarget(let group, let value): stored("target \(group)", value)

@@ -107,9 +107,9 @@ struct GroupTranscripts: TranscriptAdapter {
         rules.initialRebalanceDelay = try line.number("group.initial.rebalance.delay.ms", rules.initialRebalanceDelay)
         rules.offsetRetention = try line.number("offsets.retention.minutes", rules.offsetRetention / 60_000) * 60_000
         rules.maximumMetadataBytes = try line.number("offset.metadata.max.bytes", rules.maximumMetadataBytes)
-        rules.maximumConsumerSize = try line.number("group.consumer.max.size", rules.maximumConsumerSize)
+        rules.maximumSizes[.consumer] = try line.number("group.consumer.max.size", Int.max)
         if let protocols = line.list("group.coordinator.rebalance.protocols") {
-            rules.servesConsumerProtocol = protocols.contains("consumer")
+            if !protocols.contains("consumer") { rules.kinds.remove(.consumer) }
         }
         if let policy = line.text("group.consumer.migration.policy") {
             rules.migration = GroupRules.Migration(rawValue: policy) ?? rules.migration

@@ -1,0 +1,58 @@
+import ArgumentParsing
+import Bytes
+import CommandSession
+import KafkaClientCore
+import KafkaMessages
+import KafkaProtocol
+
+/// Prints the records that a member of a share group gets, and acknowledges them after they are printed.
+package final class ShareConsumeRun: ShareConsumerDelegate {
+    private let session: ClusterSession
+    private let consumer: ShareConsumer
+    private let type: AcknowledgeType
+    private let limit: Int
+    private var output: RecordOutput
+    private var unwritten: [ShareReceipt] = []
+    private var hasEnded = false
+
+    package init(
+        session: ClusterSession, group: String, topics: [String], type: AcknowledgeType, limit: Int?,
+        output: RecordOutput
+    ) {
+        (self.session, self.type, self.limit, self.output) = (session, type, limit ?? .max, output)
+        consumer = ShareConsumer(client: session.client, group: group, topics: topics)
+    }
+
+    package func start() {
+        consumer.delegate = self
+        session.onInterrupt = { self.end(.interrupted) }
+        askForMore()
+    }
+
+    package func shareConsumer(_ consumer: ShareConsumer, received record: ConsumedRecord, _ receipt: ShareReceipt) {
+        guard !hasEnded, output.count < limit else { return }
+        if output.append(record, receipt.partition) { unwritten.append(receipt) } else { end(.success) }
+    }
+
+    package func shareConsumer(_ consumer: ShareConsumer, finished partition: TopicPartition) {
+        guard !hasEnded, output.flush() else { return end(.success) }
+        for receipt in exchange(&unwritten, with: []) { consumer.acknowledge(receipt, as: type) }
+        if output.count < limit { askForMore() } else { end(.success) }
+    }
+
+    package func shareConsumer(_ consumer: ShareConsumer, warned error: ClientError) {
+        session.terminal.warn("\(error)")
+    }
+
+    package func shareConsumer(_ consumer: ShareConsumer, failed error: ClientError) {
+        if !hasEnded { session.report(error) }
+        end(.failure)
+    }
+
+    /// A record that is taken and not printed would use up one of its deliveries.
+    private func askForMore() { consumer.demand = Int32(min(limit - output.count, 500)) }
+
+    private func end(_ code: ExitCode) {
+        if !exchange(&hasEnded, with: true) { consumer.leave { self.session.finish(code) } }
+    }
+}

@@ -1,0 +1,156 @@
+import Bytes
+import KafkaClientCore
+import KafkaMessages
+import KafkaProtocol
+import TextFormats
+
+/// How far a share group is in one partition. Counts are of offsets.
+package struct ShareProgress: Equatable, Sendable {
+    package struct Lock: Equatable, Sendable {
+        package let member: String
+        package let offsets: ClosedRange<Int64>
+    }
+
+    /// What only Martlet reports.
+    package struct Details: Equatable, Sendable {
+        package let locks: [Lock]
+        /// They were released, and wait for another delivery.
+        package let retrying: Int64
+        /// They wait for their dead letters.
+        package let dying: Int64
+        /// All that were ever rejected or delivered too often.
+        package let dead: Int64
+        /// Why dead letters cannot be written.
+        package let problem: String?
+
+        package var inFlight: Int64 { locks.sum { $0.offsets.upperBound &- $0.offsets.lowerBound &+ 1 } }
+    }
+
+    /// The first unfinished record.
+    package let start: Int64
+    /// All unfinished records; nil if that is not known.
+    let lag: Int64?
+    package let details: Details?
+
+    /// The records that were never delivered.
+    package var waiting: Int64? {
+        details.flatMap { details in lag.map { $0 &- details.inFlight &- details.retrying &- details.dying } }
+    }
+}
+
+extension ShareProgress: JSONRepresentable {
+    package var json: JSON {
+        let locks = (details?.locks ?? []).map {
+            JSON(members: [
+                "member": .string($0.member), "first": .integer($0.offsets.lowerBound),
+                "last": .integer($0.offsets.upperBound),
+            ])
+        }
+        return JSON(members: [
+            "waiting": .nullable(waiting), "inFlight": .nullable(details?.inFlight),
+            "retrying": .nullable(details?.retrying), "dead": .nullable(details?.dead),
+            "pendingDeadLetters": .nullable(details?.dying), "problem": .nullable(details?.problem),
+            "locks": .array(locks),
+        ])
+    }
+}
+
+extension GroupAdmin {
+    /// Of the partitions in which the group has a position.
+    package func progress(
+        ofShareGroup group: String, completion: @escaping AdminCompletion<[TopicPartition: ShareProgress]>
+    ) {
+        var request = DescribeShareGroupOffsetsRequest([group])
+        request.includeDetails = true
+        client.sendToCoordinator(
+            of: .group(group), request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) }
+        ) { result in
+            completion(
+                result.flatMap { response in
+                    guard let row = response.groups.first else { return .failure(.leftOut(group)) }
+                    return row.errorCode == 0
+                        ? .success(row.progress)
+                        : .failure(
+                            ClientError(
+                                row.errorCode, row.errorMessage, doing: "reading the offsets of share group \(group)"))
+                })
+        }
+    }
+
+    /// The committed offsets, or the start offsets of a share group.
+    func positions(
+        of group: String, isShared: Bool, completion: @escaping AdminCompletion<[TopicPartition: GroupOffset]>
+    ) {
+        guard isShared else { return client.committedOffsets(of: group, completion: completion) }
+        progress(ofShareGroup: group) { completion($0.map { $0.mapValues { GroupOffset(offset: $0.start) } }) }
+    }
+
+    /// For a group without members. -1 deletes a position.
+    func setStartOffsets(
+        of group: String, to offsets: [TopicPartition: Int64],
+        completion: @escaping AdminCompletion<[TopicPartition: Result<Void, ClientError>]>
+    ) {
+        var request = AlterShareGroupOffsetsRequest()
+        request.groupId = group
+        request.topics = Dictionary(grouping: offsets, by: \.key.topic).map { name, entries in
+            var topic = AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic()
+            topic.topicName = name
+            topic.partitions = entries.map {
+                var row = AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestPartition()
+                (row.partitionIndex, row.startOffset) = ($0.key.partition, $0.value)
+                return row
+            }
+            return topic
+        }
+        let what = "setting offsets of share group \(group)"
+        let received = orFail(completion) { (response: AlterShareGroupOffsetsResponse) in
+            guard response.errorCode == 0 else {
+                return completion(.failure(ClientError(response.errorCode, response.errorMessage, doing: what)))
+            }
+            let codes = response.responses.flatMap { topic in
+                topic.partitions.map {
+                    (TopicPartition(topic: topic.topicName, partition: $0.partitionIndex), $0.errorCode)
+                }
+            }
+            completion(
+                .success(
+                    Dictionary(codes) { $1 }.mapValues {
+                        $0 == 0 ? .success(()) : .failure(ClientError($0, doing: what))
+                    }))
+        }
+        client.sendToCoordinator(
+            of: .group(group), request, refusal: { ErrorCode(rawValue: $0.errorCode) }, completion: received)
+    }
+}
+
+extension DescribeShareGroupOffsetsRequest {
+    init(_ names: [String]) {
+        self.init()
+        groups = names.map {
+            var row = DescribeShareGroupOffsetsRequestGroup()
+            (row.groupId, row.topics) = ($0, nil)
+            return row
+        }
+    }
+}
+
+extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup {
+    var progress: [TopicPartition: ShareProgress] {
+        var found: [TopicPartition: ShareProgress] = [:]
+        for topic in topics {
+            for row in topic.partitions where row.errorCode == 0 && row.startOffset >= 0 {
+                let details = row.details.map {
+                    ShareProgress.Details(
+                        locks: $0.holders.map {
+                            .init(member: $0.memberId, offsets: $0.firstOffset...max($0.firstOffset, $0.lastOffset))
+                        },
+                        retrying: $0.retryCount, dying: $0.archivingCount, dead: $0.deadCount,
+                        problem: $0.deadLetterProblem)
+                }
+                found[TopicPartition(topic: topic.topicName, partition: row.partitionIndex)] = ShareProgress(
+                    start: row.startOffset, lag: row.lag < 0 ? nil : row.lag, details: details)
+            }
+        }
+        return found
+    }
+}

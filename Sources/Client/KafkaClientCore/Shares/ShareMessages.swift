@@ -1,0 +1,180 @@
+import Bytes
+import KafkaMessages
+import KafkaProtocol
+import Records
+
+/// The acknowledgements of one request. A later one replaces an earlier one of the same record.
+package struct Acknowledgements {
+    private var byOffset: [PartitionKey: [Int64: (last: Int64, type: AcknowledgeType)]] = [:]
+    private(set) var hasRenewal = false
+
+    package init() {}
+
+    var isEmpty: Bool { byOffset.isEmpty }
+    var partitions: some Sequence<PartitionKey> { byOffset.keys }
+
+    package mutating func add(_ type: AcknowledgeType, _ offsets: ClosedRange<Int64>, in key: PartitionKey) {
+        byOffset[key, default: [:]][offsets.lowerBound] = (offsets.upperBound, type)
+        if type == .renew { hasRenewal = true }
+    }
+
+    fileprivate func batches(of key: PartitionKey) -> [(first: Int64, last: Int64, types: [Int8])] {
+        byOffset[key, default: [:]].sorted { $0.key < $1.key }.reduce(into: []) { batches, next in
+            if let previous = batches.last, previous.last == next.key &- 1,
+                previous.types[0] == next.value.type.rawValue
+            {
+                batches[batches.count - 1].last = next.value.last
+            } else {
+                batches.append((next.key, next.value.last, [next.value.type.rawValue]))
+            }
+        }
+    }
+}
+
+extension ShareFetchRequest {
+    init(
+        group: String, member: String, adding added: Set<PartitionKey>,
+        _ acknowledgements: Acknowledgements = Acknowledgements()
+    ) {
+        self.init()
+        (groupId, memberId, minBytes, maxBytes, shareAcquireMode) = (group, member, 1, 4 << 20, 1)
+        topics = Dictionary(grouping: added.union(acknowledgements.partitions), by: \.topicID).map { id, keys in
+            var topic = FetchTopic()
+            topic.topicId = id
+            topic.partitions = keys.map { key in
+                var row = FetchPartition()
+                row.partitionIndex = key.partition
+                row.acknowledgementBatches = acknowledgements.batches(of: key).map {
+                    var batch = AcknowledgementBatch()
+                    (batch.firstOffset, batch.lastOffset, batch.acknowledgeTypes) = $0
+                    return batch
+                }
+                return row
+            }
+            return topic
+        }
+    }
+
+    mutating func forget(_ keys: Set<PartitionKey>) {
+        forgottenTopicsData = Dictionary(grouping: keys, by: \.topicID).map {
+            var topic = ForgottenTopic()
+            (topic.topicId, topic.partitions) = ($0, $1.map(\.partition))
+            return topic
+        }
+    }
+}
+
+extension ShareAcknowledgeRequest {
+    init(group: String, member: String, _ acknowledgements: Acknowledgements) {
+        self.init()
+        (groupId, memberId, isRenewAck) = (group, member, acknowledgements.hasRenewal)
+        for (id, keys) in Dictionary(grouping: acknowledgements.partitions, by: \.topicID) {
+            var topic = AcknowledgeTopic()
+            topic.topicId = id
+            for key in keys {
+                var (row, batch) = (AcknowledgePartition(), AcknowledgementBatch())
+                row.partitionIndex = key.partition
+                for fields in acknowledgements.batches(of: key) {
+                    (batch.firstOffset, batch.lastOffset, batch.acknowledgeTypes) = fields
+                    row.acknowledgementBatches.append(batch)
+                }
+                topic.partitions.append(row)
+            }
+            topics.append(topic)
+        }
+    }
+}
+
+extension ShareAcknowledgeResponse {
+    var errors: [PartitionKey: (code: Int16, message: String?)] {
+        let rows = responses.flatMap { topic in
+            topic.partitions.map {
+                (
+                    PartitionKey(topicID: topic.topicId, partition: $0.partitionIndex),
+                    (code: $0.errorCode, message: $0.errorMessage)
+                )
+            }
+        }
+        return Dictionary(rows) { $1 }
+    }
+}
+
+extension ShareFetchResponse {
+    var rows: [(key: PartitionKey, row: PartitionData)] {
+        responses.flatMap { topic in
+            topic.partitions.map { (PartitionKey(topicID: topic.topicId, partition: $0.partitionIndex), $0) }
+        }
+    }
+}
+
+extension ShareFetchResponse.PartitionData {
+    /// Visits the acquired records with their delivery counts. The batches may have others too.
+    ///
+    /// - Returns: the acquired offsets without a record, which have to be acknowledged as gaps.
+    /// - Throws: the partition's error, or that a batch is damaged. Then the locks of the other records run out.
+    func forEachRecord(of partition: TopicPartition, _ scratch: CodecScratch, _ visit: (ConsumedRecord, Int16) -> Void)
+        throws(ClientError) -> [ClosedRange<Int64>]
+    {
+        guard errorCode == 0 else { throw ClientError(errorCode, errorMessage, doing: "reading \(partition)") }
+        var open = acquiredRecords.filter { 0 <= $0.firstOffset && $0.lastOffset < .max }.sorted {
+            $0.firstOffset < $1.firstOffset
+        }[...]
+        var gaps: [ClosedRange<Int64>] = []
+        func pass(to offset: Int64) {
+            while let range = open.first, range.firstOffset < offset || range.firstOffset > range.lastOffset {
+                if range.firstOffset <= range.lastOffset {
+                    gaps.append(range.firstOffset...min(range.lastOffset, offset - 1))
+                }
+                if range.lastOffset < max(offset, range.firstOffset) {
+                    open.removeFirst()
+                } else {
+                    open[open.startIndex].firstOffset = offset
+                }
+            }
+        }
+        defer { scratch.trim() }
+        do {
+            try records.withUnsafeBytes { bytes in
+                var batches = RecordBatches(bytes)
+                while let batch = try batches.next() {
+                    guard batch.isChecksumValid, let codec = batch.header.attributes.compression else {
+                        throw DamagedBatch()
+                    }
+                    let unpacked = try scratch.decompress(
+                        batch.storedRecords, codec, limit: ConsumerConfiguration().maximumDecompressedBytes)
+                    var stored = RecordIterator(unpacked, count: batch.header.recordCount)
+                    while !batch.header.attributes.isControl, !open.isEmpty,
+                        let record = try stored.next().map({ ConsumedRecord($0, in: batch.header) })
+                    {
+                        pass(to: record.offset)
+                        guard let range = open.first, range.firstOffset == record.offset else { continue }
+                        open[open.startIndex].firstOffset += 1
+                        visit(record, range.deliveryCount)
+                    }
+                    pass(to: batch.header.nextOffset)
+                }
+            }
+        } catch {
+            throw ClientError(
+                .malformedResponse, "\(partition) cannot be read at offset \(open.first?.firstOffset ?? -1): \(error)")
+        }
+        return gaps
+    }
+}
+
+extension ClientError {
+    /// nil for a success.
+    init?(acknowledging outcome: (code: Int16, message: String?)?) {
+        guard outcome?.code != 0 else { return nil }
+        let error =
+            outcome.map { ClientError($0.code, $0.message, doing: "acknowledging records") }
+            ?? .leftOut("an acknowledged partition")
+        self = error.isRetriable || outcome == nil ? error.inDoubt : error
+    }
+}
+
+extension Client {
+    func partition(_ key: PartitionKey) -> TopicPartition? {
+        metadata.topicName(key.topicID).map { TopicPartition(topic: $0, partition: key.partition) }
+    }
+}

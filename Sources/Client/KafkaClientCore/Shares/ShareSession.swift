@@ -1,0 +1,174 @@
+import Bytes
+import KafkaConnections
+import KafkaMessages
+import KafkaProtocol
+import Runtime
+
+/// A share consumer's session at one broker. After a failure a new one begins, and the records of the old one are given up.
+final class ShareSession {
+    private static let fetchWaitMs: Int32 = 500
+
+    private let node: Int32
+    private var backoff: Backoff
+    private var (number, epoch) = (0, Int32(0))
+    private var partitions: Set<PartitionKey> = []
+    private var held: [PartitionKey: Set<Int64>] = [:]
+    private var (unsent, sent) = (Acknowledgements(), Acknowledgements())
+    /// Those that wait for `unsent`, and for `sent`.
+    private var waiters: (unsent: [() -> Void], sent: [() -> Void]) = ([], [])
+    private var isBusy = false
+    private var onClose: (() -> Void)?
+
+    init(node: Int32, backoff: Backoff) { (self.node, self.backoff) = (node, backoff) }
+
+    /// - Returns: false if the record is of an earlier session.
+    func add(_ type: AcknowledgeType, _ receipt: ShareReceipt) -> Bool {
+        let key = PartitionKey(topicID: receipt.topicID, partition: receipt.partition.partition)
+        guard receipt.session == number else { return false }
+        guard held[key]?.contains(receipt.offset) == true else { return true }
+        if type != .renew { held[key]?.remove(receipt.offset) }
+        unsent.add(type, receipt.offset...receipt.offset, in: key)
+        return true
+    }
+
+    func whenFlushed(_ then: @escaping () -> Void) {
+        if !unsent.isEmpty {
+            waiters.unsent.append(then)
+        } else if !sent.isEmpty {
+            waiters.sent.append(then)
+        } else {
+            then()
+        }
+    }
+
+    func close(then: @escaping () -> Void) { onClose = then }
+
+    func step(fetching wanted: Set<PartitionKey>, _ consumer: ShareConsumer) {
+        guard !isBusy else { return }
+        if epoch == 0, let closed = onClose.take() { return closed() }
+        guard onClose != nil || !wanted.isEmpty || !unsent.isEmpty else { return }
+        (isBusy, sent, waiters) = (true, exchange(&unsent, with: Acknowledgements()), ([], waiters.unsent))
+        // The response to a fetch may wait for records.
+        if wanted.isEmpty || sent.hasRenewal || !waiters.sent.isEmpty {
+            acknowledge(consumer)
+        } else {
+            fetch(wanted, consumer)
+        }
+    }
+
+    private func acknowledge(_ consumer: ShareConsumer) {
+        var request = ShareAcknowledgeRequest(group: consumer.member.group, member: consumer.member.id, sent)
+        let isLast = onClose != nil && !sent.hasRenewal
+        request.shareSessionEpoch = isLast ? -1 : epoch
+        consumer.client.attempt(
+            request, to: .node(node), timeout: consumer.client.configuration.requestTimeout, purpose: .fetch
+        ) { [weak consumer, self] result in
+            guard let consumer, let response = check(result, \.errorCode, consumer) else { return }
+            settle(response.errors, consumer)
+            if isLast { restart() }
+            finish(pauses: false, consumer)
+        }
+    }
+
+    private func fetch(_ wanted: Set<PartitionKey>, _ consumer: ShareConsumer) {
+        var request = ShareFetchRequest(
+            group: consumer.member.group, member: consumer.member.id, adding: wanted.subtracting(partitions), sent)
+        request.forget(partitions.union(sent.partitions).subtracting(wanted))
+        (request.shareSessionEpoch, request.maxWaitMs, request.maxRecords, request.batchSize) = (
+            epoch, Self.fetchWaitMs, consumer.demand, consumer.demand
+        )
+        partitions = wanted
+        let fetchedAt = consumer.client.loop.now
+        let timeout = consumer.client.configuration.requestTimeout + .milliseconds(Int64(Self.fetchWaitMs))
+        consumer.client.attempt(request, to: .node(node), timeout: timeout, purpose: .fetch) {
+            [weak consumer, self] result in
+            guard let consumer, let response = check(result, \.errorCode, consumer) else { return }
+            let rows = response.rows
+            settle(
+                Dictionary(rows.map { ($0, ($1.acknowledgeErrorCode, $1.acknowledgeErrorMessage)) }) { $1 }, consumer)
+            for (key, row) in rows where !consumer.isLeaving { deliver(row, of: key, fetchedAt, consumer) }
+            finish(
+                pauses: rows.contains { $1.errorCode != 0 } && rows.allSatisfy { $1.acquiredRecords.isEmpty }, consumer)
+        }
+    }
+
+    private func deliver(
+        _ row: ShareFetchResponse.PartitionData, of key: PartitionKey, _ fetchedAt: MonotonicTime,
+        _ consumer: ShareConsumer
+    ) {
+        guard let partition = consumer.client.partition(key), row.errorCode != 0 || !row.acquiredRecords.isEmpty else {
+            return
+        }
+        defer { consumer.delegate?.shareConsumer(consumer, finished: partition) }
+        do throws(ClientError) {
+            let gaps = try row.forEachRecord(of: partition, consumer.scratch) { record, count in
+                held[key, default: []].insert(record.offset)
+                let receipt = ShareReceipt(
+                    partition: partition, offset: record.offset, deliveryCount: count, fetchedAt: fetchedAt,
+                    topicID: key.topicID, node: node, session: number)
+                consumer.delegate?.shareConsumer(consumer, received: record, receipt)
+            }
+            for gap in gaps { unsent.add(.gap, gap, in: key) }
+        } catch {
+            if error.code == .broker(.topicAuthorizationFailed) { return consumer.fail(error) }
+            if ErrorCode(rawValue: row.errorCode).invalidatesMetadata {
+                consumer.client.refreshMetadata()
+            } else {
+                consumer.delegate?.shareConsumer(consumer, warned: error)
+            }
+        }
+    }
+
+    /// - Returns: nil if the session has ended.
+    private func check<Response>(
+        _ result: Result<Response, ClientError>, _ code: (Response) -> Int16, _ consumer: ShareConsumer
+    ) -> Response? {
+        let group = "share group \(consumer.member.group)"
+        switch result.flatMap({
+            code($0) == 0 ? .success($0) : .failure(ClientError(code($0), doing: "reading in \(group)"))
+        }) {
+        case .success(let response):
+            epoch = epoch == .max ? 1 : epoch + 1
+            return response
+        case .failure(let error):
+            if !unsent.isEmpty || !sent.isEmpty {
+                consumer.lost(sent.isEmpty ? .lockLost(group) : .lockLost(group).inDoubt)
+            }
+            restart()
+            consumer.client.refreshMetadata()
+            if [.refused, .unsupportedVersion, .broker(.unsupportedVersion), .broker(.groupAuthorizationFailed)]
+                .contains(error.code)
+            {
+                consumer.fail(error)
+            } else if error.code == .broker(.shareSessionLimitReached) || !error.isRetriable && error.code != .closed {
+                consumer.delegate?.shareConsumer(consumer, warned: error)
+            }
+            finish(pauses: true, consumer)
+            return nil
+        }
+    }
+
+    private func settle(_ errors: [PartitionKey: (code: Int16, message: String?)], _ consumer: ShareConsumer) {
+        for key in sent.partitions { ClientError(acknowledging: errors[key]).map(consumer.lost) }
+    }
+
+    private func restart() {
+        (number, epoch, partitions, held, unsent) = (number + 1, 0, [], [:], Acknowledgements())
+        waiters = ([], waiters.sent + waiters.unsent)
+    }
+
+    private func finish(pauses: Bool, _ consumer: ShareConsumer) {
+        sent = Acknowledgements()
+        for waiter in exchange(&waiters.sent, with: []) { waiter() }
+        let resume = { [weak consumer, self] in
+            isBusy = false
+            consumer?.scheduleStep()
+        }
+        if pauses, onClose == nil {
+            _ = consumer.client.loop.schedule(after: backoff.next(using: &consumer.client.generator), resume)
+        } else {
+            backoff.reset()
+            resume()
+        }
+    }
+}

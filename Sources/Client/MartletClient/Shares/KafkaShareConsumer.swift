@@ -1,0 +1,98 @@
+import KafkaClientCore
+import KafkaMessages
+import MartletCollections
+
+/// Works on a topic as on a queue, as a member of a share group (KIP-932). See <doc:Queues>.
+///
+/// It comes from ``KafkaClient/withShareConsumer(group:topics:maximumRecords:_:)``. Several tasks may iterate ``deliveries`` at once.
+public struct KafkaShareConsumer: Sendable {
+    /// A record that is locked for this consumer. Unless it is accepted or rejected before the lock ends, it is delivered again.
+    public struct Delivery: Sendable {
+        public let record: ConsumerRecord
+        let receipt: ShareReceipt
+        let driver: DriverHandle<ShareDriver>
+
+        /// 1 for the first delivery of the record.
+        public var count: Int { Int(receipt.deliveryCount) }
+
+        /// The work is done.
+        public func accept() { acknowledge(.accept) }
+        /// It is delivered again, perhaps to another member, up to the group's limit.
+        public func release() { acknowledge(.release) }
+        /// It is not delivered again, and gets a dead letter if the group has a topic for those.
+        public func reject() { acknowledge(.reject) }
+        /// The lock starts anew (KIP-1222).
+        public func renew() { acknowledge(.renew) }
+
+        private func acknowledge(_ type: AcknowledgeType) {
+            driver.post { [receipt] in $0.consumer.acknowledge(receipt, as: type) }
+        }
+    }
+
+    /// See ``KafkaShareConsumer/deliveries``.
+    public struct Deliveries: AsyncSequence, AsyncIteratorProtocol, Sendable {
+        let consumer: KafkaShareConsumer
+
+        public func makeAsyncIterator() -> Self { self }
+
+        /// Waits for a record, also while brokers are away. It never returns nil.
+        ///
+        /// - Throws: `cancelled`, or a final error such as `authorization`.
+        public func next(isolation: isolated (any Actor)? = #isolation) async throws -> Delivery? {
+            while true {
+                if !Task.isCancelled, let (record, receipt) = consumer.queue.withLock({ $0.popFirst() }) {
+                    return Delivery(record: record, receipt: receipt, driver: consumer.driver)
+                }
+                try await consumer.driver.call { $0.awaitRecords($1) }
+            }
+        }
+    }
+
+    let driver: DriverHandle<ShareDriver>
+    let queue: ShareDriver.Queue
+
+    /// The records, in no guaranteed order. More are fetched only when all are handed out and another is requested.
+    public var deliveries: Deliveries { Deliveries(consumer: self) }
+
+    /// Waits until the acknowledgements so far are durable. They are sent without this call, too.
+    ///
+    /// - Throws: if one has failed since the last call; `lockLost` if its record was not locked any more.
+    public func commit() async throws {
+        try await driver.call(isChange: true) { driver, reply in driver.consumer.flush { reply($0) } }
+    }
+}
+
+extension KafkaClient {
+    /// Runs `body` with a member of a share group. At the end it sends its last acknowledgements, and releases all other records.
+    ///
+    /// - Parameters:
+    ///   - group: its settings say where it begins, how long locks last, and where dead letters go.
+    ///   - topics: what it reads.
+    ///   - maximumRecords: how many records it takes from a broker at a time. Their locks all start then.
+    ///   - body: the consumer's scope.
+    /// - Throws: what `body` throws; `invalidArgument`.
+    @discardableResult
+    public func withShareConsumer<Value>(
+        group: String, topics: [String], maximumRecords: Int = 10, _ body: (KafkaShareConsumer) async throws -> Value
+    ) async throws -> Value {
+        try require(id: group, "the name of a group")
+        try require(
+            !topics.isEmpty && maximumRecords > 0, "a share consumer needs a topic, and a positive maximumRecords")
+        for topic in topics { try require(topic: topic) }
+        let queue = ShareDriver.Queue([])
+        let driver = try await DriverHandle.open(on: admin.driver.thread) {
+            ShareDriver($0, group: group, topics: topics, limit: maximumRecords, queue)
+        }
+        return try await withCleanUp {
+            try await body(KafkaShareConsumer(driver: driver, queue: queue))
+        } cleanUp: {
+            do {
+                try await driver.finish(isUrgent: true) { driver, reply in driver.consumer.leave { reply(.success(())) }
+                }
+            } catch {
+                configuration.onWarning("closing a share consumer: \(error)")
+            }
+            await driver.close()
+        }
+    }
+}

@@ -1,0 +1,64 @@
+import KafkaClientCore
+import MartletCollections
+
+/// Fetches with the core's share consumer while a task waits.
+final class ShareDriver: Driver, ShareConsumerDelegate {
+    typealias Queue = Shared<Deque<(ConsumerRecord, ShareReceipt)>>
+
+    let consumer: ShareConsumer
+    private let client: Client
+    private let queue: Queue
+    private let limit: Int32
+    private let warn: (String) -> Void
+    private var waiters: [Reply<Void>] = []
+    private var failure: KafkaError?
+    private var builder: FetchedChunk.Builder?
+    private var receipts: [ShareReceipt] = []
+
+    init(_ context: LoopContext, group: String, topics: [String], limit: Int, _ queue: Queue) {
+        (client, self.queue, self.limit, warn) = (
+            context.makeClient(), queue, Int32(clamping: limit), context.settings.warn
+        )
+        consumer = ShareConsumer(client: client, group: group, topics: topics)
+        consumer.delegate = self
+    }
+
+    func awaitRecords(_ reply: Reply<Void>) {
+        waiters = waiters.filter(\.isAwaited) + [reply]
+        if failure != nil || !queue.withLock({ $0.isEmpty }) { wake() } else { consumer.demand = limit }
+    }
+
+    func close() {
+        queue.withLock { $0.removeAll() }
+        client.close()
+    }
+
+    func shareConsumer(_ consumer: ShareConsumer, received record: ConsumedRecord, _ receipt: ShareReceipt) {
+        if builder == nil { builder = FetchedChunk.Builder(capacity: 4 << 10) }
+        builder?.append(record)
+        receipts.append(receipt)
+    }
+
+    func shareConsumer(_ consumer: ShareConsumer, finished partition: CorePartition) {
+        guard let builder = builder.take() else { return }
+        let (chunk, receipts) = (builder.finish(partition, nextOffset: .max), exchange(&receipts, with: []))
+        queue.withLock {
+            for (index, receipt) in receipts.enumerated() {
+                $0.append((ConsumerRecord(chunk: chunk, index: index), receipt))
+            }
+        }
+        wake()
+    }
+
+    func shareConsumer(_ consumer: ShareConsumer, warned error: ClientError) { warn("\(error)") }
+
+    func shareConsumer(_ consumer: ShareConsumer, failed error: ClientError) {
+        failure = failure ?? KafkaError(error)
+        wake()
+    }
+
+    private func wake() {
+        consumer.demand = 0
+        for waiter in exchange(&waiters, with: []) { waiter.resolve(failure.map(Result.failure) ?? .success(())) }
+    }
+}

@@ -1,0 +1,75 @@
+import Bytes
+import KafkaMessages
+import KafkaProtocol
+
+extension ConsumerGroupHeartbeatRequest: ModernHeartbeat {
+    static var kind: GroupKind { .consumer }
+
+    func owned(in group: ModernGroup) -> PartitionSet? { topicPartitions.map { PartitionSet($0) } }
+
+    func update(_ metadata: inout ModernMember.Metadata) {
+        if let expression = subscribedTopicRegex { metadata.pattern = expression.isEmpty ? nil : Name(expression) }
+        metadata.assignor = serverAssignor.map { Name($0) } ?? metadata.assignor
+    }
+
+    func reply(_ outcome: HeartbeatOutcome, _ store: GroupStore) -> Response {
+        var response = Response()
+        (response.memberId, response.memberEpoch, response.heartbeatIntervalMs) = outcome.fields
+        if let assigned = outcome.assigned, outcome.isNewAssignment || isFull {
+            response.assignment = assigned.heartbeatAssignment
+        }
+        return response
+    }
+
+    static func reply(refusing refusal: MemberRefusal) -> Response {
+        var response = Response()
+        (response.errorCode, response.errorMessage) = refusal.fields
+        return response
+    }
+
+    func check(_ version: Int16, _ rules: GroupRules) throws(MemberRefusal) {
+        // In version 0 a member that joins has no id yet: the broker makes one.
+        if version >= 1 || memberEpoch > 0 || memberEpoch == -1 { try checkText(memberId, "MemberId") }
+        try checkText(groupId, "GroupId")
+        try checkText(instanceId, "InstanceId")
+        try checkText(rackId, "RackId")
+        switch memberEpoch {
+        case 0: try checkJoin()
+        case CurrentAssignment.awayEpoch where instanceId == nil: throw invalid("InstanceId can't be null.")
+        case ..<CurrentAssignment.awayEpoch: throw invalid("MemberEpoch is invalid.")
+        default: break
+        }
+        if let serverAssignor, !rules.assignors.contains(Name(serverAssignor)) {
+            throw MemberRefusal(
+                .unsupportedAssignor,
+                "ServerAssignor \(serverAssignor) is not supported. Supported assignors: "
+                    + "\(rules.assignors.map(\.text).joined(separator: ", ")).")
+        }
+    }
+
+    private func checkJoin() throws(MemberRefusal) {
+        if rebalanceTimeoutMs == -1 { throw invalid("RebalanceTimeoutMs must be provided in first request.") }
+        if topicPartitions?.isEmpty != true { throw invalid("TopicPartitions must be empty when (re-)joining.") }
+        if subscribedTopicNames == nil, subscribedTopicRegex == nil {
+            throw invalid("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
+        }
+    }
+
+    /// Whether the request has all fields of the member. Such a request gets the full assignment.
+    var isFull: Bool {
+        rebalanceTimeoutMs != -1 && topicPartitions != nil
+            && (subscribedTopicNames != nil || subscribedTopicRegex != nil)
+    }
+}
+
+extension PartitionSet {
+    fileprivate var heartbeatAssignment: ConsumerGroupHeartbeatResponse.Assignment {
+        var assignment = ConsumerGroupHeartbeatResponse.Assignment()
+        assignment.topicPartitions = ordered.map { topic, partitions in
+            var row = ConsumerGroupHeartbeatResponse.TopicPartitions()
+            (row.topicId, row.partitions) = (topic, partitions)
+            return row
+        }
+        return assignment
+    }
+}

@@ -1,0 +1,140 @@
+import Bytes
+import Coordination
+import KafkaMessages
+import KafkaProtocol
+import MartletCollections
+
+/// Handles the heartbeats of consumer, share and streams groups: joining, staying and leaving.
+struct ModernHeartbeatHandler {
+    let store: GroupStore
+    let history: GroupEventRecorder
+    let patterns: PatternResolver
+    let reconciler: ModernReconciler
+    let migration: GroupMigration
+    let membership: ModernMembership
+
+    func respond<Request: ModernHeartbeat>(
+        to request: Request, _ client: GroupClient, _ effects: inout Effects<GroupMachine>
+    ) -> Request.Reply {
+        do throws(MemberRefusal) {
+            let outcome = try request.memberEpoch < 0 ? leave(request, &effects) : joinOrStay(request, client, &effects)
+            return request.reply(outcome, store)
+        } catch {
+            // The history explains why members cannot join. A refused request to leave does not belong there.
+            if request.memberEpoch >= 0 {
+                history.noteRefusal(
+                    error.code, error.message, NotedMember(request, client), of: request.group, effects.now)
+            }
+            return Request.reply(refusing: error)
+        }
+    }
+
+    private func joinOrStay(
+        _ request: some ModernHeartbeat, _ client: GroupClient, _ effects: inout Effects<GroupMachine>
+    ) throws(MemberRefusal) -> HeartbeatOutcome {
+        let name = request.group
+        let isJoining = request.memberEpoch == 0
+        let opened = try open(for: request)
+        let owned = try request.owned(in: opened.group)
+        let id = request.member.isEmpty ? Name(effects.makeID().description) : request.member
+        if isJoining { try membership.checkCapacity(opened.group, for: id) }
+        var change = try find(id, request, in: opened.group, owned)
+        try change.before.checkState(owned: owned)
+        change.after.metadata.update(request, client)
+        try patterns.check(of: change, in: opened.group)
+
+        if opened.isNew { create(name, opened.group, &effects) }
+        if opened.group.kind == .streams, opened.group.members.isEmpty {
+            (store.initialDelays[name], store.shutdowns[name]) = (
+                effects.now.clock + store.settings(of: name).initialDelay, nil
+            )
+        }
+        let subscriptionChanged = membership.admit(change, to: name, client, &effects)
+        reconciler.retargetIfDue(name, &effects)
+        reconciler.reconcile(name, id, owned, subscriptionChanged, &effects)
+        effects.schedule(.consumerSession(name, member: id), after: store.settings(of: name).sessionTimeout)
+
+        let member = store.modern(name).members[id] ?? change.after
+        // A consumer tells that by a full request.
+        let hasMissedResponse = opened.group.kind != .consumer && request.memberEpoch != change.before.current.epoch
+        return HeartbeatOutcome(
+            fields: (id.text, member.current.epoch, Int32(clamping: store.settings(of: name).heartbeatInterval)),
+            assigned: member.current.assigned.withoutEpochs,
+            isNewAssignment: isJoining || hasMissedResponse
+                || member.current.assigned != change.before.current.assigned)
+    }
+
+    /// Replaces what has the name now.
+    private func create(_ name: Name, _ group: ModernGroup, _ effects: inout Effects<GroupMachine>) {
+        switch store.groups[name] {
+        case .classic(let classic): migration.convert(name, classic, to: group, &effects)
+        case .modern(let empty): store.removeModern(name, empty, &effects)
+        case nil: break
+        }
+        if group.kind != .consumer { store.write(.kind(name, group.kindValue), &effects) }
+    }
+
+    private func leave<Request: ModernHeartbeat>(_ request: Request, _ effects: inout Effects<GroupMachine>)
+        throws(MemberRefusal) -> HeartbeatOutcome
+    {
+        let name = request.group
+        guard let group = store.modernIfAny(name), group.kind == Request.kind else {
+            throw store.absence(of: name, as: Request.kind)
+        }
+        let member: ModernMember
+        if let instance = request.instance {
+            member = try group.member(request.member, as: instance)
+        } else {
+            guard let found = group.members[request.member] else {
+                throw .unknownMember(request.member, of: name)
+            }
+            member = found
+        }
+        if request.memberEpoch == CurrentAssignment.awayEpoch {
+            store.write(.consumerCurrent(name, member: member.id, member.current.away.value), &effects)
+            history.note(.left, member.noted, "for a while: it keeps its partitions", of: name, effects.now)
+        } else {
+            membership.removeMembers([member.id], of: name, .left, because: "asked to leave", &effects)
+        }
+        return HeartbeatOutcome(fields: (request.memberId, request.memberEpoch, 0))
+    }
+
+    // MARK: Checks
+
+    /// The group that a heartbeat is for: the present one, or the one that the request creates.
+    private func open<Request: ModernHeartbeat>(for request: Request) throws(MemberRefusal) -> (
+        group: ModernGroup, isNew: Bool
+    ) {
+        let (name, kind, isJoining) = (request.group, Request.kind, request.memberEpoch == 0)
+        switch store.groups[name] {
+        case .modern(let group) where group.kind == kind: return (group, false)
+        case nil where isJoining: return (request.newGroup, true)
+        case nil where kind == .consumer: throw MemberRefusal(.groupIdNotFound, "Consumer group \(name) not found.")
+        // Committed offsets mean the same to all kinds but share groups.
+        case let group? where isJoining && group.isEmpty && kind != .share && group.kind != .share:
+            return (request.newGroup, true)
+        case .classic(let classic) where isJoining && kind == .consumer:
+            return (try migration.upgraded(classic, name), true)
+        default: throw store.absence(of: name, as: kind)
+        }
+    }
+
+    private func find(
+        _ id: Name, _ request: some ModernHeartbeat, in group: ModernGroup, _ owned: PartitionSet?
+    ) throws(MemberRefusal) -> MemberChange {
+        let isJoining = request.memberEpoch == 0
+        guard let instance = request.instance else {
+            guard let member = group.members[id] ?? (isJoining ? ModernMember(id: id) : nil) else {
+                throw .unknownMember(id, of: request.group)
+            }
+            try member.checkEpoch(request.memberEpoch, owned: owned, group.kind)
+            return MemberChange(before: member, after: member)
+        }
+        guard isJoining else {
+            let member = try group.member(id, as: instance)
+            try member.checkEpoch(request.memberEpoch, owned: owned, group.kind)
+            return MemberChange(before: member, after: member)
+        }
+        return try group.claim(instance, for: id, classic: false)
+    }
+}

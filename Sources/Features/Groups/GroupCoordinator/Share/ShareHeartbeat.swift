@@ -1,0 +1,48 @@
+import Bytes
+import KafkaMessages
+import KafkaProtocol
+
+extension ShareGroupHeartbeatRequest: ModernHeartbeat {
+    /// In bytes: enough for a UUID with hyphens.
+    public static let longestMemberID = 36
+
+    static var kind: GroupKind { .share }
+    var instanceId: String? { nil }
+    var rebalanceTimeoutMs: Int32 { -1 }
+
+    func check(_ version: Int16, _ rules: GroupRules) throws(MemberRefusal) {
+        guard (1...Self.longestMemberID).contains(memberId.utf8.count) else { throw invalid("") }
+        try checkText(groupId, "GroupId")
+        try checkText(rackId, "RackId")
+        if memberEpoch == 0, subscribedTopicNames?.isEmpty != false {
+            throw invalid("SubscribedTopicNames must be set in first request.")
+        }
+        if memberEpoch < -1 { throw invalid("MemberEpoch is invalid.") }
+    }
+
+    /// A member owns records, and no partition. So nobody waits until it has given one up.
+    func owned(in group: ModernGroup) -> PartitionSet? { [:] }
+
+    func update(_ metadata: inout ModernMember.Metadata) {}
+
+    func reply(_ outcome: HeartbeatOutcome, _ store: GroupStore) -> Response {
+        var response = Response()
+        (response.memberId, response.memberEpoch, response.heartbeatIntervalMs) = outcome.fields
+        guard let assigned = outcome.assigned, outcome.isNewAssignment || subscribedTopicNames != nil else {
+            return response
+        }
+        response.assignment = Response.Assignment()
+        response.assignment?.topicPartitions = assigned.ordered.map {
+            var row = Response.TopicPartitions()
+            (row.topicId, row.partitions) = $0
+            return row
+        }
+        return response
+    }
+
+    static func reply(refusing refusal: MemberRefusal) -> Response {
+        var response = Response()
+        (response.errorCode, response.errorMessage) = refusal.fields
+        return response
+    }
+}

@@ -1,0 +1,23 @@
+import Authorization
+import BrokerCore
+import Controller
+import GroupCoordinator
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+
+/// ShareGroupHeartbeat, version 1 (KIP-932).
+enum ShareGroupHeartbeatHandler {
+    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+        let body = try context.decode(ShareGroupHeartbeatRequest.self, maximumElements: context.limits.topics)
+        if let denial = context.denial(.read, .group(body.groupId))
+            ?? context.denial(ofTopics: body.subscribedTopicNames ?? [])
+        {
+            return context.respond(ShareGroupHeartbeatResponse(denial))
+        }
+        context.respond(
+            via: manager, group: body.groupId, .shareGroupHeartbeat(body, context.client), needs: .read,
+            response: { if case .shareGroupHeartbeat(let response) = $0 { response } else { nil } },
+            failed: { error in ShareGroupHeartbeatResponse(nil) { $0.errorCode = error.rawValue } })
+    }
+}

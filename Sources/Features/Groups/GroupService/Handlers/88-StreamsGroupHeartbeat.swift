@@ -1,0 +1,70 @@
+import Authorization
+import BrokerCore
+import Controller
+import Coordination
+import GroupCoordinator
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+
+/// StreamsGroupHeartbeat, version 0 (KIP-1071). It creates missing internal topics, with the rights and the quota of its client.
+enum StreamsGroupHeartbeatHandler {
+    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+        let body = try context.decode(
+            StreamsGroupHeartbeatRequest.self, maximumElements: context.limits.partitions + context.limits.topics)
+        if let denial = context.denial(.read, .group(body.groupId))
+            ?? context.denial(ofTopics: Set(body.subscribedTopicNames ?? []))
+        {
+            return context.respond(StreamsGroupHeartbeatResponse(denial))
+        }
+        let respond: (StreamsGroupHeartbeatResponse) -> Void = context.respondLater()
+        let limit = context.mutationLimit(strictFrom: 0)
+        manager.call(body.groupId, .streamsGroupHeartbeat(body, context.client)) { outcome in
+            switch outcome {
+            case .success(.streamsGroupHeartbeat(let reply)):
+                create(reply.missingTopics, within: limit, context) {
+                    respond(reply.response.adding(creationFailures: $0))
+                }
+            case .success: preconditionFailure("the coordinator replied to another command")
+            case .failure(let failure):
+                respond(StreamsGroupHeartbeatResponse(nil) { $0.errorCode = failure.errorCode.rawValue })
+            }
+        }
+    }
+
+    private static func create(
+        _ topics: [CreateTopicsRequest.CreatableTopic], within limit: MutationLimit?, _ context: RequestContext,
+        then: @escaping ([String]) -> Void
+    ) {
+        var request = CreateTopicsRequest()
+        request.topics = topics
+        let denied = request.topics.removeRefused {
+            context.may(.create, .topic($0.name), orOnCluster: .create)
+                ? nil : "\($0.name) (this needs the right Create)"
+        }
+        guard !request.topics.isEmpty else { return then(denied) }
+        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
+        context.shard.controllerChannel.decide(within: limit) { [request] controller, random, permits in
+            controller.createTopics(request, using: &random, permits: permits)
+        } then: { response, change in
+            audit({ change.auditTexts }, change.isConfirmed)
+            let failed = response.topics.filter {
+                ![.none, .topicAlreadyExists].contains(ErrorCode(rawValue: $0.errorCode))
+            }
+            then(denied + failed.map { "\($0.name) (\($0.errorMessage?.prefix(1_000) ?? ""))" })
+        }
+    }
+}
+
+extension StreamsGroupHeartbeatResponse {
+    fileprivate func adding(creationFailures failures: [String]) -> Self {
+        var response = self
+        if !failures.isEmpty,
+            let place = status?.firstIndex(where: { $0.statusCode == StreamsStatus.Code.missingInternalTopics.rawValue }
+            )
+        {
+            response.status?[place].statusDetail += "; Creation failed: \(failures.prefix(3).joined(separator: ", "))."
+        }
+        return response
+    }
+}

@@ -1,0 +1,24 @@
+import BrokerCore
+import GroupCoordinator
+import KafkaMessages
+
+/// StreamsGroupDescribe, version 0 (KIP-1071).
+enum StreamsGroupDescribeHandler {
+    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+        let body = try context.decode(StreamsGroupDescribeRequest.self, maximumElements: context.limits.topics)
+        context.describe(
+            body.groupIds, via: manager, GroupOperation.describeStreamsGroup,
+            withOperations: body.includeAuthorizedOperations,
+            into: \StreamsGroupDescribeResponse.groups)
+    }
+}
+
+extension StreamsGroupDescribeResponse.DescribedGroup: ModernGroupDescription {
+    init?(_ reply: GroupReply) { if case .describeStreamsGroup(let row) = reply { self = row } else { return nil } }
+
+    var topics: [String] {
+        let all = topology?.subtopologies ?? []
+        return all.flatMap { $0.sourceTopics + $0.repartitionSinkTopics }
+            + all.flatMap { $0.repartitionSourceTopics + $0.stateChangelogTopics }.map(\.name)
+    }
+}

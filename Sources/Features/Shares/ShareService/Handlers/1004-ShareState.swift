@@ -1,0 +1,28 @@
+import Authorization
+import BrokerCore
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+import Runtime
+
+/// ShareState, version 0: Martlet's own API between brokers. See `ShareRouter`.
+enum ShareStateHandler {
+    static func handle(_ context: RequestContext, _ manager: ShareManager) throws {
+        let isAllowed = context.may(.clusterAction, .cluster)
+        let body = try context.decode(
+            ShareStateRequest.self, maximumElements: 1_000, maximumBytes: isAllowed ? .max : nil)
+        let respond: (ShareStateResponse) -> Void = context.respondLater()
+        let results = ResultCollector<ShareStateResult>(count: body.operations.count) {
+            var response = ShareStateResponse()
+            response.results = $0
+            respond(response)
+        }
+        for (place, operation) in body.operations.enumerated() {
+            guard isAllowed else {
+                results.put(ShareStateResult(.clusterAuthorizationFailed), at: place)
+                continue
+            }
+            manager.environment.router.serve(operation) { results.put($0, at: place) }
+        }
+    }
+}

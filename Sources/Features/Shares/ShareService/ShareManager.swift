@@ -1,0 +1,98 @@
+import BrokerCore
+import Bytes
+import Controller
+import Coordination
+import GroupCoordinator
+import GroupService
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+import Partitions
+import Runtime
+
+/// The parts of one shard that serve share groups: for its connections, and as the leader of partitions.
+package final class ShareManager: ShardService {
+    let peers: Peers<ShareManager>
+    let groups: GroupManager
+    let host: ShareHost
+    let sessions: ShareSessions
+    /// The fetches of this shard's connections that a partition may wake, by their numbers.
+    var operations: [UInt64: ShareOperation] = [:]
+    private var lastNumber: UInt64 = 0
+
+    package static func makeShared(_: BrokerContext) -> ShareSessionCounts { ShareSessionCounts() }
+
+    package init(_ shard: ShardContext, _ counts: ShareSessionCounts, _ peers: Peers<ShareManager>) {
+        (self.peers, groups) = (peers, shard.service(GroupManager.self))
+        host = ShareHost(ShareEnvironment(shard, peers))
+        sessions = ShareSessions(counts, host.environment)
+        shard.environment.closeObservers.append { [sessions] in sessions.connectionClosed($0) }
+        shard.loop.repeat(every: .seconds(10)) { [unowned self] in resumeDeadLetters() }
+    }
+
+    package var apis: [ServedApi] {
+        [
+            ServedApi(.shareFetch, self, ShareFetchHandler.handle),
+            ServedApi(.shareAcknowledge, self, ShareAcknowledgeHandler.handle),
+            ServedApi(.describeShareGroupOffsets, self, DescribeShareGroupOffsetsHandler.handle),
+            ServedApi(.alterShareGroupOffsets, self, AlterShareGroupOffsetsHandler.handle),
+            ServedApi(.deleteShareGroupOffsets, self, DeleteShareGroupOffsetsHandler.handle),
+            ServedApi(.shareState, self, ShareStateHandler.handle),
+        ]
+    }
+
+    var environment: ShareEnvironment { host.environment }
+
+    func makeFetchID() -> ShareFetchID {
+        lastNumber += 1
+        return ShareFetchID(shard: peers.index, number: lastNumber)
+    }
+
+    package func metadataChanged(_ delta: ClusterDelta) {
+        if delta.changedConfigurations.contains(where: { $0.kind != .topic }) { host.settingsChanged() }
+        if !delta.changedBrokers.isEmpty { environment.router.brokersChanged() }
+    }
+
+    package func stop() {
+        host.stop()
+        environment.router.end()
+        for operation in operations.values { operation.endWait() }
+    }
+
+    package func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
+        peers.callAll({ $0.report() }, then: { then(.success(MetricsSection($0.write))) })
+    }
+
+    /// Calls the coordinator of a group, which has to be on this broker.
+    func call(
+        _ group: String, _ command: ShareStateCommand, then: @escaping (Result<ShareStates, ControllerError>) -> Void
+    ) {
+        groups.call(group, .shareState(Name(group), command)) { outcome in
+            switch outcome {
+            case .success(.shareState(let result)): then(result.mapError { ControllerError($0.code, $0.message) })
+            case .success: preconditionFailure("the coordinator replied to another command")
+            case .failure(let failure):
+                then(
+                    .failure(ControllerError(failure.errorCode, "The group's coordinator is not ready on this broker."))
+                )
+            }
+        }
+    }
+
+    private var storedStates: [(key: Name, value: ShareStates)] {
+        groups.groups.running.values.flatMap { $0.machine?.shares ?? [:] }
+    }
+
+    private func report() -> ShareReport { ShareReport(storedStates, sessions: sessions.count, environment) }
+
+    /// A new leader loads a state only for a fetch, which a group without members does not send.
+    private func resumeDeadLetters() {
+        for (group, states) in storedStates {
+            for (partition, state) in states where state.archivingCount > 0 {
+                environment.router.send(
+                    .resume, group, PartitionKey(topicID: partition.topic, partition: partition.partition)
+                ) { _ in }
+            }
+        }
+    }
+}

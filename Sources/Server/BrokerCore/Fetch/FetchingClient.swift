@@ -1,0 +1,43 @@
+import Bytes
+import KafkaProtocol
+import MartletConfiguration
+import Partitions
+import Quotas
+
+/// The connection, quota and metrics of a client whose request reads records.
+package struct FetchingClient {
+    private let context: RequestContext
+    private var session: ClientSession { context.session }
+
+    package init(_ context: RequestContext) { self.context = context }
+
+    /// Whether the client has stopped sending, and probably reads no response any more.
+    package var isAbandoned: Bool { session.isClosed || session.order.hasInputEnded }
+
+    /// How many of the wanted bytes of records a response may have.
+    @inline(__always)
+    package func largestFetch(of wanted: Int32, hasQuota: Bool = true) -> Int {
+        let maximum = min(Int(wanted), context.view.context.configuration.network.maximumFetchBytes)
+        guard let quota = session.usage.fetchQuota, hasQuota else { return maximum }
+        return min(maximum, session.quotas.largestFetch(quota))
+    }
+
+    /// Counts records that are sent even if the client is over its quota, and returns its pause.
+    package func countSent(bytes: Int) -> Throttle {
+        var throttle = Throttle()
+        if let quota = session.usage.fetchQuota {
+            throttle.consider(quota.key, ms: session.quotas.record(Double(bytes), of: quota))
+        }
+        return throttle
+    }
+
+    /// Counts one partition of a response in the metrics of its topic and of the client.
+    package func countFetch(of topic: UUID, bytes: Int, _ error: ErrorCode) {
+        guard let metrics = context.topics[topic]?.metrics else { return }
+        metrics.fetched(bytes: bytes, error)
+        if error == .none { session.usage.activity.read(metrics, bytes: bytes) }
+    }
+
+    /// Calls `end` if another request arrives, or the connection closes, while this one is busy.
+    package func onInterruption(_ end: @escaping () -> Void) { session.busy = BusyRequest(cancel: end, hurry: end) }
+}

@@ -1,0 +1,35 @@
+import MartletClient
+import Testing
+
+@Suite(.serialized, .timeLimit(.minutes(3)))
+struct SharingTests {
+    @Test func releasedAndForgottenRecordsComeAgain() async throws {
+        try await Fixture.run { test in
+            try await test.client.admin.alterSettings(of: .group(test.name), ["share.auto.offset.reset": "earliest"])
+            try await test.write("accept", "release", "reject", "forget")
+            try await test.client.withShareConsumer(group: test.name, topics: [test.name]) { consumer in
+                let first = try await consumer.take(4)
+                first[0].accept()
+                first[0].release()
+                first[1].release()
+                first[2].reject()
+                first[3].renew()
+                try await consumer.commit()
+                let again = try await consumer.take(1)[0]
+                #expect(again.record.text == "release" && again.count == 2)
+                again.accept()
+            }
+            try await test.write("new")
+            let rest = try await test.client.withShareConsumer(group: test.name, topics: [test.name]) {
+                try await $0.take(2)
+            }
+            #expect(rest.map { "\($0.record.text) \($0.count)" }.sorted() == ["forget 2", "new 1"])
+        }
+    }
+}
+
+extension KafkaShareConsumer {
+    func take(_ count: Int) async throws -> [Delivery] {
+        try await deliveries.prefix(count).reduce(into: []) { $0.append($1) }
+    }
+}
