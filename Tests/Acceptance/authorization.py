@@ -25,6 +25,8 @@ CLUSTER = "kafka-cluster"
 RULED, RULED_ABSENT, RULED_SPARE = "ruled", "ruled-absent", "ruled-spare"
 APART, APART_ABSENT, APART_SPARE = "apart", "apart-absent", "apart-spare"
 RULED_INVALID, RULED_CONSUMERS, APART_CONSUMERS = "ruled!", "ruled-consumers", "apart-consumers"
+RULED_WORKERS, APART_WORKERS, RULED_STREAMS, APART_STREAMS = "ruled-workers", "apart-workers", "ruled-streams", "apart-streams"
+RULED_QUEUE = "ruled-queue"
 OPERATIONS = {
     "topic": "all read write create delete alter describe describe_configs alter_configs",
     "group": "all read delete describe describe_configs alter_configs",
@@ -57,7 +59,8 @@ def rule_filter(**fields):
 def rules_of_kind(kind, resource, operation, permission, address):
     names = {
         "cluster": [CLUSTER], "token": [known("tokenId", RULED)], "user": [f"User:{RULED}"],
-        "topic": [RULED, RULED_ABSENT, RULED_SPARE, RULED_INVALID], "group": [RULED, RULED_ABSENT, RULED_SPARE, RULED_CONSUMERS],
+        "topic": [RULED, RULED_ABSENT, RULED_SPARE, RULED_INVALID],
+        "group": [RULED, RULED_ABSENT, RULED_SPARE, RULED_CONSUMERS, RULED_WORKERS, RULED_STREAMS, RULED_QUEUE],
         "transaction": [RULED, RULED_ABSENT, RULED_SPARE]}[resource]
     fields = {
         "prefixed": {"pattern": PREFIXED}, "host": {"host": address}, "elsewhere": {"host": "192.0.2.1"},
@@ -108,8 +111,9 @@ SETTINGS = {
     "listener.name.sasl_plaintext.plain.sasl.jaas.config":
         PLAIN + "".join(f' user_{name}="{PASSWORD}"' for name in LOGINS) + ";",
     "node.id": 1, "num.partitions": 1, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1,
-    "group.initial.rebalance.delay.ms": 0, "group.consumer.assignment.interval.ms": 0,
-    "group.consumer.session.timeout.ms": 900_000, "group.consumer.max.session.timeout.ms": 900_000,
+    "group.initial.rebalance.delay.ms": 0, "group.streams.initial.rebalance.delay.ms": 0, "share.coordinator.state.topic.num.partitions": 1,
+    **{f"group.{kind}.{key}.ms": value for kind in ("consumer", "share", "streams")
+       for key, value in {"assignment.interval": 0, "session.timeout": 900_000, "max.session.timeout": 900_000}.items()},
 }
 
 
@@ -123,7 +127,7 @@ def staged(kind, directory, settings=None):
         broker.settings |= {
             "listeners": f"{listeners},CONTROLLER://127.0.0.1:{controller}", "controller.quorum.append.linger.ms": 0,
             "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
-            "group.coordinator.append.linger.ms": 0, "log.cleaner.dedupe.buffer.size": 2 << 20}
+            "group.coordinator.append.linger.ms": 0, "share.coordinator.append.linger.ms": 0, "log.cleaner.dedupe.buffer.size": 2 << 20}
         broker.port, broker.controller_port = inner, controller
         broker.write_configuration()
         # An optimizing compiler and a line for each refusal would take more time than the requests.
@@ -170,12 +174,14 @@ def comparable(value, asked, topics, name=""):
         return bool(value)
     if name == "topicId":
         return topics.get(value, any(value))
-    if name == "errorMessage":
+    if name in ("errorMessage", "acknowledgeErrorMessage", "statusDetail"):
         return sorted({each for each in re.findall(f"{RULED}|{APART}", value or "") if each.encode() not in asked})
     if isinstance(value, dict):
         return {key: comparable(each, asked, topics, key) for key, each in value.items() if key not in IGNORED}
     if isinstance(value, list):
-        return sorted((comparable(each, asked, topics) for each in value), key=row_order)
+        # Only Kafka has this topic.
+        rows = [each for each in value if not (isinstance(each, dict) and "__share_group_state" in each.values())]
+        return sorted((comparable(each, asked, topics) for each in rows), key=row_order)
     return value
 
 

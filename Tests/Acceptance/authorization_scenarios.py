@@ -4,12 +4,13 @@ import hashlib
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from authorization import (
-    APART, APART_ABSENT, APART_CONSUMERS, APART_SPARE, RULED, RULED_ABSENT, RULED_CONSUMERS, RULED_INVALID, RULED_SPARE, USERS,
-    known, rule, rule_filter)
+    APART, APART_ABSENT, APART_CONSUMERS, APART_SPARE, APART_STREAMS, APART_WORKERS, RULED, RULED_ABSENT, RULED_CONSUMERS, RULED_INVALID,
+    RULED_QUEUE, RULED_SPARE, RULED_STREAMS, RULED_WORKERS, USERS, known, rule, rule_filter)
 from transaction_protocol import errors
 
 EXISTING, ABSENT, SPARE = [RULED, APART], [RULED_ABSENT, APART_ABSENT], [RULED_SPARE, APART_SPARE]
 NAMES, CONSUMERS = EXISTING + ABSENT, [RULED_CONSUMERS, APART_CONSUMERS]
+WORKERS, STREAMS = [RULED_WORKERS, APART_WORKERS], [RULED_STREAMS, APART_STREAMS]
 LONG = 900_000
 TOPIC_CONFIG, BROKER_CONFIG, LOGGER_CONFIG, METRICS_CONFIG, GROUP_CONFIG = 2, 4, 8, 16, 32
 
@@ -57,7 +58,7 @@ def topic_id(name):
 
 def topics(names=NAMES, **fields):
     """Rows that name topics in every way; a request takes the fields that its version has."""
-    return [{"name": name, "topic": name, "topicId": topic_id(name), **fields} for name in names]
+    return [{"name": name, "topic": name, "topicName": name, "topicId": topic_id(name), **fields} for name in names]
 
 
 def named(names=NAMES, **fields):
@@ -103,6 +104,21 @@ def member(group):
 
 def subscribe(group, **subscription):
     return {"groupId": group, "memberId": "member", "rebalanceTimeoutMs": LONG, "topicPartitions": [], **subscription}
+
+
+def join_streams(group, source, **subtopology):
+    return subscribe(
+        group, processId="process", activeTasks=[], standbyTasks=[], warmupTasks=[],
+        topology={"subtopologies": [{"subtopologyId": "0", "sourceTopics": [source], **subtopology}]})
+
+
+def start_offsets(group, names=EXISTING, offset=0):
+    return {"groupId": group, "topics": topics(names, partitions=[{"partitionIndex": each, "startOffset": offset} for each in (0, 1)])}
+
+
+def share_request(group, epoch, names=EXISTING, **partition):
+    """A ShareFetch or a ShareAcknowledge."""
+    return {"groupId": group, "memberId": "member", "shareSessionEpoch": epoch, "topics": topics(names, partitions=[partition])}
 
 
 def producer(name=RULED):
@@ -157,11 +173,15 @@ def populate(stage):
         stage.arrange("AddPartitionsToTxn", 3, **add_partitions(name, EXISTING))
         token = stage.arrange("CreateDelegationToken", 3, **owner(name))
         stage.known |= {(field, name): token[field] for field in ("tokenId", "hmac")}
+    for name, workers, streams in zip(EXISTING, WORKERS, STREAMS):
+        stage.arrange("AlterShareGroupOffsets", 0, **start_offsets(workers))
+        await_assignment(stage, "admin", subscribe(workers, subscribedTopicNames=[name]), "ShareGroupHeartbeat")
+        stage.arrange("StreamsGroupHeartbeat", 0, **join_streams(streams, name))
     stage.grant(**{name: user.rules for name, user in USERS.items()})
 
 
-def await_assignment(stage, user, subscription):
-    """Joins a consumer group; the ids of the first topics that are assigned."""
+def await_assignment(stage, user, subscription, api="ConsumerGroupHeartbeat"):
+    """Joins a group; the ids of the first topics that are assigned."""
     epoch = 0
 
     def is_assigned(response):
@@ -170,7 +190,7 @@ def await_assignment(stage, user, subscription):
         epoch = response["memberEpoch"]
         return response["assignment"] and response["assignment"]["topicPartitions"]
 
-    response = stage.until(is_assigned, user, "ConsumerGroupHeartbeat", 1, **subscription, memberEpoch=lambda _: epoch)
+    response = stage.until(is_assigned, user, api, 1, **subscription, memberEpoch=lambda _: epoch)
     return {row["topicId"] for row in response["assignment"]["topicPartitions"]}
 
 
@@ -181,6 +201,8 @@ DELETE_SPARE = ("DeleteTopics", 5, {"topicNames": SPARE, "timeoutMs": LONG})
 COMMIT_SPARE = ("OffsetCommit", 8, commit(RULED_SPARE, EXISTING))
 SPARE_OFFSETS = ("OffsetFetch", 7, {"groupId": RULED_SPARE, "topics": None})
 DELETE_SPARE_GROUP = ("DeleteGroups", 2, {"groupsNames": [RULED_SPARE]})
+QUEUE_OFFSETS = ("DescribeShareGroupOffsets", 0, {"groups": [{"groupId": RULED_QUEUE, "topics": topics(EXISTING, partitions=[0])}]})
+RESET_QUEUE = ("AlterShareGroupOffsets", 0, start_offsets(RULED_QUEUE))
 SPARE_RULE, SPARE_FILTER = rule("topic", "read", "spare", principal="User:spare"), rule_filter(principalFilter="User:spare")
 
 # They are played in this order on one broker. `nobody`, who changes nothing, is the first user of each.
@@ -253,6 +275,21 @@ SCENARIOS = [
     S("OffsetCommit", [2, 9, 10], "group:read topic:read", [SPARE_OFFSETS, DELETE_SPARE_GROUP], **commit(RULED_SPARE)),
     S("OffsetDelete", [0], "group:delete topic:read", [SPARE_OFFSETS, COMMIT_SPARE], **commit(RULED_SPARE)),
     S("DeleteGroups", [0, 2], "group:delete", [SPARE_OFFSETS, COMMIT_SPARE], groupsNames=[*NAMES, RULED_SPARE]),
+
+    S("ShareGroupDescribe", [1], "group:describe topic:describe", groupIds=NAMES + WORKERS, **BITS),
+    S("ShareGroupHeartbeat", [1], "group:read topic:describe", **subscribe(RULED_WORKERS, subscribedTopicNames=[RULED])),
+    S("DescribeShareGroupOffsets", [0, 1], "group:describe topic:describe",
+      groups=[{"groupId": each, "topics": topics(partitions=[0])} for each in WORKERS]),
+    S("DescribeShareGroupOffsets of all", [1], "group:describe topic:describe", groups=[{"groupId": each, "topics": None} for each in WORKERS]),
+    S("AlterShareGroupOffsets", [0], "group:read topic:read", [QUEUE_OFFSETS, RESET_QUEUE], **start_offsets(RULED_QUEUE, NAMES, 1)),
+    S("DeleteShareGroupOffsets", [0], "group:delete topic:read", [QUEUE_OFFSETS, RESET_QUEUE], groupId=RULED_QUEUE, topics=topics()),
+    # These two acquire and acknowledge nothing; the story `share_session` does.
+    S("ShareFetch", [1, 2], "group:read topic:read", **share_request(RULED_QUEUE, 0, partitionIndex=9), maxRecords=1, batchSize=1),
+    S("ShareAcknowledge", [1, 2], "group:read", **share_request(RULED_ABSENT, 1)),
+    S("StreamsGroupDescribe", [0], "group:describe topic:describe", groupIds=NAMES + STREAMS, **BITS),
+    S("StreamsGroupHeartbeat", [0], "group:read topic:describe", **join_streams(RULED_STREAMS, RULED)),
+    *(S(f"StreamsGroupHeartbeat with {field}", [0], "topic:describe", **join_streams(APART_STREAMS, APART, **{field: rows}))
+      for field, rows in {"stateChangelogTopics": named([RULED]), "repartitionSinkTopics": [RULED]}.items()),
 
     S("ListTransactions", [0, 2], "transaction:describe"),
     S("DescribeTransactions", [0], "transaction:describe topic:describe", transactionalIds=NAMES),

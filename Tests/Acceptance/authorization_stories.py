@@ -1,7 +1,8 @@
 """What takes several requests, or rules that change. A story yields its steps: a name, and the broker's response."""
 from authorization import (
     ALLOW, ANY, APART, CLUSTER, DENY, LITERAL, MATCH, PREFIXED, RULED, Operation, Resource, comparable, known, rule, rule_filter)
-from authorization_scenarios import BITS, EXISTING, LONG, await_assignment, create, fetch, named, owner, produce, subscribe
+from authorization_scenarios import (
+    BITS, EXISTING, LONG, await_assignment, create, fetch, join_streams, named, owner, produce, share_request, start_offsets, subscribe)
 from transaction_protocol import errors
 
 TOPIC_AUTHORIZATION_FAILED = 29
@@ -19,6 +20,34 @@ def fetch_session(stage):
             session = response["sessionId"]
             yield f"v{version} {step}", comparable(response, request.frame, stage.topics)
         yield f"v{version} of another user", stage.observe("nobody", "Fetch", version, sessionId=session, sessionEpoch=len(steps))
+
+
+def share_session(stage):
+    """A member acquires the first record and loses its right. That it can accept the record in the end shows that it still held it."""
+    def request(epoch, **partition):
+        return share_request("session", epoch, [RULED], **partition) | {"maxRecords": 1, "batchSize": 1, "maxWaitMs": 30_000, "shareAcquireMode": 1}
+
+    rights = [rule("group", "read"), rule("topic", "read")]
+    accept, release = ({"acknowledgementBatches": [{"acknowledgeTypes": [kind]}]} for kind in (1, 2))
+    stage.arrange("AlterShareGroupOffsets", 0, **start_offsets("session"))
+    stage.let_guest(*rights)
+    yield "opened", stage.observe("guest", "ShareFetch", 2, **request(0))
+    stage.let_guest(rights[0])
+    yield "fetch when revoked", stage.observe("guest", "ShareFetch", 2, **request(1) | {"topics": []})
+    yield "fetch and release when revoked", stage.observe("guest", "ShareFetch", 2, **request(2, **release))
+    yield "release when revoked", stage.observe("guest", "ShareAcknowledge", 2, **request(3, **release))
+    stage.let_guest(*rights)
+    yield "accept", stage.observe("guest", "ShareAcknowledge", 2, **request(4, **accept))
+
+
+def internal_topics_of_streams(stage):
+    steps = {"log-write": rule("topic", "write"), "log-topic": rule("topic", "create"), "log-cluster": rule("cluster", "create")}
+    for name, right in steps.items():
+        stage.let_guest(rule("group", "read"), rule("topic", "describe"), right)
+        yield name, stage.observe("guest", "StreamsGroupHeartbeat", 0, **join_streams(name, RULED, stateChangelogTopics=named([name])))
+        if right["operation"] == Operation.create:
+            stage.until(lambda response: not errors(response), "admin", "Metadata", 12, topics=named([name]))
+    yield "made", stage.observe("admin", "Metadata", 12, topics=named(steps))
 
 
 def produce_without_acknowledgement(stage):
@@ -147,5 +176,6 @@ def everyone_allowed(stage):
 
 
 STORIES = [
-    fetch_session, produce_without_acknowledgement, regular_expression, automatic_creation, writing_to_any_topic, near_misses,
+    fetch_session, share_session, internal_topics_of_streams,
+    produce_without_acknowledgement, regular_expression, automatic_creation, writing_to_any_topic, near_misses,
     own_token, rule_validation, rule_filters]

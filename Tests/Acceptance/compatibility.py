@@ -12,9 +12,9 @@ INTRODUCTION = """\
 
 This page is made by `make compatibility` from `wire-accept.txt` and `wire-cluster-accept.txt` in `Tests/Acceptance`: do not edit it.
 
-Martlet's responses to some 570 scenarios of raw requests (framing, ApiVersions, Metadata, Produce, idempotence, Fetch and
+Martlet's responses to some 690 scenarios of raw requests (framing, ApiVersions, Metadata, Produce, idempotence, Fetch and
 fetch sessions, offsets, topics, configuration, the cluster's own APIs, and groups: coordinators, the classic protocol, the
-consumer protocol of KIP-848, and committed offsets) are compared with those of Apache Kafka 4.3.1, field by field. These
+consumer protocol of KIP-848, share groups, streams groups, and committed offsets) are compared with those of Apache Kafka 4.3.1, field by field. These
 are the differences that are known and meant; any other fails the tests. A line goes when the feature that it waits for
 comes.
 
@@ -56,6 +56,7 @@ With an authorizer ([the comparison](../Tests/Acceptance/test_authorization_matr
 * A fetch session serves only the user who has opened it.
 * A rule or filter with a wrong code fails by itself, where Kafka fails the whole request or closes the connection.
 * A topic that is named twice without the right to it is refused for the lack of that right.
+* AlterShareGroupOffsets does not tell the id of a topic that it refuses.
 """
 
 

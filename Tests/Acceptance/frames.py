@@ -50,6 +50,8 @@ RESOURCES = [
     (32, ["fuzz-group"], {"consumer.session.timeout.ms": ["45000"]}),
 ]
 FETCH, API_VERSIONS = 1, 18
+# Martlet's own, which ApiVersions does not list.
+SHARE_STATE = 1004
 # It takes longer than all others together, and leaves them less to work on.
 DELETE_TOPICS = 20
 WAIT_SECONDS = 30
@@ -264,7 +266,7 @@ class Fuzzer:
         self.dice = random.Random(seed)
         self.apis = notation.load()
         self.values = Values(self.dice, [], paths)
-        self.frames = Frames(self.dice, self.ask_versions(), self.apis, self.values)
+        self.frames = Frames(self.dice, self.ask_versions() | {SHARE_STATE: (0, 0)}, self.apis, self.values)
         self.counts = collections.Counter()
         # The last bursts, to be sent again after a failure.
         self.sent = collections.deque(maxlen=300)

@@ -30,6 +30,11 @@ SETTINGS = {
     "group.consumer.min.heartbeat.interval.ms": 100, "group.consumer.heartbeat.interval.ms": 300,
     "group.consumer.assignment.interval.ms": 100,
 }
+# Streams groups have no static members, so the successor of a killed instance waits for the session timeout.
+STREAMS_SETTINGS = {
+    "group.streams.initial.rebalance.delay.ms": 0, "group.streams.min.heartbeat.interval.ms": 500, "group.streams.heartbeat.interval.ms": 500,
+    "group.streams.min.session.timeout.ms": 20_000, "group.streams.session.timeout.ms": 20_000,
+}
 SESSION_MILLISECONDS = 30_000
 HEARTBEAT_MILLISECONDS = 300
 COMMIT_EVERY = 50

@@ -74,6 +74,8 @@ class Request:
             if not is_on_the_way:
                 return count(0, compact)
             return count(1, compact) + self.element(each, version, replacing, place)
+        if each.is_nullable and each.type in self.shared:
+            return b"\x01" + self.element(each, version, replacing, place) if is_on_the_way else b"\xff"
         return self.element(each, version, replacing, place)
 
     def element(self, each, version, replacing=None, place=()):

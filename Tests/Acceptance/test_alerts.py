@@ -17,6 +17,7 @@ SECONDS = f"kafka_consumergroup_lag_seconds{{{PARTITION}}}"
 UNCOMMITTED = f"martlet_consumergroup_uncommitted_records{{{PARTITION}}}"
 END = 'kafka_log_log_logendoffset{topic="orders",partition="0"}'
 HELD = 'martlet_last_stable_offset_held_seconds{topic="orders"}'
+PENDING, DEAD = (f"martlet_sharegroup_{name}{{{GROUP}}}" for name in ("pending_dead_letters", "dead_records_total"))
 DIRECTORY = 'logDirectory="/data"'
 SIZE, USABLE = (f"martlet_log_directory_{kind}_bytes{{{DIRECTORY}}}" for kind in ("size", "usable"))
 CORRUPT = f"martlet_log_corrupt_partitions{{{DIRECTORY}}}"
@@ -40,6 +41,10 @@ STORIES = {
     "one burst of records is never committed": (
         "GroupNeverCommits", {UNCOMMITTED: "0x10 50x110", END: "0x10 50x110"}, 50,
         {"consumergroup": "billing", "topic": "orders"}),
+    "dead letters cannot be written": ("DeadLettersBlocked", {PENDING: "3x30", DEAD: "7x30"}, 20, {"consumergroup": "billing"}),
+    "dead letters are written all the time": ("DeadLettersBlocked", {PENDING: "3x30", DEAD: "7+50x30"}, 20, None),
+    "a job is given up": ("JobsFail", {DEAD: "7x10 8x20"}, 15, {"consumergroup": "billing"}),
+    "retention takes jobs": ("JobsDeleted", {"martlet_share_deleted_records_total": "0x10 90x20"}, 15, {}),
     # 400 GB of 1,000, and 2 GB less each minute: 200 minutes.
     "a disk is full in three hours": (
         "DiskFillsInHours", {SIZE: "1000x100", USABLE: "400-2x100"}, 70, {"logDirectory": "/data"}),

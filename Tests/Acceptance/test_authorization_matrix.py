@@ -8,7 +8,7 @@ import re
 import pytest
 
 import brokers
-from authorization import KINDS, PASSWORD, PLAIN, staged
+from authorization import KINDS, PASSWORD, PLAIN, Operation, rule, staged
 from authorization_scenarios import SCENARIOS, populate
 from authorization_stories import STORIES, everyone_allowed
 from conftest import need
@@ -16,6 +16,7 @@ from group_protocol import APIS
 from tools import Tools
 
 pytestmark = pytest.mark.timeout(600)
+CLUSTER_AUTHORIZATION_FAILED = 31
 TESTED = brokers.Kafka if brokers.REFERENCE else brokers.Martlet
 PLAYS = {each.name: each.play for each in SCENARIOS} | {each.__name__: each for each in STORIES}
 
@@ -26,6 +27,7 @@ ACCEPTED = [
     ("ListPartitionReassignments", r"\.topics is \[\], Kafka's .*'replicas': \[\]", "a refusal does not repeat the request"),
     ("ElectLeaders of all", r"\.replicaElectionResults is \[\],", "topics that need no election are left out"),
     ("Fetch of a replica", r"\.nodeEndpoints is ", "a broker that is no replica is told where the leader is"),
+    ("AlterShareGroupOffsets", r"\.topicId is False,", "a refusal does not tell the topic's id, and so that it exists"),
     ("fetch_session", r"of another user: \.(errorCode is 70|responses is \[\]|sessionId is False),",
      "a fetch session is its user's alone; Kafka tells its topics to whoever has its id"),
     ("rule_validation", r"^\{'\w+': [12]\}: ",
@@ -110,6 +112,19 @@ def test_every_api_that_is_served_has_a_scenario_in_its_newest_version(stage):
     played = {(each.api, version) for each in SCENARIOS for version in each.versions}
     # These two come before the login, in any version.
     assert {api for api, _ in served - played} == {"ApiVersions", "SaslHandshake"}
+
+
+@pytest.mark.martlet
+def test_share_state_is_for_brokers_only(stage):
+    """Martlet's own API, which ApiVersions does not list."""
+    def errors_with(*rules):
+        stage.let_guest(*rules)
+        response = stage.observe("guest", "ShareState", 0, operations=[{"kind": kind, "groupId": "g"} for kind in range(8)])
+        return {row["errorCode"] for row in response["results"]}
+
+    others = [rule("cluster", each.name) for each in Operation if each.name not in ("all", "cluster_action")]
+    assert CLUSTER_AUTHORIZATION_FAILED not in errors_with(rule("cluster", "cluster_action"))
+    assert errors_with(rule("group", "all"), rule("topic", "all"), *others) == errors_with() == {CLUSTER_AUTHORIZATION_FAILED}
 
 
 @pytest.mark.nightly

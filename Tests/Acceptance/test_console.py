@@ -8,10 +8,11 @@ import shutil
 import subprocess
 
 import pytest
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import Consumer, Producer, ShareConsumer
 
 import clusters
 import consoles
+from clients import wait_until
 from consoles import Console, expect
 from secured import AUTHORIZER, Secured, password_of
 
@@ -476,6 +477,42 @@ def test_a_group_is_reset_and_deleted(console, site, name, both_ways):
     console.confirm("Delete group")
     console.open("groups", filter=name)
     console.shows("No groups match")
+
+
+def test_a_queue_is_shown_and_redriven(console, site, name, both_ways):
+    group, letters = name + MARKUP, f"dlq.{name}"
+    site.create(name, orders(5))
+    site.call("topic", "create", letters, "--config", "errors.deadletterqueue.group.enable=true")
+    site.call(
+        "config", "set", "--group", group, "share.auto.offset.reset=earliest", "share.record.lock.duration.ms=60000",
+        "martlet.share.retry.backoff.ms=300000", f"errors.deadletterqueue.topic.name={letters}",
+        "errors.deadletterqueue.copy.record.enable=true")
+    for acknowledgement, count in {"reject": "3", "release": "2"}.items():
+        site.call("consume", name, "--share", "--group", group, "--count", count, "--acknowledge", acknowledgement)
+    site.produce(name, orders(1))
+    with ShareConsumer(site.client | {"group.id": group, "client.id": MARKUP, "share.acknowledgement.mode": "explicit"}) as worker:
+        worker.subscribe([name])
+        wait_until(lambda: len(worker.poll(1)))
+        site.produce(name, orders(4))
+        console.open("groups", group)
+        for label, count in {"In flight": "1", "Retrying": "2", "Dead": "3", "Waiting": "4"}.items():
+            expect(console.stat(label)).to_have_text(count)
+        expect(console.main.locator("table", has_text="Held by")).to_contain_text(MARKUP)
+        console.inspect()
+
+    console.begin("Redrive dead letters", {"Key": "k1"})
+    console.click("Preview")
+    console.shows("1 record will be sent back")
+    console.confirm("Redrive")
+    expect(console.stat("Waiting")).to_have_text("5")
+
+    site.call("consume", name, "--group", f"{name}-audit", "--from", "beginning", "--until-end")
+    console.begin("Redrive dead letters")
+    console.click("Preview")
+    console.shows("2 records will be sent back", f"get them too: {name}-audit")
+    console.click("Redrive")  # The command would ask, because of the other group.
+    expect(console.stat("Waiting")).to_have_text("7")
+    assert [record["key"] for record in site.contents(name)[10:]] == ["k1", "k0", "k2"]
 
 
 def test_schemas_with_versions_and_a_diff(console, site, name):

@@ -17,15 +17,16 @@ pytestmark = pytest.mark.nightly
 
 @pytest.fixture
 def broker(make_broker):
-    return make_broker(settings=groups.SETTINGS).start()
+    return make_broker(settings=groups.SETTINGS | groups.STREAMS_SETTINGS).start()
 
 
 def wait_until(condition, what):
     """For what nobody announces."""
     deadline = time.monotonic() + PATIENCE_SECONDS
-    while not condition():
+    while not (result := condition()):
         assert time.monotonic() < deadline, what()
         time.sleep(0.05)
+    return result
 
 
 class Connect:
@@ -132,13 +133,14 @@ def counts(numbers):
     return Counter(WORDS[(number + each) % len(WORDS)] for number in numbers for each in range(3))
 
 
-def test_streams_counts_words_over_restarts_of_the_broker_and_its_own(kafka_tools, broker, java_classes, tmp_path):
+@pytest.mark.parametrize("protocol", ["classic", "streams"])
+def test_streams_counts_words_over_restarts_of_the_broker_and_its_own(kafka_tools, broker, java_classes, tmp_path, protocol):
     clients.create_topic(broker, "lines", 2)
     clients.create_topic(broker, "counts", 2)
     found = Counts(broker, 2)
 
     def application():
-        return kafka_tools.start_class(java_classes, "WordCount", broker.address, tmp_path / "state", "at_least_once")
+        return kafka_tools.start_class(java_classes, "WordCount", broker.address, tmp_path / "state", "at_least_once", protocol)
 
     send_lines(broker, range(2000))
     with application() as running:

@@ -40,6 +40,8 @@ SEVERAL = [
     ("DescribeGroups", 6, "groups", NOT_COORDINATOR, NOT_COORDINATOR),
     ("DeleteGroups", 2, "groupsNames", NOT_COORDINATOR, NOT_COORDINATOR),
     ("ConsumerGroupDescribe", 1, "groupIds", INVALID_GROUP, NOT_COORDINATOR),
+    ("ShareGroupDescribe", 1, "groupIds", INVALID_GROUP, NOT_COORDINATOR),
+    ("StreamsGroupDescribe", 0, "groupIds", INVALID_GROUP, NOT_COORDINATOR),
 ]
 
 

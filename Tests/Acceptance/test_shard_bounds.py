@@ -131,8 +131,6 @@ def filled(request, version, path, array, length):
     if keys or not mark:
         element = request.element(array, version, {place: element} if keys else {}, path)
     elements = b"".join(element.replace(mark, value(number)) for number in range(length))
-    # The cursor of DescribeTopicPartitions is null.
-    around |= {("cursor",): b"\xff"}
     return request.frame(version, around | {path: count(length, compact) + elements})
 
 

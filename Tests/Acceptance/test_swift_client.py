@@ -32,6 +32,7 @@ BUILD = Path(os.environ.get("CLIENT_BUILD", brokers.ROOT / ".build/debug"))
 EXERCISER = [BUILD / "ClientExerciser"]
 SETTINGS = {
     "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3, "group.initial.rebalance.delay.ms": 0,
+    "share.coordinator.state.topic.num.partitions": 3, "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.min.isr": 1,
     "group.consumer.heartbeat.interval.ms": 500, "group.consumer.min.heartbeat.interval.ms": 500}
 SCHEMA = json.dumps({"type": "record", "name": "Sample", "fields": [{"name": name, "type": kind} for name, kind in {
     "number": "int", "note": ["null", "string"], "ratio": "double", "tags": {"type": "map", "values": {"type": "array", "items": "long"}},
@@ -114,7 +115,7 @@ def run_suites(cluster, suites):
 @pytest.mark.parametrize("kind", ["martlet-3", "kafka-1", "kafka-3"])
 def test_the_swift_tests(kind, tmp_path):
     with make_cluster(kind, tmp_path) as cluster:
-        run_suites(cluster, "Producing|Consuming|Transacting|Administering")
+        run_suites(cluster, "Producing|Consuming|Transacting|Administering|Sharing")
         if kind == "kafka-1":
             output(f"{brokers.KAFKA_HOME}/bin/kafka-features.sh", "--bootstrap-server", cluster.address, "downgrade", "--feature", "transaction.version=1")
             run_suites(cluster, "Transacting")

@@ -9,6 +9,7 @@ import pytest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 import clients
+import groups
 import transactions
 from reserved_ports import reserve_port
 from test_ecosystem import Counts, counts, send_lines
@@ -25,7 +26,7 @@ pytestmark = pytest.mark.nightly
 
 @pytest.fixture
 def broker(request, make_broker):
-    return make_broker(settings=transactions.SETTINGS | getattr(request, "param", {})).start()
+    return make_broker(settings=transactions.SETTINGS | groups.STREAMS_SETTINGS | getattr(request, "param", {})).start()
 
 
 class Worker:
@@ -67,9 +68,10 @@ class Worker:
         self.program.__exit__()
 
 
-def test_streams_counts_words_exactly_over_kills_and_the_loss_of_its_state(kafka_tools, broker, java_classes, tmp_path):
+@pytest.mark.parametrize("protocol", ["classic", "streams"])
+def test_streams_counts_words_exactly_over_kills_and_the_loss_of_its_state(kafka_tools, broker, java_classes, tmp_path, protocol):
     def application():
-        return kafka_tools.start_class(java_classes, "WordCount", broker.address, tmp_path / "state", "exactly_once_v2")
+        return kafka_tools.start_class(java_classes, "WordCount", broker.address, tmp_path / "state", "exactly_once_v2", protocol)
 
     def send_and_wait_until_taken_up(numbers):
         before = transactions.ends([broker], "word-count-words-repartition", 2)

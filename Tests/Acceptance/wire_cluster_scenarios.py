@@ -136,6 +136,14 @@ def fetch_of_replicas(session):
 
 
 @scenario
+def share_fetch(session):
+    for version in 1, 2:
+        request = {"GroupId": "workers", "Topics": [{"TopicId": session.topic_ids["t"], "Partitions": [{"PartitionIndex": 0}]}]}
+        session.compare("not the leader", "ShareFetch", version, request | {"MemberId": f"v{version}", "MaxRecords": 1, "BatchSize": 1}, at=[2, 3])
+        session.compare("without a session", "ShareAcknowledge", version, request | {"MemberId": "nobody", "ShareSessionEpoch": 1})
+
+
+@scenario
 def list_offsets(session):
     for replica in CONSUMER, DEBUGGING, FUTURE, 2:
         for timestamp in -1, -2, -3, -4, -5, -6, 0:
@@ -220,6 +228,13 @@ def ask_coordinators(session, group, transaction, at):
         ("DeleteGroups", (0, 2), {"GroupsNames": [group]}),
         ("ConsumerGroupHeartbeat", (1,), member | {"RebalanceTimeoutMs": 10_000, "SubscribedTopicNames": ["t"], "TopicPartitions": []}),
         ("ConsumerGroupDescribe", (1,), {"GroupIds": [group]}),
+        ("ShareGroupHeartbeat", (1,), member | {"SubscribedTopicNames": ["t"]}),
+        ("ShareGroupDescribe", (1,), {"GroupIds": [group]}),
+        ("DescribeShareGroupOffsets", (0, 1), {"Groups": [{"GroupId": group, "Topics": None}]}),
+        ("AlterShareGroupOffsets", (0,), {"GroupId": group, "Topics": [{"TopicName": "t", "Partitions": [{"PartitionIndex": 0}]}]}),
+        ("DeleteShareGroupOffsets", (0,), {"GroupId": group, "Topics": [{"TopicName": "t"}]}),
+        ("StreamsGroupHeartbeat", (0,), member | {"MemberEpoch": 1}),
+        ("StreamsGroupDescribe", (0,), {"GroupIds": [group]}),
         ("TxnOffsetCommit", (0, 3, 5), commit(group) | producer),
         ("InitProducerId", (0, 5), {"TransactionalId": transaction, "TransactionTimeoutMs": 10_000}),
         ("AddPartitionsToTxn", (0, 3), {f"V3AndBelow{key}": value for key, value in (producer | {"Topics": topics}).items()}),

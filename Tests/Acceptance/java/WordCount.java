@@ -2,16 +2,20 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Properties;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.KafkaStreams;
+import org.apache.kafka.streams.StoreQueryParameters;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.StreamsConfig;
 import org.apache.kafka.streams.kstream.Consumed;
 import org.apache.kafka.streams.kstream.Grouped;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.Produced;
+import org.apache.kafka.streams.state.HostInfo;
+import org.apache.kafka.streams.state.QueryableStoreTypes;
 
-/** Counts the words of the topic "lines" into the topic "counts": WordCount BOOTSTRAP STATE-DIRECTORY GUARANTEE. */
+/** Counts the words of the topic "lines" into the topic "counts": WordCount BOOTSTRAP STATE-DIRECTORY GUARANTEE PROTOCOL [ENDPOINT]. */
 public final class WordCount {
     public static void main(String[] arguments) throws InterruptedException {
         Properties settings = new Properties();
@@ -22,9 +26,14 @@ public final class WordCount {
         settings.put(StreamsConfig.producerPrefix("transaction.timeout.ms"), 60_000);
         settings.put(StreamsConfig.NUM_STREAM_THREADS_CONFIG, 2);
         settings.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, 200);
-        // A static member: who starts again does not wait until the group has given up who it was before.
-        settings.put(StreamsConfig.mainConsumerPrefix("group.instance.id"), "counter");
-        settings.put(StreamsConfig.mainConsumerPrefix("heartbeat.interval.ms"), 500);
+        settings.put(StreamsConfig.GROUP_PROTOCOL_CONFIG, arguments[3]);
+        if (arguments[3].equals("classic")) {
+            // A static member: who starts again does not wait until the group has given up who it was before.
+            settings.put(StreamsConfig.mainConsumerPrefix("group.instance.id"), "counter");
+            settings.put(StreamsConfig.mainConsumerPrefix("heartbeat.interval.ms"), 500);
+        }
+        boolean hasEndpoint = arguments.length > 4;
+        if (hasEndpoint) settings.put(StreamsConfig.APPLICATION_SERVER_CONFIG, arguments[4]);
         settings.put(StreamsConfig.consumerPrefix("auto.offset.reset"), "earliest");
 
         StreamsBuilder builder = new StreamsBuilder();
@@ -44,6 +53,22 @@ public final class WordCount {
         });
         Runtime.getRuntime().addShutdownHook(new Thread(() -> streams.close(Duration.ofSeconds(30))));
         streams.start();
-        ended.await();
+        while (!ended.await(500, TimeUnit.MILLISECONDS)) {
+            if (hasEndpoint) query(streams, "martlet");
+        }
+    }
+
+    /** Prints the hosts that have the word, and its count in the local store, which may be a standby replica. */
+    private static void query(KafkaStreams streams, String word) {
+        try {
+            var hosts = streams.queryMetadataForKey("counted", word, Serdes.String().serializer());
+            if (hosts == null) return;
+            var store = StoreQueryParameters.fromNameAndType("counted", QueryableStoreTypes.keyValueStore()).enableStaleStores();
+            System.out.println("query active=" + hosts.activeHost().host()
+                + " standby=" + hosts.standbyHosts().stream().map(HostInfo::host).toList() + " count=" + streams.store(store).get(word));
+        } catch (RuntimeException error) {
+            // Queries fail while tasks have no owner.
+            System.out.println("no result: " + error);
+        }
     }
 }
