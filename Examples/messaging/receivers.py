@@ -6,6 +6,7 @@ import asyncio
 import email.policy
 import json
 import os
+import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -14,17 +15,18 @@ from aiosmtpd.controller import Controller
 
 DATA = Path(os.environ["DATA"])
 INBOX = DATA / "inbox"
+inbox_lock = threading.Lock()
 
 
 def receive(identifier, to, subject):
     """Returns whether the message was taken. A real receiver would ignore a duplicate; this one shows it."""
     if (DATA / "outage").exists():
         return False
-    is_duplicate = any(line.startswith(f"{identifier} ") for line in INBOX.read_text().splitlines())
-    line = f"{identifier} to {to}: {subject}{' (duplicate)' if is_duplicate else ''}"
-    with INBOX.open("a") as inbox:
+    with inbox_lock, INBOX.open("a") as inbox:
+        is_duplicate = any(line.startswith(f"{identifier} ") for line in INBOX.read_text().splitlines())
+        line = f"{identifier} to {to}: {subject}{' (duplicate)' if is_duplicate else ''}"
         print(line, file=inbox)
-    print(line)
+        print(line)
     while (DATA / "stall").exists():
         time.sleep(0.1)
     return True

@@ -1,8 +1,10 @@
-"""A service that takes an order. It asks for three notifications and knows nothing of their delivery."""
+"""A service that takes an order. It asks for two notifications and knows nothing of their delivery."""
 import argparse
+import json
 import os
+import sys
 
-import topics
+from confluent_kafka import Producer
 
 WAREHOUSE = f"http://127.0.0.1:{os.environ['WEBHOOK_PORT']}/warehouse"
 
@@ -11,14 +13,14 @@ parser.add_argument("order", type=int, help="the number of the order")
 parser.add_argument("customer", help="an e-mail address")
 arguments = parser.parse_args()
 
-
-def notify(to, template, delay_seconds=0):
-    request = {"to": to, "template": template, "data": {"order": arguments.order}, "delay_seconds": delay_seconds}
-    # The key follows from the order, so a shop that has crashed may ask again: the sender takes each key once.
-    topics.write(topics.REQUESTS, f"{template}-{arguments.order}", request)
-
-
-notify(arguments.customer, "review", delay_seconds=3)
-notify(arguments.customer, "receipt")
-notify(WAREHOUSE, "pack")
-print(f"Order {arguments.order}: the broker has the requests for three notifications.")
+producer = Producer({"bootstrap.servers": os.environ["BOOTSTRAP"], "enable.idempotence": True, "log_level": 2})
+errors = []
+for template, to in {"receipt": arguments.customer, "pack": WAREHOUSE}.items():
+    request = json.dumps({"to": to, "template": template, "data": {"order": arguments.order}})
+    # The key follows from the order, so a receiver can also tell when a shop that has crashed asks again.
+    key = f"{template}-{arguments.order}"
+    producer.produce("notifications", request, key, on_delivery=lambda error, _: errors.append(error))
+producer.flush()
+if any(errors):
+    sys.exit(f"Order {arguments.order}: {errors}")
+print(f"Order {arguments.order}: the broker has the requests for two notifications.")
