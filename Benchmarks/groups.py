@@ -142,6 +142,7 @@ def main():
     parser.add_argument("--cells", default=",".join(CELLS))
     options = parser.parse_args()
     brokers.BINARY, brokers.KAFKA_HOME = options.binary, options.kafka
+    brokers.Martlet.binary = options.binary
     create = create_with_martlet(options.binary)
     settings = DELAY | ({"martlet.shards": options.shards} if options.shards else {})
     with tempfile.TemporaryDirectory(dir=HERE.parent) as name:

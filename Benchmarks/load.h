@@ -1,6 +1,10 @@
-/* What the generators of load share: fields of requests, a batch, times. */
+/* What the generators of load share: fields of requests, a batch, times, a connection. */
+#include <arpa/inet.h>
 #include <endian.h>
+#include <err.h>
+#include <netinet/tcp.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -21,6 +25,14 @@ static char *put_varint(char *p, int64_t value) {
     *p++ = (char)rest;
     return p;
 }
+/* Of a compact array or string. */
+static char *put_length(char *p, size_t length) {
+    size_t rest = length + 1;
+    for (; rest >= 0x80; rest >>= 7) *p++ = (char)(rest | 0x80);
+    *p++ = (char)rest;
+    return p;
+}
+static char *put_compact(char *p, const char *bytes, size_t length) { return (char *)memcpy(put_length(p, length), bytes, length) + length; }
 
 /* A batch of exactly `size` bytes with `records` records of one timestamp. */
 static size_t build_batch(char *batch, size_t size, int records) {
@@ -77,4 +89,17 @@ static double since(const struct timespec *start) {
 static int by_length(const void *left, const void *right) {
     double a = *(const double *)left, b = *(const double *)right;
     return (a > b) - (a < b);
+}
+
+static double percentile99(double *times, size_t count) {
+    qsort(times, count, sizeof *times, by_length);
+    return times[count * 99 / 100];
+}
+
+static int connect_to(int port) {
+    int descriptor = socket(AF_INET, SOCK_STREAM, 0);
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    if (connect(descriptor, (struct sockaddr *)&address, sizeof address) < 0) err(1, "connect");
+    setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    return descriptor;
 }

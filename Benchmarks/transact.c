@@ -6,9 +6,7 @@
  * otherwise all together begin so many a second. Prints the number of commits, the seconds, and the 99th percentiles in seconds
  * of the time from when a transaction was to begin until it was committed, and of the time of EndTxn alone.
  */
-#include <arpa/inet.h>
 #include <err.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,13 +29,6 @@ static const char *topic;
 static char batch[BATCH_BYTES];
 static size_t batch_size;
 static double whole_times[MOST_COMMITS], end_times[MOST_COMMITS];
-
-static char *put_compact(char *p, const char *bytes, size_t length) {
-    size_t rest = length + 1;
-    for (; rest >= 0x80; rest >>= 7) *p++ = (char)(rest | 0x80);
-    *p++ = (char)rest;
-    return mempcpy(p, bytes, length);
-}
 
 static char *put_produce(char *p, const struct producer *producer) {
     put16(batch + 21, 0x10);
@@ -91,20 +82,12 @@ static int succeeded(struct producer *producer) {
 }
 
 static struct producer make_producer(int port, int partition) {
-    struct producer producer = {.descriptor = socket(AF_INET, SOCK_STREAM, 0), .partition = partition};
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    if (connect(producer.descriptor, (struct sockaddr *)&address, sizeof address) < 0) err(1, "connect");
-    setsockopt(producer.descriptor, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    struct producer producer = {.descriptor = connect_to(port), .partition = partition};
     snprintf(producer.name, sizeof producer.name, "lean-%d", partition);
     request(&producer, INIT_PRODUCER_ID);
     while (!succeeded(&producer)) continue;
     producer.api = IDLE;
     return producer;
-}
-
-static double percentile99(double *times, size_t count) {
-    qsort(times, count, sizeof *times, by_length);
-    return times[count * 99 / 100];
 }
 
 int main(int argc, char **argv) {

@@ -185,6 +185,7 @@ def main():
     parser.add_argument("--kafka", default=brokers.KAFKA_HOME, required=not brokers.KAFKA_HOME, help="by default KAFKA_HOME")
     options = parser.parse_args()
     brokers.BINARY, brokers.KAFKA_HOME = options.binary, options.kafka
+    brokers.Martlet.binary = options.binary
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent)))
         clients = Clients(folder, stack)

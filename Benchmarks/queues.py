@@ -1,0 +1,139 @@
+#!/usr/bin/env python3
+"""Share groups beside Apache Kafka: records a second, how busy many slow members are kept, and the time to delivery.
+
+    Benchmarks/queues.py [--rounds N] [--seconds S] [--binary FILE] [--without-kafka] [--loads rate,work,latency]
+
+Both brokers have their defaults, so Martlet syncs and Kafka does not. Kafka is warmed; each round runs every load on both, in
+turn and then in reverse. The client is queues.c, with a new group each time. Topics have 6 partitions, values 100 bytes.
+
+Loads: in *rate* 16 members accept a backlog of batches of 16 KiB without work. In *work* 100 members take 5 ms for each of its
+records. In *latency* 16 members wait for 1,000 records a second, which are produced with acks=all and without lingering.
+"""
+import argparse
+import collections
+import contextlib
+import os
+import pathlib
+import statistics
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+
+import wire
+from groups import brokers, call
+from run import HERE
+from transactions import some_of
+
+PARTITIONS = 6
+BATCH_RECORDS = 148  # as many as fit in 16 KiB
+Load = collections.namedtuple("Load", "members work rate lead_in")
+Result = collections.namedtuple("Result", "seconds accepted refused broker_cpu generator_cpu p99")
+# The lead-in of *work* outlasts the work on a first, full fetch.
+LOADS = {"rate": Load(16, 0, 0, 0.1), "work": Load(100, 0.005, 0, 4), "latency": Load(16, 0, 1000, 0.5)}
+ROWS = [
+    # load, title, figure, wanted
+    ("rate", "16 members: acknowledged records a second", lambda run: run.accepted / run.seconds, "≥ 3 ×"),
+    ("rate", "the broker's CPU for a record, ns", lambda run: run.broker_cpu / run.accepted * 1e9, "≤ 0.25 ×"),
+    ("rate", "the generator's CPU, % of a core", lambda run: run.generator_cpu / run.seconds * 100, ""),
+    ("work", "100 members, 5 ms a record: % of 20,000 a second", lambda run: run.accepted / run.seconds / 20_000 * 100, "≥ 80 %"),
+    ("latency", "p99 from produce to delivery at 1,000 a second, ms", lambda run: run.p99 * 1e3, "≤ 2 ×"),
+]
+
+
+class Server:
+    def __init__(self, kind, folder, records, stack):
+        self.name, self.program, self.groups = kind.__name__, folder / "queues", 0
+        self.results = collections.defaultdict(list)
+        self.broker = stack.enter_context(kind(folder / self.name, prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]))
+        subprocess.run(
+            [brokers.Martlet.binary, "topic", "create", "backlog", "live", "--partitions", str(PARTITIONS), "--bootstrap",
+             self.broker.address, "--timeout", "60"], check=True, stdout=subprocess.DEVNULL)
+        self.connection = wire.Connection(self.broker.port)
+        while not all(self.leads(topic, partition) for topic in ("backlog", "live") for partition in range(PARTITIONS)):
+            time.sleep(0.05)
+        batch, batches = wire.batch([(None, os.urandom(100))] * BATCH_RECORDS), records // PARTITIONS // BATCH_RECORDS
+        self.connection.pour([wire.produce("backlog", dict.fromkeys(range(PARTITIONS), batch))] * batches, in_flight=32)
+        self.backlog = batches * BATCH_RECORDS
+
+    def leads(self, topic, partition):
+        """ListOffsets v1."""
+        response = call(self.connection, 2, 1, struct.pack(">ii", -1, 1) + wire.text(topic) + struct.pack(">iiq", 1, partition, -1))
+        return response[-18:-16] == b"\0\0"
+
+    def begin_at_earliest(self, group):
+        """IncrementalAlterConfigs v0."""
+        setting = wire.text("share.auto.offset.reset") + b"\0" + wire.text("earliest")
+        response = call(self.connection, 44, 0, struct.pack(">ib", 1, 32) + wire.text(group) + struct.pack(">i", 1) + setting + b"\0")
+        assert response[12:14] == b"\0\0", response
+
+    def run(self, load, seconds):
+        self.groups += 1
+        group, topic = f"group-{self.groups}", "live" if load.rate else "backlog"
+        if not load.rate:
+            self.begin_at_earliest(group)
+        words = [self.program, self.broker.port, self.broker.pid, group, topic, PARTITIONS, self.backlog, *load, seconds]
+        return Result(*map(float, subprocess.check_output(list(map(str, words)), timeout=seconds + 60).split()))
+
+    def warm(self, seconds):
+        for load in LOADS["rate"], LOADS["latency"]:
+            left = seconds / 2
+            while left > 0.5:
+                left -= self.run(load, left).seconds
+
+
+def measure(servers, options):
+    for number in range(options.rounds):
+        for load in options.loads:
+            for server in servers if number % 2 == 0 else reversed(servers):
+                server.results[load].append(server.run(LOADS[load], options.seconds))
+                print(f"round {number + 1}, {load}, {server.name}: {server.results[load][-1]}", file=sys.stderr, flush=True)
+
+
+def report(servers, loads):
+    """Medians. Ratios are taken round by round, and have their ranges."""
+    heads = [server.name for server in servers] + ["ratio", "wanted"] * (len(servers) - 1)
+    print(f"| | {' | '.join(heads)} |\n|---|{'--:|' * len(heads)}")
+    for load, title, figure, wanted in ROWS:
+        if load not in loads:
+            continue
+        figures = [list(map(figure, server.results[load])) for server in servers]
+        cells = [f"{median:,.0f}" if median >= 100 else f"{median:.3g}" for median in map(statistics.median, figures)]
+        if len(servers) > 1:
+            ratios = [martlet / kafka for kafka, martlet in zip(*figures)]
+            cells += [f"{statistics.median(ratios):.2f} × ({min(ratios):.2f}–{max(ratios):.2f})" if wanted else "", wanted]
+        print(f"| {title} | {' | '.join(cells)} |")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--seconds", type=float, default=4, help="of each measurement, unless the backlog ends before")
+    parser.add_argument("--warm", type=float, default=50, help="seconds of load for Kafka before the first round")
+    parser.add_argument("--records", type=int, default=20_000_000, help="in the backlog")
+    parser.add_argument("--loads", type=some_of(LOADS), default=list(LOADS))
+    parser.add_argument("--binary", default=brokers.BINARY)
+    parser.add_argument("--without-kafka", action="store_true")
+    options = parser.parse_args()
+    if not options.without_kafka and not brokers.KAFKA_HOME:
+        parser.error("set KAFKA_HOME, or pass --without-kafka")
+    brokers.Martlet.binary = options.binary
+    with contextlib.ExitStack() as stack:
+        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent)))
+        system = HERE.parent / "Sources/System/CMartletSystem"
+        subprocess.run(
+            ["cc", "-O2", "-D_GNU_SOURCE", f"-I{system}/include", "-o", folder / "queues", HERE / "queues.c", system / "crc32c.c", "-lm"],
+            check=True)
+        kinds = [brokers.Martlet] if options.without_kafka else [brokers.Kafka, brokers.Martlet]
+        servers = [Server(kind, folder, options.records, stack) for kind in kinds]
+        # Or the backlog would be written back during a measurement.
+        os.sync()
+        if not options.without_kafka:
+            servers[0].warm(options.warm)
+        measure(servers, options)
+        report(servers, options.loads)
+
+
+if __name__ == "__main__":
+    main()
