@@ -137,6 +137,21 @@ groups:
         for: 30m
         labels: {severity: ticket}
         annotations: {summary: 'members read partitions that records come to, and commit nothing'}
+      - alert: DeadLettersBlocked
+        expr: 'martlet_sharegroup_pending_dead_letters > 0 and increase(martlet_sharegroup_dead_records_total[5m]) == 0'
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: 'the dead letters of a share group cannot be written: the log says why'}
+      - alert: JobsFail
+        expr: 'increase(martlet_sharegroup_dead_records_total[15m]) > 0'
+        for: 1m
+        labels: {severity: ticket}
+        annotations: {summary: 'a share group gives records up: see martlet group redrive'}
+      - alert: JobsDeleted
+        expr: 'increase(martlet_share_deleted_records_total[15m]) > 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'records were deleted before a share group had finished them'}
       - alert: TransactionHoldsPartition
         expr: 'martlet_last_stable_offset_held_seconds > 300'
         for: 1m
