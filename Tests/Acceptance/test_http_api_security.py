@@ -41,6 +41,9 @@ WITHOUT_RIGHTS = {
     "trimTopic": ({"all": True}, 403),
     "produce": ({"records": [{"value": None}]}, 403),
     "replayRecords": ({"target": "hidden"}, 403),
+    "takeJobs": ({"group": "hidden"}, 403),
+    "acknowledgeJobs": ({}, 403),
+    "redriveGroup": ({}, 403),
     "resetGroup": ({"to": "earliest"}, 403),
     "diffSchemas": ({"from": 1, "to": 1}, 403),
     "setPassword": ({"password": "new"}, 403),
@@ -176,7 +179,8 @@ def test_a_user_without_rights_learns_and_changes_nothing(api, admin, operation)
 
 
 def test_each_right_to_a_topic_opens_only_its_operations(api, admin, name):
-    operations = [each for each, (_, path) in OPERATIONS.items() if "{topic}" in path]
+    # Acknowledging takes a receipt, which the next test has.
+    operations = [each for each, (_, path) in OPERATIONS.items() if "{topic}" in path and each != "acknowledgeJobs"]
     for right, expected in {
             "describe": {"getTopic"}, "write": {"getTopic", "produce"}, "describe-configs": {"listTopicSettings"},
             "read": {"getTopic", "readRecords", "searchRecords", "followRecords"}}.items():
@@ -186,6 +190,22 @@ def test_each_right_to_a_topic_opens_only_its_operations(api, admin, name):
         assert statuses == {each: None if each in expected else 403 for each in operations}, right
         admin.delete("/acls", **rule)
     assert refusal(admin.delete, "/acls", **rule) == 404
+
+
+def test_jobs_need_both_rights_and_a_receipt_gives_none(api, admin, name):
+    user, path = api.basic(name), f"/topics/{name}"
+    jobs = []
+    while not jobs:  # A new group starts at the end.
+        admin.produce(name, "job")
+        jobs = admin.post(f"{path}/jobs", group=name, waitMs=200)["records"]
+    grant(admin, name, "describe", name)
+    for kind in "topic", "group":
+        rule = grant(admin, name, "read", name, type=kind)
+        assert refusal(user.post, f"{path}/jobs", group=name) == 403
+        assert refusal(user.post, f"{path}/acknowledgements", accept=column(jobs, "receipt")) == 403
+        admin.delete("/acls", **rule)
+    admin.post(f"{path}/acknowledgements", accept=column(jobs, "receipt"))
+    admin.delete(f"/groups/{name}")
 
 
 def test_a_replay_needs_the_right_to_write_and_a_cursor_gives_no_right(api, admin, name):

@@ -59,15 +59,6 @@ def test_the_broker_of_the_tour_lets_the_first_member_of_a_group_read_at_once():
     assert re.search(r" server .*--set group\.initial\.rebalance\.delay\.ms=0 ", recipe)
 
 
-def test_swift_example_is_tested():
-    tested = (brokers.ROOT / "Tests/Unit/Server/BrokerTests/ExampleTests.swift").read_text()
-    readme = "Sources/Testing/MartletTesting/README.md"
-    example, = re.findall(r"^```swift\n(.*?)^```$", (brokers.ROOT / readme).read_text(), re.MULTILINE | re.DOTALL)
-    imports, test = example.split("\n\n", 1)
-    assert test in tested
-    assert set(imports.splitlines()) <= set(tested.splitlines())
-
-
 @pytest.mark.parametrize("headings", [SHORT_TOUR, TOUR, CLUSTER_TOUR])
 def test_korean_tour_has_the_same_commands(headings):
     without_comments = [

@@ -25,7 +25,9 @@ extension GroupAdmin {
             ) { result in
                 switch result.map({ rows($0).first }) {
                 case .failure(let error):
-                    if error.code == .unsupportedVersion { next() } else { completion(.failure(error)) }
+                    // Every broker has DescribeGroups, so there the name is at fault.
+                    let isUnserved = error.code == .unsupportedVersion && Request.apiKey != .describeGroups
+                    if isUnserved { next() } else { completion(.failure(error)) }
                 case .success(nil): completion(.failure(.leftOut(name)))
                 case .success(let row?) where row.errorCode == 0 && row.groupState != "Dead":
                     completion(.success(row.description(coordinator: client.knownCoordinator(of: .group(name)) ?? -1)))

@@ -179,6 +179,16 @@ import Testing
         try asker.call(OffsetDeleteRequest.self) { $0.groupId = "missing" }
         try asker.call(ConsumerGroupHeartbeatRequest.self) { $0.groupId = "g" }
         try asker.call(ConsumerGroupDescribeRequest.self) { $0.groupIds = ["g", "missing"] }
+        try asker.call(ShareGroupHeartbeatRequest.self) { $0.groupId = "g" }
+        try asker.call(StreamsGroupHeartbeatRequest.self) { $0.groupId = "g" }
+        try asker.call(ShareFetchRequest.self) { $0.groupId = "g" }
+        try asker.call(ShareAcknowledgeRequest.self) { $0.groupId = "g" }
+        try asker.call(AlterShareGroupOffsetsRequest.self) { $0.groupId = "g" }
+        try asker.call(DeleteShareGroupOffsetsRequest.self) { $0.groupId = "g" }
+        try asker.call(ShareGroupDescribeRequest.self) { $0.groupIds = ["g"] }
+        try asker.call(StreamsGroupDescribeRequest.self) { $0.groupIds = ["g"] }
+        try asker.call(DescribeShareGroupOffsetsRequest.self) { $0.groups = [.init()] }
+        try asker.call(ShareStateRequest.self) { $0.operations = [.init()] }
     }
 
     private static func askOfTransactions(_ asker: inout Asker) throws {
