@@ -400,9 +400,14 @@ extension CombinedModelRun {
             }
         }
         for broker in state.isrNodes {
-            try verify(
-                CommittedRead(of: partition, bounds, isStable: isStable, on: broker, site.client),
-                "\(partition) on broker \(broker)")
+            do {
+                try verify(
+                    CommittedRead(of: partition, bounds, isStable: isStable, on: broker, site.client),
+                    "\(partition) on broker \(broker)")
+            } catch let obstacle as NotYet {
+                throw NotYet(
+                    "\(obstacle.reason); \(state.leaderId) leads \(state.isrNodes) in epoch \(state.leaderEpoch)")
+            }
         }
         guard isStable else { return }
         try verify(

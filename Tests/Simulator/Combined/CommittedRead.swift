@@ -30,7 +30,9 @@ struct CommittedRead: Sendable {
             let place = "\(partition) on broker \(broker)"
             guard page.error == .none else { throw NotYet("\(place), from \(next) on: \(page.error)") }
             guard !isStable || page.lastStableOffset >= offsets.upperBound else {
-                throw NotYet("\(place) is stable up to \(page.lastStableOffset) of \(offsets.upperBound)")
+                throw NotYet(
+                    "\(place) is stable up to \(page.lastStableOffset) of \(offsets.upperBound), with the high watermark \(page.highWatermark)"
+                )
             }
             if let problem = page.problem { throw ModelFailure("contents: \(place): \(problem)") }
             logStartOffset = page.logStartOffset
@@ -90,6 +92,7 @@ extension CommittedRead {
 private struct Page: Sendable {
     var error = ErrorCode.unknownTopicOrPartition
     var problem: String?
+    var highWatermark: Int64 = -1
     var (logStartOffset, lastStableOffset, nextOffset): (Int64, Int64, Int64) = (-1, -1, -1)
     var records: [(offset: Int64, number: Int)] = []
 
@@ -127,6 +130,7 @@ private struct Page: Sendable {
     private mutating func take(_ partition: FetchResponseView.Partition) throws {
         let header = partition.header
         (error, logStartOffset, lastStableOffset) = (header.errorCode, header.logStartOffset, header.lastStableOffset)
+        highWatermark = header.highWatermark
         guard let bytes = partition.records else { return }
         var (batches, aborted) = (RecordBatches(bytes), header.abortedTransactions ?? [])
         while let batch = try batches.next() {
