@@ -34,6 +34,8 @@ final class FetchInterest: PartitionSubscriber {
         self.publisher?.unsubscribe(self)
         self.publisher = publisher
         publisher.subscribe(self)
+        // The high watermark may have moved since the read, which the end of a follower's feed does not show.
+        if context.isPrivileged { context.markDirty(self) }
     }
 
     func withdraw() {

@@ -1,0 +1,30 @@
+import Bytes
+import KafkaProtocol
+import Partitions
+import Replication
+import Testing
+
+@testable import BrokerCore
+
+struct FollowerSessionTests {
+    private final class SilentPartition: PartitionPublisher {
+        func subscribe(_ subscriber: any PartitionSubscriber) {}
+        func unsubscribe(_ subscriber: any PartitionSubscriber) {}
+    }
+
+    /// Or a high watermark that moves between the first read and the subscription would never be sent.
+    @Test func aPartitionIsReadOnceMoreAfterItsSubscription() {
+        let context = FetchContext(id: 1, usesTopicIDs: false, isPrivileged: true, now: 0)
+        let key = FetchKey(topicID: .zero, name: "t", partition: 0, isByID: false)
+        context.update(
+            [FetchTarget(key: key, wanted: FetchPartition(index: 0, fetchOffset: 0, partitionMaxBytes: 1))],
+            forgotten: [])
+        let partition = SilentPartition()
+        for expected in [1, 1, 0] {
+            var reads: [PartitionRead] = []
+            context.takeDirty(into: &reads)
+            #expect(reads.count == expected)
+            for read in reads { read.interest.subscribe(to: partition) }
+        }
+    }
+}
