@@ -216,6 +216,7 @@ def test_each_login(tmp_path):
         assert outcome(broker.client() | {"sasl.password": "", "sasl.jaas.config": sasl.jaas("Scram", username="admin", password=password_of("admin"))}) == "done"
         assert outcome(broker.client() | {"ssl.ca.location": ""}) == outcome(typed) == "authentication"
         assert outcome(broker.client() | {"basic.auth.user.info": "admin:wrong"}, "write-avro") == "authentication"
+        assert outcome(broker.client() | {"schema.registry.ssl.ca.location": ""}, "write-avro") == "authentication"
         for command in ("write", "write-avro", "read", "member", "pipeline"):
             assert outcome(broker.client(user="nobody"), command) == "authorization", command
 

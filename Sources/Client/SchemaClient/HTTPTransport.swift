@@ -34,8 +34,10 @@ package struct HTTPTransport: Sendable {
     package func read(_ outcome: Result<HTTPClientResponse, HTTPClientError>) throws(SchemaFailure) -> (
         status: Int, json: JSON
     ) {
-        let response = try outcome.mapError { SchemaFailure("the schema registry at \(place) does not respond: \($0)") }
-            .get()
+        let response = try outcome.mapError {
+            SchemaFailure(
+                "the schema registry at \(place) \($0.isUntrusted ? "is not trusted" : "does not respond"): \($0)")
+        }.get()
         guard let json = try? JSON(response.body) else {
             throw SchemaFailure(
                 "\(place) responds with status \(response.status) and no JSON: is it a schema registry?")

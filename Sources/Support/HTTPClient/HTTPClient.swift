@@ -141,6 +141,10 @@ public final class HTTPClient {
 /// Why a request has no complete response.
 public struct HTTPClientError: Error, Sendable, Equatable, CustomStringConvertible {
     public let description: String
+    /// Whether the server's certificate failed verification, which another attempt will not change.
+    public let isUntrusted: Bool
 
-    init(_ description: String) { self.description = description }
+    init(_ description: String, isUntrusted: Bool = false) {
+        (self.description, self.isUntrusted) = (description, isUntrusted)
+    }
 }

@@ -146,7 +146,9 @@ public final class HTTPExchange {
     }
 
     func outcome(_ result: martlet_curl_result) -> Result<HTTPClientResponse, HTTPClientError> {
-        if let error = result.error { return .failure(HTTPClientError(String(cString: error))) }
+        if let error = result.error {
+            return .failure(HTTPClientError(String(cString: error), isUntrusted: result.is_untrusted))
+        }
         var response = HTTPClientResponse(status: Int(result.status), body: received)
         response.redirect = result.redirect.map { String(cString: $0) }
         return .success(response)

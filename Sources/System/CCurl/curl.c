@@ -188,6 +188,7 @@ bool martlet_curl_next(martlet_curl *curl, martlet_curl_result *result) {
         library.curl_easy_getinfo(message->easy_handle, CURLINFO_REDIRECT_URL, &result->redirect);
         if (message->data.result != CURLE_OK) {
             result->error = request->error[0] ? request->error : library.curl_easy_strerror(message->data.result);
+            result->is_untrusted = message->data.result == CURLE_PEER_FAILED_VERIFICATION;
         }
         return true;
     }

@@ -72,6 +72,9 @@ final class RegistryDriver: Driver {
                 let response = try transport.read(outcome)
                 responded(isPassing ? .failure(ClientError(.timedOut, Self.message(of: response))) : .success(response))
             } catch {
+                if case .failure(let cause) = outcome, cause.isUntrusted {
+                    return responded(.failure(ClientError(.refused, error.message)))
+                }
                 responded(.failure(ClientError(isPassing ? .disconnected : .malformedResponse, error.message)))
             }
         }

@@ -67,6 +67,8 @@ typedef struct martlet_curl_result {
     long status;
     /* NULL, or why the response is missing or incomplete. Valid until the request is closed. */
     const char *error;
+    /* Whether the error is that the server's certificate is not trusted, or is for another name. */
+    bool is_untrusted;
     /* NULL, or the absolute URL that a redirect names. Valid until the request is closed. */
     const char *redirect;
 } martlet_curl_result;
