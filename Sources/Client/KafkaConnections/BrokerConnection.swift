@@ -111,8 +111,9 @@ package final class BrokerConnection {
     }
 
     private func transmit(_ writer: consuming ByteWriter) {
-        guard writer.count > 0, case .open(let open) = link else { return }
-        open.send(writer)
+        guard writer.count > 0 else { return }
+        let frames = channel.takeFrames(writer)
+        if case .open(let open) = link { open.send(frames) }
     }
 
     private func disconnect() {

@@ -29,10 +29,15 @@ public struct ClientTimer: Hashable, Sendable {
 
 /// A connection as the client sees it: frames out.
 public protocol ClientLink: AnyObject {
-    /// Sends bytes that make whole frames, with their length prefixes. Ignored when the connection is closed.
-    func send(_ frames: consuming ByteWriter)
+    /// Sends slices that together make whole frames, with their length prefixes. Ignored when the connection is closed.
+    func send(_ frames: [Slice])
     /// Closes; the handler is not notified.
     func close()
+}
+
+extension ClientLink {
+    /// Sends the whole frames that a writer has.
+    public func send(_ frames: consuming ByteWriter) { send([frames.finish().all]) }
 }
 
 /// A connection as the client sees it: what happens to it.

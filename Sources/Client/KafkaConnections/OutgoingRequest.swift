@@ -4,20 +4,24 @@ import Runtime
 
 /// A request that waits to be sent, or for its response.
 package struct OutgoingRequest {
+    /// Bytes that belong at a position of the writer, and are sent without being copied there.
+    package typealias Insertion = (position: Int, bytes: Slice)
+    /// Writes the body in the version that was agreed with the broker, and returns what it has left out, in order.
+    package typealias Encode = (_ writer: inout ByteWriter, _ version: Int16) throws(EncodeError) -> [Insertion]
+
     package let apiKey: ApiKey
     /// The versions that the sender can write and read, without gaps.
     package let versions: ClosedRange<Int16>
     /// False only for a produce request without acknowledgement.
     package let expectsResponse: Bool
     package let deadline: MonotonicTime
-    /// Writes the body in the version that was agreed with the broker.
-    package let encode: (_ writer: inout ByteWriter, _ version: Int16) throws(EncodeError) -> Void
+    package let encode: Encode
     /// Called once.
     package let complete: (Result<ReceivedResponse, RequestError>) -> Void
 
     package init(
-        apiKey: ApiKey, versions: ClosedRange<Int16>, expectsResponse: Bool = true, deadline: MonotonicTime,
-        encode: @escaping (_ writer: inout ByteWriter, _ version: Int16) throws(EncodeError) -> Void,
+        apiKey: ApiKey, versions: ClosedRange<Int16>, expectsResponse: Bool, deadline: MonotonicTime,
+        encode: @escaping Encode,
         complete: @escaping (Result<ReceivedResponse, RequestError>) -> Void
     ) {
         self.apiKey = apiKey
@@ -30,11 +34,26 @@ package struct OutgoingRequest {
 }
 
 extension OutgoingRequest {
+    /// A request that gets a response, and writes all of its body.
+    package init(
+        apiKey: ApiKey, versions: ClosedRange<Int16>, deadline: MonotonicTime,
+        encode: @escaping (_ writer: inout ByteWriter, _ version: Int16) throws(EncodeError) -> Void,
+        complete: @escaping (Result<ReceivedResponse, RequestError>) -> Void
+    ) {
+        self.init(
+            apiKey: apiKey, versions: versions, expectsResponse: true, deadline: deadline,
+            encode: { (writer, version) throws(EncodeError) in
+                try encode(&writer, version)
+                return []
+            }, complete: complete)
+    }
+
     /// One of Martlet's own requests for a broker that lacks its key. The body of its response is valid only within `complete`.
     var enveloped: OutgoingRequest {
         OutgoingRequest(apiKey: .envelope, versions: 0...0, deadline: deadline) { (writer, _) throws(EncodeError) in
             let start = writer.count
-            try encode(&writer, 0)
+            let insertions = try encode(&writer, 0)
+            precondition(insertions.isEmpty, "an envelope has all bytes of its request")
             LegacyEnvelope.wrapRequest(of: apiKey, in: &writer, from: start)
         } complete: { result in
             guard case .success(let envelope) = result else { return complete(result) }

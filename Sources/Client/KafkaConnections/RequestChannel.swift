@@ -5,7 +5,7 @@ import Runtime
 
 /// The protocol of one connection: versions are agreed first, then responses come in the order of their requests.
 ///
-/// A pure machine. What it wants sent it appends to a writer; which requests are over, and how, it returns.
+/// A pure machine. What it wants sent it appends to a writer, for `takeFrames`; which requests are over, and how, it returns.
 struct RequestChannel {
     enum State: Equatable {
         /// Not open yet. Can become `negotiating`.
@@ -39,6 +39,7 @@ struct RequestChannel {
     private var pending = Deque<Pending>()
     private var waiting = Deque<OutgoingRequest>()
     private var withoutResponse: [OutgoingRequest] = []
+    private var insertions: [OutgoingRequest.Insertion] = []
     private var nextCorrelationId: Int32 = 0
 
     init(clientId: String) { self.clientId = clientId }
@@ -91,6 +92,18 @@ struct RequestChannel {
         } catch {
             return .violation("a response that cannot be read")
         }
+    }
+
+    /// The bytes to send: those of the writer, with the requests' insertions in their places.
+    mutating func takeFrames(_ writer: consuming ByteWriter) -> [Slice] {
+        let written = writer.finish()
+        var (slices, start): ([Slice], Int) = ([], 0)
+        for (position, bytes) in exchange(&insertions, with: []) {
+            slices += [Slice(buffer: written, offset: start, count: position - start), bytes]
+            start = position
+        }
+        slices.append(Slice(buffer: written, offset: start, count: written.count - start))
+        return slices
     }
 
     /// Removes the requests that were written and will get no response.
@@ -191,13 +204,14 @@ extension RequestChannel {
         let header = header(request.apiKey, version)
         do throws(EncodeError) {
             try header.encode(into: &writer)
-            try request.encode(&writer, version)
+            let omitted = try request.encode(&writer, version)
+            endFrame(&writer, start, omittedBytes: omitted.reduce(0) { $0 + $1.bytes.count })
+            insertions += omitted
         } catch {
             writer.truncate(to: start)
             return RequestError(
                 .unsupportedVersion, "\(request.apiKey.name) \(version) cannot express the request: \(error)")
         }
-        endFrame(&writer, start)
         if request.expectsResponse {
             pending.append(Pending(correlationId: header.correlationId, version: version, request: request))
         } else {
@@ -217,7 +231,7 @@ extension RequestChannel {
         return writer.count - 4
     }
 
-    private func endFrame(_ writer: inout ByteWriter, _ start: Int) {
-        writer.overwrite(Int32(truncatingIfNeeded: writer.count - start - 4), at: start)
+    private func endFrame(_ writer: inout ByteWriter, _ start: Int, omittedBytes: Int = 0) {
+        writer.overwrite(Int32(truncatingIfNeeded: writer.count - start - 4 + omittedBytes), at: start)
     }
 }

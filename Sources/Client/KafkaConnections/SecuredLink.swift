@@ -52,13 +52,15 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
         securer.eventLoop.perform { self.handler?.linkOpened() }
     }
 
-    package func send(_ frames: consuming ByteWriter) {
-        let bytes = frames.finish().all
+    package func send(_ frames: [Slice]) {
         guard let connection else { return }
-        guard case .passing(let renewal) = state else { return held.append(bytes) }
-        if securer.eventLoop.now < renewal { return connection.send(bytes) }
-        (state, held) = (.working, [bytes])
-        securer.eventLoop.perform(logIn)
+        guard case .passing(let renewal) = state else { return held.append(contentsOf: frames) }
+        if securer.eventLoop.now < renewal {
+            for slice in frames { connection.send(slice) }
+        } else {
+            (state, held) = (.working, frames)
+            securer.eventLoop.perform(logIn)
+        }
     }
 
     package func close() {

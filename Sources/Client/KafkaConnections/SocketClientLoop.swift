@@ -169,7 +169,7 @@ private final class SocketLink: ClientLink {
         handler?.linkClosed(reason)
     }
 
-    func send(_ frames: consuming ByteWriter) {
+    func send(_ frames: [Slice]) {
         connection?.send(frames)
     }
 

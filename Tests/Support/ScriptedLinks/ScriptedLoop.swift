@@ -116,9 +116,9 @@ package final class ScriptedLink: ClientLink {
         handler?.linkOpened()
     }
 
-    package func send(_ frames: consuming ByteWriter) {
+    package func send(_ frames: [Slice]) {
         guard isOpen else { return }
-        let bytes = frames.bytes
+        let bytes = frames.flatMap(\.bytes)
         loop.post { [self] in
             var rest = bytes[...]
             while isOpen, rest.count >= 4 {

@@ -79,7 +79,8 @@ extension Producer {
         }
         let entry = BatchedRecord(
             ordinal: ordinal, timestamp: record.timestamp ?? client.loop.wallClockMs, delivery: delivery)
-        (topic.partitions[Int(index)] ?? partition(index, of: topic)).append(record, entry, now: client.loop.now)
+        let state = topic.partitions[Int(index)] ?? partition(index, of: topic)
+        if !state.append(record, entry) { state.beginBatch(with: record, entry, at: client.loop.now) }
         return .success(())
     }
 

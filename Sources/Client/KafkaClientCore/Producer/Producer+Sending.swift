@@ -10,7 +10,10 @@ extension Producer {
         let partition: TopicPartition
         let topicId: UUID
         let batchId: Int
-        let bytes: BatchBytes
+        let bytes: Slice
+
+        /// A small batch is cheaper to copy into the request than to send from where it is.
+        var isCopied: Bool { bytes.count < 16 << 10 }
     }
 
     /// Sends what can be sent, and sees to it that what cannot yet is looked at again.
@@ -101,7 +104,7 @@ extension Producer {
             batches.append(
                 Sent(
                     partition: partition, topicId: client.metadata.topics[partition.topic]?.id ?? .zero,
-                    batchId: batch.id, bytes: batch.bytes))
+                    batchId: batch.id, bytes: batch.bytes.share()))
         }
         return batches
     }
@@ -121,22 +124,25 @@ extension Producer {
             apiKey: .produce, versions: hasIds ? versions : versions.clamped(to: 0...12),
             expectsResponse: acks != .none, deadline: client.loop.now + timeout,
             encode: { (writer, version) throws(EncodeError) in
-                writer.reserve(batches.reduce(512) { $0 + $1.bytes.count + 32 })
+                writer.reserve(batches.reduce(512) { $0 + ($1.isCopied ? $1.bytes.count : 0) + 32 })
                 var request = try ProduceRequestWriter(
                     version: version, transactionalId: transactionalId, acks: acks.rawValue, timeoutMs: timeoutMs,
                     topicCount: byTopic.count,
                     into: &writer)
+                var insertions: [OutgoingRequest.Insertion] = []
                 for (topic, batches) in byTopic {
                     try request.beginTopic(
                         name: topic, topicId: batches[0].topicId, partitionCount: batches.count, into: &writer)
                     for batch in batches {
-                        batch.bytes.withUnsafeBytes {
-                            request.partition(batch.partition.partition, records: $0, into: &writer)
-                        }
+                        request.beginPartition(
+                            batch.partition.partition, recordsLength: batch.bytes.count, into: &writer)
+                        batch.isCopied ? writer.write(batch.bytes) : insertions.append((writer.count, batch.bytes))
+                        request.endPartition(into: &writer)
                     }
                     request.endTopic(into: &writer)
                 }
                 request.end(into: &writer)
+                return insertions
             },
             complete: { [weak self] in self?.finished(batches, at: node, $0.mapError(ClientError.init)) })
         do throws(ClientError) {

@@ -37,7 +37,7 @@ extension ProducerBatch {
     /// Writes the producer's identity and the batch's first sequence into the header.
     mutating func stamp(_ identity: ProducerIdentity, sequence: Int32) {
         self.sequence = sequence
-        bytes.writer.withUnsafeMutableBytes { bytes in
+        bytes.withUnsafeMutableBytes { bytes in
             do throws(RecordBatchError) {
                 let batch = try MutableRecordBatchView(bytes)
                 bytes.storeBytes(of: identity.id.bigEndian, toByteOffset: Position.producerId, as: Int64.self)
@@ -54,7 +54,7 @@ extension ProducerBatch {
     func split(after count: Int, _ packing: BatchPacking) -> (ProducerBatch, ProducerBatch) {
         precondition(records.indices.dropFirst().contains(count), "each part of a batch has a record")
         let (first, second) = (OpenBatch(openedAt: createdAt, packing), OpenBatch(openedAt: createdAt, packing))
-        let identity = bytes.withUnsafeBytes { bytes in
+        let identity = bytes.share().withUnsafeBytes { bytes in
             do {
                 let batch = try RecordBatchView(bytes)
                 let unpacked = try packing.scratch.decompress(
@@ -89,15 +89,28 @@ extension BorrowedRecord {
     }
 }
 
-/// The memory in which a batch was built. It is changed only while the batch is not in flight.
+/// The memory in which a batch was built. Once it is shared with a connection, a change copies it.
 final class BatchBytes {
-    fileprivate var writer: ByteWriter
+    let count: Int
+    private var owned: ByteWriter?
+    private var shared: Slice?
 
-    init(_ writer: consuming ByteWriter) { self.writer = writer }
+    init(_ writer: consuming ByteWriter) {
+        count = writer.count
+        owned = consume writer
+    }
 
-    var count: Int { writer.count }
+    func share() -> Slice {
+        if let writer = owned.take() { shared = writer.finish().all }
+        guard let shared else { preconditionFailure("the bytes are owned or shared") }
+        return shared
+    }
 
-    func withUnsafeBytes<Result>(_ body: (UnsafeRawBufferPointer) throws -> Result) rethrows -> Result {
-        try writer.withUnsafeBytes(body)
+    fileprivate func withUnsafeMutableBytes(_ body: (UnsafeMutableRawBufferPointer) -> Void) {
+        if let shared = shared.take() {
+            owned = ByteWriter(capacity: count)
+            owned?.write(shared)
+        }
+        owned?.withUnsafeMutableBytes(body)
     }
 }

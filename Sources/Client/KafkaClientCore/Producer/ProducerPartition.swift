@@ -23,12 +23,16 @@ final class ProducerPartition {
 
     var hasUnsent: Bool { open != nil || queue.hasWaiting }
 
-    func append(_ record: BorrowedRecord, _ entry: BatchedRecord, now: @autoclosure () -> MonotonicTime) {
-        if let open {
-            if open.size + record.sizeEstimate <= batchLimit { return open.append(record, entry) }
-            seal()
-        }
-        let batch = OpenBatch(openedAt: now(), packing, capacity: min(512 + lastBatchSize * 5 / 4, batchLimit))
+    /// - Returns: false if there is no open batch with space for the record.
+    func append(_ record: BorrowedRecord, _ entry: BatchedRecord) -> Bool {
+        guard let open, open.size + record.sizeEstimate <= batchLimit else { return false }
+        open.append(record, entry)
+        return true
+    }
+
+    func beginBatch(with record: BorrowedRecord, _ entry: BatchedRecord, at now: MonotonicTime) {
+        seal()
+        let batch = OpenBatch(openedAt: now, packing, capacity: min(512 + lastBatchSize * 5 / 4, batchLimit))
         batch.append(record, entry)
         open = batch
         if batch.size >= batchLimit { seal() }

@@ -77,5 +77,6 @@ final class ProducerDriver: Driver {
             buffer.withLock { $0.noteLoss(loss) }
         }
         if buffer.withLock({ $0.release(bytes) }) { client.loop.atEndOfTick { [weak self] in self?.collect() } }
+        if producer.outstandingRecords == 0 { spare.shrink() }
     }
 }

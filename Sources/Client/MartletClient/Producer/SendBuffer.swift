@@ -75,6 +75,7 @@ struct SendBuffer {
             staged.append(waiter.entry, waiter.record)
             usedBytes += waiter.entry.size
         }
+        if usedBytes == 0 { staged.shrink() }
         return usedBytes > before
     }
 

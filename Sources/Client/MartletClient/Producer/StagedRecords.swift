@@ -77,11 +77,14 @@ struct StagedRecords {
                 rest.removeFirst(count)
             }
         }
-        // An idle producer gives its memory back.
-        let isBusy = !isEmpty
-        runs.removeAll(keepingCapacity: isBusy)
-        lengths.removeAll(keepingCapacity: isBusy)
-        bytes.removeAll(keepingCapacity: isBusy)
+        runs.removeAll(keepingCapacity: true)
+        lengths.removeAll(keepingCapacity: true)
+        bytes.removeAll(keepingCapacity: true)
         isUrgent = false
+    }
+
+    /// Frees the memory that a burst of records has left.
+    mutating func shrink() {
+        if isEmpty, bytes.capacity > 64 << 10 || lengths.capacity > 1 << 10 { self = StagedRecords() }
     }
 }

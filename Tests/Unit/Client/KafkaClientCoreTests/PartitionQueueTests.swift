@@ -48,7 +48,7 @@ struct PartitionQueueTests {
     private func take(_ queue: inout PartitionQueue) throws -> [String] {
         var taken: [String] = []
         while let batch = queue.nextToSend(now) {
-            let view = try batch.bytes.withUnsafeBytes { bytes throws in
+            let view = try batch.bytes.share().withUnsafeBytes { bytes throws in
                 let view = try RecordBatchView(bytes)
                 #expect(view.isChecksumValid)
                 return view.header

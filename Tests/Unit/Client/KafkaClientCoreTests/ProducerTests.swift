@@ -58,6 +58,22 @@ struct ProducerTests {
         #expect(producer.outstandingRecords == 0 && producer.bufferedBytes == 0)
     }
 
+    /// Large batches are sent from their own memory, and small ones are copied between them.
+    @Test(arguments: [FakeBroker.Fault.dropAfter, .error(.unknownProducerId)])
+    func largeAndSmallBatchesShareRequests(fault: FakeBroker.Fault) {
+        let test = TestClient()
+        test.broker.createTopic("t", partitions: 4)
+        var next: FakeBroker.Fault? = fault
+        test.broker.fault = { $0 == .produce ? next.take() : nil }
+        let producer = test.producer()
+        let values = [100_000, 1, 20_000, 30_000].enumerated().map { String(repeating: "\($0)", count: $1) }
+        for (index, value) in zip(Int32(0)..., values) {
+            producer.send(ProducerRecord(topic: "t", partition: index, value: value.bytes))
+        }
+        #expect(flush(producer, test) && next == nil)
+        #expect((0..<4).flatMap { test.broker.values(TopicPartition(topic: "t", partition: $0)) } == values)
+    }
+
     @Test func keysHeadersAndTimestampsAreKept() throws {
         let test = TestClient()
         test.broker.createTopic("t", partitions: 3)

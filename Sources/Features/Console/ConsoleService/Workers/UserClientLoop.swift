@@ -75,7 +75,7 @@ private final class UserLink: ClientLink, ClientLinkHandler {
 
     init(token: String?, _ handler: any ClientLinkHandler) { (self.token, self.handler) = (token, handler) }
 
-    func send(_ frames: consuming ByteWriter) {
+    func send(_ frames: [Slice]) {
         precondition(token == nil, "no request of a user is sent with the broker's rights")
         base?.send(frames)
     }
