@@ -220,6 +220,8 @@ final class GroupBench {
         for group in machine.store.groups.current.values {
             switch group {
             case .classic(let group): counts.classic[group.state.name, default: 0] += 1
+            case .modern(let group) where group.isNotReady && !group.members.isEmpty:
+                counts.modern[group.kind, default: [:]]["NotReady", default: 0] += 1
             case .modern(let group): counts.modern[group.kind, default: [:]][group.walkedState.name, default: 0] += 1
             }
         }
