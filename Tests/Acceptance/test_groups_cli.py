@@ -338,11 +338,11 @@ def test_refused_joins_are_remembered_and_counted(broker, orders):
             late.poll(0.1)
             return [row for row in rows(ok(broker, "group", "explain", "full", "--json")) if row["event"] == "refused"]
 
-        wait_until(lambda: refused() and refused()[0]["count"] > 1)
+        # The first two refusals can fall into one millisecond.
+        wait_until(lambda: any(row["count"] > 1 and row["firstTime"] < row["time"] for row in refused()))
         (event,) = refused()
         assert (event["client"], event["host"]) == ("late", "127.0.0.1")
         assert event["reason"] == "the group has as many members as group.max.size allows, 1 (GROUP_MAX_SIZE_REACHED)"
-        assert event["firstTime"] < event["time"]
         assert re.search(r"Requests of members were refused \d+ times\.", ok(broker, "group", "explain", "full"))
         late.close()
 
