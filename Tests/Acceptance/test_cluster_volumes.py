@@ -5,11 +5,15 @@ import shutil
 
 import pytest
 
-from brokers import StartFailed
+import http_api
+import queues
+from brokers import BINARY, StartFailed
 from clients import Background, wait_until
-from clusters import call
+from clusters import Cluster, call
+from programs import Program
 from reserved_ports import reserve_port
 from test_cluster_disks import cluster, expect, write  # noqa: F401
+from test_queues import ACCEPT, QUICK_CLEANING, REJECT, RELEASE, first, numbers, state, work
 
 pytestmark = pytest.mark.martlet
 
@@ -89,8 +93,8 @@ def test_a_broker_is_not_in_sync_before_it_has_fetched_its_replicas(cluster):
     broker = cluster.brokers[2]
     address = broker.settings["martlet.http.listeners"] = f"127.0.0.1:{reserve_port()}"
     broker.settings["replica.fetch.max.bytes"] = 1
-    for first in range(1_000, 1_500, 100):
-        write(cluster, range(first, first + 100))
+    for start in range(1_000, 1_500, 100):
+        write(cluster, range(start, start + 100))
     cluster.call("config", "set", "--topic", "t", "follower.replication.throttled.replicas=*")
     cluster.call("config", "set", "--broker", "3", "follower.replication.throttled.rate=1")
     replace_volumes([broker])
@@ -98,3 +102,46 @@ def test_a_broker_is_not_in_sync_before_it_has_fetched_its_replicas(cluster):
     assert (health("ready"), health("in-sync")) == (200, 503)
     cluster.call("config", "unset", "--topic", "t", "follower.replication.throttled.replicas")
     wait_until(lambda: health("in-sync") == 200)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("replaced", [0, 1, 2], ids=["leaving", "staying", "joining"])
+def test_the_move_of_a_compacted_topic_outlasts_a_volume(request, tmp_path, replaced):
+    with Cluster(tmp_path, QUICK_CLEANING | {"replica.fetch.max.bytes": 1}) as cluster:
+        request.node.brokers, victim, target = cluster.brokers, cluster.brokers[replaced], cluster.brokers[2]
+        cluster.call("topic", "create", "t", "--config", "cleanup.policy=compact", "--config", "max.compaction.lag.ms=1000")
+        cluster.call("cluster", "move", "t", "--to", "1,2")
+        producer = http_api.producer(cluster, **{"enable.idempotence": True})
+        for number in range(30):
+            http_api.send(producer, "t", [{"key": str(number % 10), "value": f"{number:10000}", "timestamp": 1}])
+        # Its time begins a new segment.
+        http_api.send(producer, "t", [{"key": "last", "value": "30"}])
+        wait_until(lambda: len(http_api.consume(cluster, "t")) == 11)
+        with Program(BINARY, "cluster", "move", "t", "--to", "2,3", "--throttle", "1", "--bootstrap", cluster.address):
+            wait_until((target.data / "t-0").exists)
+        replace_volumes([victim])
+        victim.start()
+        assert len(producer.list_topics("t", 60).topics["t"].partitions[0].replicas) == 3
+        cluster.call("config", "unset", "--topic", "t", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
+        wait_until(lambda: producer.list_topics("t", 60).topics["t"].partitions[0].replicas == [2, 3])
+        cluster.heal()
+        assert [broker.stop() for broker in cluster.brokers[:2]] == [0, 0]
+        latest = {record["key"]: record for record in http_api.consume(target, "t")}
+        assert [(record["offset"], int(record["value"])) for record in latest.values()] == [(number, number) for number in range(20, 31)]
+
+
+@pytest.mark.nightly
+def test_a_queue_outlasts_all_volumes_one_after_the_other(request, tmp_path):
+    with Cluster(tmp_path, queues.REPLICATED) as cluster:
+        request.node.brokers = cluster.brokers
+        queue = queues.Queue(cluster, replicas=3)
+        queue.set("martlet.share.retry.backoff.ms=3600000")
+        for turn, victims in enumerate([[], *([broker] for broker in cluster.brokers)]):
+            replace_volumes(victims)
+            cluster.start(victims)
+            cluster.heal()
+            queue.add(jobs := range(3 * turn, 3 * turn + 3))
+            with queues.consumer(cluster.address) as worker:
+                assert work(worker, 3, lambda job: [RELEASE, ACCEPT, REJECT][job % 3]) == first(jobs)
+        wait_until(lambda: state(queue)["dead"] == 4)
+        assert (state(queue)["retrying"], set(numbers(queue.letters()))) == (4, {2, 5, 8, 11})

@@ -102,6 +102,17 @@ def test_the_commands_of_the_page_about_transactions(broker, tmp_path):
     assert done.stdout == "1\n2\n3\n", done.stderr
 
 
+def test_the_commands_of_the_page_about_queues(make_broker, tmp_path):
+    http = f"127.0.0.1:{reserve_port()}"
+    broker = make_broker(settings={"martlet.http.listeners": http}).start()
+    script = "".join(re.findall(r"^```sh\n(.*?)^```$", (brokers.ROOT / "docs/QUEUES.md").read_text(), re.MULTILINE | re.DOTALL))
+    done = subprocess.run(
+        ["bash", "-euo", "pipefail", "-c", "PATH=.build/release:$PATH\n" + script.replace("localhost:9644", http)],
+        cwd=checkout(tmp_path, broker), text=True, capture_output=True, timeout=200)
+    assert done.returncode == 0, done.stderr
+    assert done.stdout.index("to ann\nto nobody\n") < done.stdout.index("__dlq.errors.group") < done.stdout.index("\n204\n")
+
+
 def test_the_commands_of_the_page_about_mirrors(broker, tmp_path):
     (_, script), (_, printed) = re.findall(r"^```(\w+)\n(.*?)^```$", (brokers.ROOT / "docs/MIRRORS.md").read_text(), re.MULTILINE | re.DOTALL)
     script = script.replace("localhost:9192", f"localhost:{reserve_port()}").replace(".build/release/martlet", str(brokers.BINARY))
