@@ -37,6 +37,7 @@ final class ConsumerDriver: Driver {
     private var topicIDs: [String: UUID] = [:]
     private var missingTopics: Set<String> = []
     private var releases = Deque<(partitions: [CorePartition], done: () -> Void)>()
+    private lazy var pool = Shared(BufferPool(limit: 2 * Int(consumer.configuration.maximumBytes)))
     private var builder: FetchedChunk.Builder?
     /// The size at which the builder has to end.
     private var builderLimit = 0
@@ -60,6 +61,8 @@ final class ConsumerDriver: Driver {
 
     func close() {
         queue.withLock { $0.fail(.closed) }
+        // A record that the application keeps would keep the pool's memory too.
+        pool.withLock { $0 = BufferPool(limit: 0) }
         group?.close()
         consumer.close()
         client.close()
@@ -182,7 +185,7 @@ final class ConsumerDriver: Driver {
 extension ConsumerDriver: GroupConsumerDelegate {
     func consumer(_ consumer: Consumer, received record: ConsumedRecord, from partition: CorePartition) {
         if builder == nil {
-            builder = FetchedChunk.Builder(capacity: consumer.fetchedBytes)
+            builder = FetchedChunk.Builder(capacity: consumer.fetchedBytes, pool: pool)
             builderLimit = Int(consumer.configuration.maximumBytes) + Self.overflowBytes - queue.withLock { $0.bytes }
         }
         builder?.append(record)

@@ -15,10 +15,16 @@ final class FetchedChunk: Sendable {
 
     /// Collects the records of a chunk.
     struct Builder: ~Copyable {
-        private var bytes: ByteWriter
+        private let pool: Shared<BufferPool>?
+        private var bytes: [UInt8]
         private var entries: [Entry] = []
 
-        init(capacity: Int) { bytes = ByteWriter(capacity: capacity) }
+        init(capacity: Int, pool: Shared<BufferPool>? = nil) {
+            self.pool = pool
+            bytes = pool?.withLock { $0.take(capacity: capacity) } ?? []
+            bytes.removeAll(keepingCapacity: true)
+            bytes.reserveCapacity(capacity)
+        }
 
         var size: Int { bytes.count + entries.count * MemoryLayout<Entry>.stride }
 
@@ -36,15 +42,15 @@ final class FetchedChunk: Sendable {
         consuming func finish(_ partition: CorePartition, nextOffset: Int64) -> FetchedChunk {
             while let last = entries.last, last.offset >= nextOffset { entries.removeLast() }
             let size = max(size, bytes.capacity) + 128
-            return FetchedChunk(partition, entries, bytes.finish(), nextOffset: nextOffset, size: size)
+            return FetchedChunk(partition, entries, bytes, pool, nextOffset: nextOffset, size: size)
         }
 
         /// A field is its length, or -1 for null, and its bytes.
         @inline(__always)
         private mutating func write(_ field: UnsafeRawBufferPointer?) -> Int {
             let position = bytes.count
-            bytes.write(Int32(field?.count ?? -1))
-            if let field { bytes.write(field) }
+            withUnsafeBytes(of: Int32(field?.count ?? -1)) { bytes.append(contentsOf: $0) }
+            if let field { bytes.append(contentsOf: field) }
             return position
         }
     }
@@ -55,13 +61,18 @@ final class FetchedChunk: Sendable {
     let size: Int
     /// Beyond the last record if markers or aborted records follow it.
     private let nextOffset: Int64
-    private let bytes: Buffer
+    private let bytes: [UInt8]
+    private let pool: Shared<BufferPool>?
 
-    private init(_ partition: CorePartition, _ entries: [Entry], _ bytes: Buffer, nextOffset: Int64, size: Int) {
-        (self.partition, self.entries, self.bytes, self.nextOffset, self.size) = (
-            partition, entries, bytes, nextOffset, size
-        )
+    private init(
+        _ partition: CorePartition, _ entries: [Entry], _ bytes: [UInt8], _ pool: Shared<BufferPool>?,
+        nextOffset: Int64, size: Int
+    ) {
+        (self.partition, self.entries, self.bytes) = (partition, entries, bytes)
+        (self.pool, self.nextOffset, self.size) = (pool, nextOffset, size)
     }
+
+    deinit { pool?.withLock { [bytes] in $0.recycle(bytes) } }
 
     /// The consumer's position after so many records.
     func position(after count: Int) -> Int64 { count < entries.count ? entries[count].offset : nextOffset }
@@ -85,6 +96,6 @@ final class FetchedChunk: Sendable {
     }
 
     private func length(at position: Int) -> Int {
-        bytes.withUnsafeBytes { Int(Int32(bigEndian: $0.loadUnaligned(fromByteOffset: position, as: Int32.self))) }
+        bytes.withUnsafeBytes { Int($0.loadUnaligned(fromByteOffset: position, as: Int32.self)) }
     }
 }

@@ -29,6 +29,24 @@ struct ConsumingTests {
         }
     }
 
+    @Test func keptRecordsOutlastTheReuseOfMemoryAndTheConsumer() async throws {
+        try await Fixture.run { test in
+            let values = (0..<9).map { String(repeating: "\($0)", count: 100_000 - $0) }
+            for value in values { try await test.write(value) }
+            var oneByOne = test.client.configuration.consumer
+            oneByOne.fetchBytes = 100_000
+            var kept: [ConsumerRecord] = []
+            try await test.client.withConsumer(.partitions([test[0]]), configuration: oneByOne) { consumer in
+                for try await record in consumer.records {
+                    #expect(record.value == Array(values[Int(record.offset)].utf8))
+                    if record.offset % 4 == 0 { kept.append(record) }
+                    if record.offset == 8 { break }
+                }
+            }
+            #expect(kept.map(\.value) == [0, 4, 8].map { Array(values[$0].utf8) })
+        }
+    }
+
     @Test func aGroupLooksForTheEndOnlyOnce() async throws {
         try await Fixture.run { test in
             try await test.write("old")
