@@ -246,3 +246,19 @@ def test_groups_and_offsets_that_are_named_20_000_times(broker):
 
     with attack(broker, "groups and offsets named 20,000 times"):
         asyncio.run(story())
+
+
+def test_one_request_fetches_the_offsets_of_far_more_groups_than_there_are_partitions(make_broker):
+    """Java's listConsumerGroupOffsets names all groups of a coordinator in one request."""
+    broker = make_broker(settings={"offsets.topic.num.partitions": 1}).start()
+    clients.create_topic(broker, "t", 1)
+
+    async def story():
+        connection = await connect(broker)
+        connection.writer.write(commit_frame("g-4999", "t", {0: 7}))
+        assert commit_errors(await connection.read_response("OffsetCommit", 8)) == {NONE}
+        rows = [{"groupId": f"g-{number}", "topics": [{"name": "t", "partitionIndexes": [0]}]} for number in range(5_000)]
+        response = await connection.call("OffsetFetch", 8, groups=rows)
+        assert [group["topics"][0]["partitions"][0]["committedOffset"] for group in response["groups"]] == [-1] * 4_999 + [7]
+
+    asyncio.run(story())

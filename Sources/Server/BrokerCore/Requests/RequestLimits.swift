@@ -11,7 +11,7 @@ package struct RequestLimits {
     /// For requests about existing partitions: as many as there are topics and partitions, and some more for those that
     /// were deleted since the client last read the metadata.
     package let partitions: Int
-    /// For requests that name topics, which need not exist.
+    /// For requests that name topics or groups, which need not exist.
     package let topics: Int
 
     /// For the topics, groups and brokers whose settings one request changes.

@@ -17,7 +17,7 @@ enum OffsetFetchHandler {
 
     static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
         let body = try context.decode(
-            OffsetFetchRequest.self, maximumElements: context.limits.partitions)
+            OffsetFetchRequest.self, maximumElements: context.limits.partitions + context.limits.topics)
         let version = context.version
         let requested = version >= 8 ? eachOnce(body.groups) : [Group(body)]
         try context.limits.check(requested.flatMap { $0.topics ?? [] }) { ($0.name, $0.partitionIndexes.count) }
