@@ -50,6 +50,11 @@ package struct RequestLimits {
         topics = table.count + 20_000
     }
 
+    /// Applies `partitions` to a part of a request.
+    package func check(partitions count: Int) throws(Exceeded) {
+        if count > partitions { throw Exceeded(description: "it names far more topics and partitions than there are") }
+    }
+
     /// Refuses a request in which long names have many partitions. A request has a name once, but the broker hashes or
     /// copies it for each partition. Names that a topic can have always pass.
     ///

@@ -21,19 +21,27 @@ enum OffsetFetchHandler {
         let version = context.version
         let requested = version >= 8 ? eachOnce(body.groups) : [Group(body)]
         try context.limits.check(requested.flatMap { $0.topics ?? [] }) { ($0.name, $0.partitionIndexes.count) }
-        var groups = requested
-        let refused = groups.indices.map { screen(&groups[$0], context) }
+        // Many groups are handled in slices, but each group at once.
+        try context.limits.check(partitions: requested.lazy.map(\.elementCount).max() ?? 0)
         let isVisible = context.access.visibility(of: .topic)
         let respond: (OffsetFetchResponse) -> Void = context.respondLater()
-        let rows = ResultCollector<Row>(count: groups.count) { rows in
-            let all = response(rows, refused, isVisible)
-            respond(version >= 8 ? all : singleResponse(all.groups.first ?? Row(), of: requested[0], version))
+        let rows = ResultCollector<Row>(count: requested.count) { rows in
+            var all = OffsetFetchResponse()
+            all.groups = rows
+            respond(version >= 8 ? all : singleResponse(rows[0], of: requested[0], version))
         }
-        context.forEachInSlices(groups) { place, group in
+        context.forEachInSlices(requested) { place, group in
             guard context.may(.describe, .group(group.groupId)) else {
                 return rows.put(failed(group, .groupAuthorizationFailed), at: place)
             }
-            fetch(group, requiresStable: body.requireStable, manager) { rows.put($0, at: place) }
+            var group = group
+            let refused = screen(&group, context)
+            fetch(group, requiresStable: body.requireStable, manager) { row in
+                var row = row
+                row.topics.removeAll { !isVisible($0.name) }
+                if row.errorCode == 0, !refused.isEmpty { row.topics += refused }
+                rows.put(row, at: place)
+            }
         }
     }
 
@@ -95,19 +103,6 @@ enum OffsetFetchHandler {
         }
     }
 
-    private static func response(
-        _ rows: [Row], _ refused: [[OffsetFetchResponse.OffsetFetchResponseTopics]], _ isVisible: (String) -> Bool
-    ) -> OffsetFetchResponse {
-        var response = OffsetFetchResponse()
-        response.groups = zip(rows, refused).map { row, refused in
-            var row = row
-            row.topics.removeAll { !isVisible($0.name) }
-            if row.errorCode == 0, !refused.isEmpty { row.topics += refused }
-            return row
-        }
-        return response
-    }
-
     /// The response up to version 7, which is about one group. Up to version 1 it has errors only in partitions.
     private static func singleResponse(_ row: Row, of group: Group, _ version: Int16) -> OffsetFetchResponse {
         var response = OffsetFetchResponse()
@@ -134,6 +129,8 @@ enum OffsetFetchHandler {
 }
 
 extension OffsetFetchRequest.OffsetFetchRequestGroup {
+    fileprivate var elementCount: Int { topics?.reduce(0) { $0 + 1 + $1.partitionIndexes.count } ?? 0 }
+
     fileprivate init(_ body: OffsetFetchRequest) {
         self.init()
         groupId = body.groupId
