@@ -163,8 +163,7 @@ let storageTargets: [Target] = [
         "Storage/Partitions",
         [
             "BrokerCore", "Bytes", "DiskScheduler", "Files", "LogStorage", "MartletConfiguration", "Metadata",
-            "Records",
-            "Replication", "Runtime",
+            "Records", "Replication", "Runtime", "SimulatedDisk",
         ]),
 ]
 

@@ -102,6 +102,7 @@ extension PlantedBug {
         case .markerWrittenTwice, .lastStableOffsetPastOpenTransaction, .offsetsAppliedBeforeMarker, .epochNotRaised,
             .staleEndTxnAccepted, .abortForgottenAfterRestart:
             [.transactions]
+        case .followerAppendsAfterRevert: [.combined]
         case .markersBeforeDecisionIsStored: [.crashPoints]
         case .compactionOvertakesRoll, .returningReplicaKeepsLog, .mirrorKeepsEligibleReplicas, .slowMirrorDoesNotProbe,
             .shareStartChosenAgain, .shareDeliversAbortedRecords, .acceptAcknowledgedBeforeStored,

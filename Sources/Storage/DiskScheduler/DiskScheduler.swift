@@ -81,7 +81,9 @@ public final class DiskScheduler {
 
     /// Schedules the write of the client's staged batches for the end of this tick, or at once if many bytes are staged.
     ///
-    /// - Parameter bytes: the size of the newly staged batch.
+    /// A write that is made at once may fail. So when this returns, any log of the shard may have been reverted to an earlier end.
+    ///
+    /// - Parameter bytes: the size of the newly staged batches.
     public func stage(_ client: any DiskClient, bytes: Int) {
         addToStaged(client)
         stagedBytes += bytes

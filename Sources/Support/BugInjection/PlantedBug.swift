@@ -76,6 +76,7 @@ public enum PlantedBug: CaseIterable, Sendable {
     case emptiedDirectoryKept
     case uncleanElection
     case returningReplicaKeepsLog
+    case followerAppendsAfterRevert
     // Mirrors
     case mirrorKeepsEligibleReplicas
     case slowMirrorDoesNotProbe

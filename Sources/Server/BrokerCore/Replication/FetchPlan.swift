@@ -34,8 +34,8 @@ struct FetchPlan {
     /// What to do with a partition after a response.
     enum Instruction: Equatable {
         case nothing
-        /// Append the records, and apply the leader's offsets.
-        case append
+        /// Append the records, which the leader has read from this offset on, and apply the leader's offsets.
+        case append(fetchOffset: Int64)
         /// Apply the leader's offsets.
         case advance
         case truncate(to: Int64)
@@ -59,6 +59,8 @@ struct FetchPlan {
         /// The first request that includes the partition in its current state. Responses to earlier ones are ignored.
         var firstRequest: Int
         var failures = 0
+        /// The offset in the last request that named the partition. The leader's session keeps it for later requests.
+        var fetchOffset: Int64 = 0
     }
 
     static let maximumStoreWait = Interval.milliseconds(20)
@@ -198,7 +200,9 @@ extension FetchPlan {
         for key in named {
             if partitions[key]?.state == .fetching {
                 session.members.insert(key)
-                query.partitions.append((key, wanted(key, position(key))))
+                let requested = wanted(key, position(key))
+                partitions[key]?.fetchOffset = requested.fetchOffset
+                query.partitions.append((key, requested))
             } else if session.members.remove(key) != nil {
                 query.forgotten.append(key)
             }
@@ -261,7 +265,7 @@ extension FetchPlan {
         }
         if hasRecords {
             enter(.storing(since: request), key)
-            return .append
+            return .append(fetchOffset: partition.fetchOffset)
         }
         if partition.failures > 0 { partitions[key]?.failures = 0 }
         return .advance

@@ -16,7 +16,10 @@ protocol FollowedPartition {
     func end(ofLeaderEpoch epoch: LeaderEpoch) -> (epoch: LeaderEpoch, endOffset: Int64)?
     /// Appends whole batches as the leader has them. The bytes stay valid until the end of the tick. `then` is called once, unless
     /// this throws: with true when all that the log has is durable, with false if the batches could not be stored.
-    func follow(records: UnsafeMutableRawBufferPointer, then: @escaping (Bool) -> Void) throws(FollowRefusal)
+    /// It throws if the log ends before `fetchOffset`, the offset that the leader was asked for.
+    func follow(
+        records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, then: @escaping (Bool) -> Void
+    ) throws(FollowRefusal)
     /// How long a throttle delays the follower's next fetch.
     var followerPause: Interval { get }
     func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64)
@@ -45,11 +48,11 @@ final class FollowedReplica {
         key = partition.key
     }
 
-    /// Appends what the leader sent.
-    func follow(_ records: UnsafeMutableRawBufferPointer) throws(FollowRefusal) {
+    /// Appends what the leader sent in response to a fetch from `fetchOffset`.
+    func follow(_ records: UnsafeMutableRawBufferPointer, fetchOffset: Int64) throws(FollowRefusal) {
         isChanging = true
         do throws(FollowRefusal) {
-            try partition.follow(records: records) { [self] in changed($0) }
+            try partition.follow(records: records, fetchOffset: fetchOffset) { [self] in changed($0) }
         } catch {
             isChanging = false
             throw error
@@ -65,7 +68,7 @@ final class FollowedReplica {
             return truncate(to: position.highWatermark)
         }
         // A log that cannot store anything is fetched for anyway, so that its failure is reported.
-        try? follow(UnsafeMutableRawBufferPointer(start: nil, count: 0))
+        try? follow(UnsafeMutableRawBufferPointer(start: nil, count: 0), fetchOffset: position.offset)
     }
 
     func truncate(to offset: Int64) {

@@ -197,18 +197,20 @@ final class ReplicaFetcher {
             header, replica.key, hasRecords: records != nil, partition.followPosition, at: now,
             end: { partition.end(ofLeaderEpoch: $0) })
         switch instruction {
-        case .append:
-            if let records { append(UnsafeMutableRawBufferPointer(mutating: records), header, replica) }
+        case .append(let fetchOffset):
+            guard let records else { return }
+            append(.init(mutating: records), fetchOffset: fetchOffset, header: header, to: replica)
         case .advance: advance(partition, header)
         default: carryOut(instruction, replica, because: "\(header.errorCode)")
         }
     }
 
     private func append(
-        _ records: UnsafeMutableRawBufferPointer, _ header: FetchResponsePartition, _ replica: FollowedReplica
+        _ records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, header: FetchResponsePartition,
+        to replica: FollowedReplica
     ) {
         do throws(FollowRefusal) {
-            try replica.follow(records)
+            try replica.follow(records, fetchOffset: fetchOffset)
             advance(replica.partition, header)
         } catch {
             let reason =

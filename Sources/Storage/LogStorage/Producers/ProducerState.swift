@@ -15,6 +15,8 @@ struct ProducerState: Sendable {
     private(set) var openTransactions: [OpenTransaction] = []
     /// Transactions that have a marker which the high watermark has not passed: their records are not stable yet.
     private(set) var completedTransactions: [CompletedTransaction] = []
+    /// Producers that are unknown because a failed write has reverted their first batch, each as it was after that batch.
+    private var revertedEntries: [Int64: ProducerEntry] = [:]
 
     enum Verdict: Equatable {
         case accepted
@@ -24,7 +26,10 @@ struct ProducerState: Sendable {
 
     /// Decides whether a batch may be appended.
     func verdict(on header: RecordBatchHeader, marker: EndTransactionMarker?, origin: AppendOrigin) -> Verdict {
-        guard !origin.keepsOffsets, let entry = entries[header.producerId] else { return .accepted }
+        guard !origin.keepsOffsets else { return .accepted }
+        guard let entry = entries[header.producerId] else {
+            return origin == .client && overtakesRevertedBatch(header) ? .rejected(.outOfOrderSequence) : .accepted
+        }
         if let marker {
             if header.producerEpoch < entry.epoch { return .rejected(.invalidProducerEpoch) }
             if marker.coordinatorEpoch < entry.coordinatorEpoch { return .rejected(.transactionCoordinatorFenced) }
@@ -47,9 +52,20 @@ struct ProducerState: Sendable {
         return .accepted
     }
 
+    /// An unknown producer may begin with any sequence, because its earlier batches may have expired. That must not hold after a revert:
+    ///
+    /// 1. A new producer sends the sequences 0 and 1 without waiting. The write of 0 finds no space, and is reverted.
+    /// 2. The producer is unknown again, so 1 is appended and acknowledged.
+    /// 3. The retry of 0 is out of order for good.
+    private func overtakesRevertedBatch(_ header: RecordBatchHeader) -> Bool {
+        guard let entry = revertedEntries[header.producerId], let reverted = entry.batches.last else { return false }
+        return header.producerEpoch == entry.epoch && header.baseSequence > reverted.firstSequence
+    }
+
     /// Notes a batch whose offsets are assigned. Returns the transaction that ended, if the batch is a marker.
     mutating func apply(_ header: RecordBatchHeader, marker: EndTransactionMarker?) -> CompletedTransaction? {
         _ = evictIfFull(for: header.producerId)
+        if !revertedEntries.isEmpty { revertedEntries[header.producerId] = nil }
         var entry = entries[header.producerId] ?? ProducerEntry()
         defer { entries[header.producerId] = entry }
         if entry.epoch != header.producerEpoch {
@@ -103,6 +119,7 @@ struct ProducerState: Sendable {
     ///
     /// - Returns: the forgotten producers.
     mutating func forgetAll() -> [(id: Int64, entry: ProducerEntry?)] {
+        revertedEntries.removeAll()
         defer { (entries, openTransactions) = ([:], []) }
         return entries.map { ($0.key, $0.value) }
     }
@@ -133,6 +150,7 @@ struct ProducerState: Sendable {
     mutating func expire(now: Int64, after limit: Int64) {
         let (oldest, overflow) = now.subtractingReportingOverflow(limit)
         if overflow { return }
+        revertedEntries = revertedEntries.filter { $0.value.lastTimestamp > oldest }
         forget(
             entries.lazy.filter { $0.value.transactionStart == nil && $0.value.lastTimestamp <= oldest }.map(\.key))
     }
@@ -158,7 +176,12 @@ extension ProducerState {
     var transactions: Transactions { Transactions(open: openTransactions, completed: completedTransactions) }
 
     /// Puts back an entry (nil: there was none) as it was before an `apply`.
-    mutating func revert(producerID: Int64, to entry: ProducerEntry?) { entries[producerID] = entry }
+    mutating func revert(producerID: Int64, to entry: ProducerEntry?) {
+        if entry == nil, revertedEntries.count < ProducerState.capacity {
+            revertedEntries[producerID] = entries[producerID]
+        }
+        entries[producerID] = entry
+    }
 
     mutating func revert(to transactions: Transactions) {
         openTransactions = transactions.open

@@ -157,6 +157,7 @@ extension HostedPartition: DiskClient {
 
     public func diskFull(_ error: FileError) {
         replica.revert(to: log.logEndOffset, because: .outOfSpace, into: &resources.outcomes.acknowledgements)
+        resources.outcomes.reverted.insert(key)
         following.failAll()
         resources.directoryFull(directory, error)
         if PlantedBug.recordsTakenBackInEpoch.isOn, replica.isLeader {

@@ -176,8 +176,15 @@ public struct PartitionAppender {
 
     /// Stages a coordinator's records or marker; `token` is acknowledged when the batch is committed or has failed.
     /// False where the partition takes none.
+    ///
+    /// It takes none between a failed write and the end of that tick, when the coordinator hears of the failure. Otherwise:
+    ///
+    /// 1. The batch with a group's new member finds no space, and is reverted.
+    /// 2. The batch with that member's assignment is appended, and stored.
+    /// 3. The coordinator undoes both decisions. The next coordinator loads the second one without the first.
     public func append(ownBatch batch: Buffer, _ token: AcknowledgementToken) -> Bool {
         guard refusal == nil, !hosted.isReadOnly else { return false }
+        guard !resources.outcomes.reverted.contains(hosted.key) else { return false }
         let memory = resources.outcomes.allocate(batch.count)
         batch.withUnsafeBytes { memory.copyMemory(from: $0) }
         let outcome = hosted.log.append(

@@ -1,3 +1,4 @@
+import BugInjection
 public import Bytes
 import DiskScheduler
 import Files
@@ -56,21 +57,39 @@ public struct PartitionFollower {
     /// - Parameters:
     ///   - records: whole batches, perhaps with the beginning of another one behind them. They must stay valid until the end of
     ///     the tick. Without any, `then` runs when all that the log has is durable.
-    ///   - then: runs once if this succeeds: with true when all of it is durable, with false if it could not be stored.
+    ///   - fetchOffset: the offset that the leader was asked for. It has no record between that and the first batch.
+    ///   - then: runs once if this succeeds: with true when all of it is durable, with false if it could not be stored. It may run
+    ///     before this returns.
     /// - Throws: if this replica is not a follower or accepts no writes now, or a batch is damaged or does not fit the
     ///   log.
     public func follow(
-        records: UnsafeMutableRawBufferPointer, then: @escaping (Bool) -> Void
+        records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, then: @escaping (Bool) -> Void
     ) throws(FollowRefusal) {
         guard case .follower = replica.role, replica.failure == nil, !resources.disk.isFailed(hosted.directory),
             !hosted.status.isDraining
         else { throw .unavailable }
+        // The disk scheduler hears of the batches only after the last one, because it may write at once. Otherwise:
+        //
+        // 1. The batches up to offset 25 are written early. The disk is full, so the log is reverted to offset 0.
+        // 2. The loop appends the batch at offset 26, and the smaller rest of the response fits on the disk.
+        // 3. The follower fetches from the end of its log, and joins the in-sync replicas without the offsets 0 to 25.
+        var appendedBytes = 0
+        defer {
+            if appendedBytes > 0 { resources.disk.stage(hosted, bytes: appendedBytes) }
+        }
         var batches = FetchedBatches(records, leaderEpoch: replica.leaderEpoch)
+        var previousEndOffset = fetchOffset
         while let batch = try PartitionFollower.next(&batches) {
+            // The log accepts a gap, because compaction leaves gaps. The response proves one only from `previousEndOffset` on.
+            guard log.logEndOffset >= previousEndOffset || PlantedBug.followerAppendsAfterRevert.isOn else {
+                throw .corrupt
+            }
             switch log.append(
                 batch, leaderEpoch: replica.leaderEpoch, now: resources.loop.wallClockMs, origin: .replication)
             {
-            case .appended: resources.disk.stage(hosted, bytes: batch.bytes.count)
+            case .appended where PlantedBug.followerAppendsAfterRevert.isOn:
+                resources.disk.stage(hosted, bytes: batch.bytes.count)
+            case .appended: appendedBytes += batch.bytes.count
             // The fetch was sent again.
             case .duplicate: break
             case .rejected(.beginsBeforeEmptyLog):
@@ -78,6 +97,7 @@ public struct PartitionFollower {
             case .rejected(.storage): throw .unavailable
             case .rejected: throw .corrupt
             }
+            previousEndOffset = batch.header.nextOffset
         }
         ReplicationThrottle(hosted: hosted).received(records.count)
         hosted.following.wait(for: log.logEndOffset, then)
@@ -95,7 +115,9 @@ public struct PartitionFollower {
             guard isDone else { return then(false) }
             let memory = resources.outcomes.allocate(records.count)
             memory.copyBytes(from: records)
-            do throws(FollowRefusal) { try follow(records: memory, then: then) } catch { then(false) }
+            do throws(FollowRefusal) { try follow(records: memory, fetchOffset: offset, then: then) } catch {
+                then(false)
+            }
         }
     }
 

@@ -88,6 +88,8 @@ struct HostActions {
 struct TickOutcomes {
     /// Batches that became committed, or failed.
     var acknowledgements: [Acknowledgement] = []
+    /// Partitions with a reverted write whose failures are still in `acknowledgements`.
+    var reverted: Set<PartitionKey> = []
     /// An empty list that reuses the memory of the one that was delivered last.
     private var spareAcknowledgements: [Acknowledgement] = []
     /// Partitions whose offsets have changed since the last report to the managers of their directories.
@@ -129,6 +131,7 @@ struct TickOutcomes {
         var taken: [Acknowledgement] = []
         swap(&taken, &spareAcknowledgements)
         swap(&taken, &acknowledgements)
+        if !reverted.isEmpty { reverted.removeAll() }
         return taken
     }
 

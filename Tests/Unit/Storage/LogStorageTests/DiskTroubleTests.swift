@@ -39,6 +39,17 @@ struct DiskTroubleTests {
         withExtendedLifetime(batches) {}
     }
 
+    @Test(arguments: [0, 40] as [Int32])
+    func noBatchOvertakesAProducersRevertedFirstOne(firstSequence: Int32) throws {
+        let first = Batch(count: 2, producer: (1, 0, firstSequence))
+        let second = Batch(count: 2, producer: (1, 0, firstSequence + 2))
+        disk.withFaults { $0.script(.write, on: ".log", .full) }
+        #expect(throws: FileError.self) { try harness.append(first) }
+        #expect(try harness.append(second).error == .outOfOrderSequence)
+        #expect(try harness.append(first).baseOffset == 0)
+        #expect(try harness.append(second).baseOffset == 2)
+    }
+
     @Test func aPartThatWasWrittenIsCutOff() throws {
         try harness.append(Batch())
         let content = try harness.content(firstLog)

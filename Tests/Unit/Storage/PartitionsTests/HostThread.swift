@@ -21,8 +21,7 @@ final class HostThread {
     private let directoryManager: LogDirectoryManager
     private let diskThreads: DiskThreads
 
-    init() throws {
-        let disk = RealFileSystem()
+    init(disk: any FileSystem = RealFileSystem()) throws {
         let directory = try LogDirectory.open(
             path, disk, clusterID: "c", nodeID: 1, newID: UUID(high: 1, low: 1))
         try directory.takeOver()
@@ -92,6 +91,15 @@ final class HostThread {
             }
             action(hosted)
         }
+    }
+
+    /// Runs a step on the shard, and waits until it has called back.
+    func wait<Response: Sendable>(
+        _ step: @escaping @Sendable (HostedPartition, @escaping @Sendable (Response) -> Void) -> Void
+    ) throws -> Response {
+        let response = try Rendezvous<Response>()
+        call { step($0, { response.put($0) }) }
+        return response.wait()
     }
 
     static func batch(of count: Int) -> [UInt8] {

@@ -17,21 +17,12 @@ import Testing
 
     init() throws { host = try HostThread() }
 
-    /// Runs a step on the shard, and waits until it has called back.
-    private func wait<Response: Sendable>(
-        _ step: @escaping @Sendable (HostedPartition, @escaping @Sendable (Response) -> Void) -> Void
-    ) throws -> Response {
-        let response = try Rendezvous<Response>()
-        host.call { step($0, { response.put($0) }) }
-        return response.wait()
-    }
-
     private func offsets() throws -> Range<Int64> {
-        try wait { hosted, reply in reply(hosted.log.logStartOffset..<hosted.log.logEndOffset) }
+        try host.wait { hosted, reply in reply(hosted.log.logStartOffset..<hosted.log.logEndOffset) }
     }
 
     private func append(_ count: Int) throws {
-        let failure: Bool = try wait { hosted, reply in reply(!HostThread.fill(hosted.log, batches: count)) }
+        let failure: Bool = try host.wait { hosted, reply in reply(!HostThread.fill(hosted.log, batches: count)) }
         #expect(!failure)
     }
 
@@ -41,20 +32,20 @@ import Testing
 
     @Test func theLogGoesOnBehindTheCut() throws {
         try append(30)
-        let isCut: Bool = try wait { hosted, reply in hosted.follower.truncate(to: 12, then: reply) }
+        let isCut: Bool = try host.wait { hosted, reply in hosted.follower.truncate(to: 12, then: reply) }
         #expect(isCut)
         #expect(try offsets() == 0..<12)
         #expect(try checkpoint(.recoveryPoint) == 12)
         try append(3)
         #expect(try offsets() == 0..<15)
-        let hasNothingToCut: Bool = try wait { hosted, reply in hosted.follower.truncate(to: 100, then: reply) }
+        let hasNothingToCut: Bool = try host.wait { hosted, reply in hosted.follower.truncate(to: 100, then: reply) }
         #expect(hasNothingToCut)
         #expect(try offsets() == 0..<15)
     }
 
     @Test func theLogBeginsAnew() throws {
         try append(30)
-        let isEmpty: Bool = try wait { hosted, reply in hosted.follower.restart(at: 500, then: reply) }
+        let isEmpty: Bool = try host.wait { hosted, reply in hosted.follower.restart(at: 500, then: reply) }
         #expect(isEmpty)
         #expect(try offsets() == 500..<500)
         #expect(try checkpoint(.recoveryPoint) == 500)
@@ -64,15 +55,15 @@ import Testing
 
     /// The leader has deleted the first records of the batch that it sends.
     @Test func aFollowerBeginsWithAWholeBatch() throws {
-        let isEmpty: Bool = try wait { hosted, reply in hosted.follower.restart(at: 15, then: reply) }
+        let isEmpty: Bool = try host.wait { hosted, reply in hosted.follower.restart(at: 15, then: reply) }
         #expect(isEmpty)
-        let isStored: Bool = try wait { hosted, reply in
+        let isStored: Bool = try host.wait { hosted, reply in
             _ = hosted.apply(ReplicaAssignment(role: .follower(of: 2), leaderEpoch: 0))
             let memory = hosted.resources.outcomes.allocate(HostThread.batch(of: 10).count)
             memory.copyBytes(from: HostThread.batch(of: 10))
             do {
                 try MutableRecordBatchView(memory).assign(baseOffset: 10, partitionLeaderEpoch: 0)
-                try hosted.follower.follow(records: memory, then: reply)
+                try hosted.follower.follow(records: memory, fetchOffset: 15, then: reply)
             } catch {
                 reply(false)
             }
@@ -84,7 +75,7 @@ import Testing
     /// A question that comes while the files are being cut gets a response afterwards, from what is left.
     @Test func questionsWait() throws {
         try append(30)
-        let found: Int64 = try wait { hosted, reply in
+        let found: Int64 = try host.wait { hosted, reply in
             hosted.follower.restart(at: 7) { _ in }
             #expect(hosted.log.isTruncating)
             let question = hosted.log.offset(forTimestamp: 0)
@@ -96,7 +87,7 @@ import Testing
     /// The broker leads before the log is idle. What it has is not cut on behalf of the last leader.
     @Test func aNewLeaderEpochEndsAWaitingTruncation() throws {
         try append(30)
-        let isDone: Bool = try wait { hosted, reply in
+        let isDone: Bool = try host.wait { hosted, reply in
             _ = hosted.apply(ReplicaAssignment(role: .follower(of: 2), leaderEpoch: 7))
             let isWritten = HostThread.fill(hosted.log, batches: 1) {
                 hosted.follower.truncate(to: 12, then: reply)
@@ -111,7 +102,7 @@ import Testing
 
     @Test func aClosedPartitionIsLeftAlone() throws {
         try append(30)
-        let isCut: Bool = try wait { hosted, reply in
+        let isCut: Bool = try host.wait { hosted, reply in
             hosted.follower.truncate(to: 12, then: reply)
             hosted.close()
         }

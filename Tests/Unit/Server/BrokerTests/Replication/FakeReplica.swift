@@ -82,7 +82,9 @@ final class FakeReplica: FollowedPartition {
         log.end(of: epoch.rawValue)
     }
 
-    func follow(records: UnsafeMutableRawBufferPointer, then: @escaping (Bool) -> Void) throws(FollowRefusal) {
+    func follow(
+        records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, then: @escaping (Bool) -> Void
+    ) throws(FollowRefusal) {
         if damagedResponses > 0 {
             damagedResponses -= 1
             throw .corrupt

@@ -54,6 +54,17 @@ import Testing
         return follower
     }
 
+    @Test func recordsComeWithTheOffsetThatTheSessionHas() throws {
+        var follower = follower(1)
+        follower.offsets[key(0)] = 25
+        _ = try follower.query()
+        follower.plan.handleResponse(sessionID: 7, at: follower.now)
+        follower.offsets[key(0)] = 12
+        #expect(try follower.query().partitions.isEmpty)
+        follower.plan.handleResponse(sessionID: 7, at: follower.now)
+        #expect(follower.judge(key(0), hasRecords: true) == .append(fetchOffset: 25))
+    }
+
     @Test func aSessionIsToldOnlyWhatChanges() throws {
         var follower = follower(3)
         let first = try follower.query()
@@ -62,7 +73,7 @@ import Testing
         #expect(first.partitions[0].wanted.currentLeaderEpoch == 5 && first.partitions[0].wanted.lastFetchedEpoch == 3)
         follower.plan.handleResponse(sessionID: 7, at: follower.now)
         #expect(follower.judge(key(0)) == .advance)
-        #expect(follower.judge(key(1), hasRecords: true) == .append)
+        #expect(follower.judge(key(1), hasRecords: true) == .append(fetchOffset: 0))
         follower.offsets[key(1)] = 25
         _ = follower.plan.logChanged(key(1), true, at: follower.now)
         follower.plan.remove(key(2))
@@ -122,7 +133,7 @@ import Testing
         for _ in 0..<3 {
             _ = try follower.query()
             follower.plan.handleResponse(sessionID: 7, at: follower.now)
-            #expect(follower.judge(key(1), hasRecords: true) == .append)
+            #expect(follower.judge(key(1), hasRecords: true) == .append(fetchOffset: 0))
             #expect(follower.next() == .wait(until: follower.now + FetchPlan.maximumStoreWait))
             _ = follower.plan.logChanged(key(1), true, at: follower.now)
         }

@@ -35,7 +35,9 @@ import Testing
 
         func end(ofLeaderEpoch epoch: LeaderEpoch) -> (epoch: LeaderEpoch, endOffset: Int64)? { nil }
 
-        func follow(records: UnsafeMutableRawBufferPointer, then: @escaping (Bool) -> Void) throws(FollowRefusal) {
+        func follow(
+            records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, then: @escaping (Bool) -> Void
+        ) throws(FollowRefusal) {
             var rest = UnsafeRawBufferPointer(records)
             while let header = try? RecordBatchHeader(rest), header.totalSize <= rest.count {
                 baseOffsets.append(header.baseOffset)
