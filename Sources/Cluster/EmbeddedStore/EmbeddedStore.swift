@@ -7,7 +7,7 @@ import Files
 /// that was made before a change.
 package struct EmbeddedStore: Sendable {
     /// A new snapshot is due after this number of bytes in the journal.
-    package static let snapshotBytes: Int64 = 20 << 20
+    package static var snapshotBytes: Int64 { Threshold.metadataSnapshot.isSmall ? 2_048 : 20 << 20 }
     /// If there are changes, a new snapshot is due after this time, in milliseconds.
     package static let snapshotInterval: Int64 = 3_600_000
     static let snapshotsKept = 2

@@ -1,3 +1,4 @@
+import BugInjection
 import Files
 import Metadata
 
@@ -20,7 +21,7 @@ final class LogReader {
     }
 
     static let lookInterval: Int64 = 500
-    private static let largestPage = 64
+    private static var largestPage: Int { Threshold.metadataPage.isSmall ? 2 : 64 }
 
     let client: RepeatingClient
     let keys: StoreKeys

@@ -1,3 +1,4 @@
+import BugInjection
 import Metadata
 
 /// Writes snapshots, and deletes what they make superfluous: the last two snapshots and the entries behind them stay. When history is
@@ -7,7 +8,7 @@ import Metadata
 /// only if the log in etcd is still the one that the snapshot belongs to.
 final class SnapshotWriter {
     /// A new snapshot is due after this number of bytes in the entries.
-    static let snapshotBytes = 20 << 20
+    static var snapshotBytes: Int { Threshold.metadataSnapshot.isSmall ? 4_096 : 20 << 20 }
     /// If there are changes, a new snapshot is due after this time, in milliseconds.
     static let snapshotInterval: Int64 = 3_600_000
     private static let attempts = 8

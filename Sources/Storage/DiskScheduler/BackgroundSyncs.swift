@@ -1,3 +1,4 @@
+import BugInjection
 import LogStorage
 import MartletCollections
 import Runtime
@@ -6,7 +7,7 @@ import Runtime
 /// They go a few at a time, so that frames get their turn on the disk in between.
 struct BackgroundSyncs {
     /// A log is synced when it has logged so many bytes. A frame that meets that sync on the disk waits half a millisecond.
-    private static let syncBytes: Int64 = 256 << 10
+    private static var syncBytes: Int64 { Threshold.backgroundSync.isSmall ? 1_024 : 256 << 10 }
     /// The most logs in one sync round, which ends with the one that brings it to `syncBytes`.
     private static let groupSize = 4
     /// A round is so many times larger when the write-ahead log is running out of space.

@@ -1,3 +1,4 @@
+import BugInjection
 import LogStorage
 import Runtime
 
@@ -5,7 +6,9 @@ import Runtime
 /// of medium size while only one or two logs are written. With more logs, a round of direct syncs would take too long.
 struct BypassPolicy {
     /// Bytes.
-    private static let (large, medium, small): (Int64, Int64, Int64) = (128 << 10, 32 << 10, 8 << 10)
+    private static var large: Int64 { Threshold.writeAheadBypass.isSmall ? 1_024 : 128 << 10 }
+    private static var medium: Int64 { large / 4 }
+    private static var small: Int64 { large / 16 }
     /// How long it is remembered that more logs were written.
     private static let memory = Interval.milliseconds(100)
 

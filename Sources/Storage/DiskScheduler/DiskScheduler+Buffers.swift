@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import Files
 import LogStorage
@@ -26,7 +27,7 @@ public struct WriteBehindLimits {
 extension DiskScheduler {
     /// A tick flushes so many bytes more than twice what it has buffered. Logs that are written together come of age together, and
     /// flushing them all at once would stall the shard.
-    private static let flushBytesInTick = 64 << 10
+    private static var flushBytesInTick: Int { Threshold.flushesInTick.isSmall ? 1 : 64 << 10 }
     /// What a system call counts for, in bytes.
     private static let flushCost = 8 << 10
     /// The pause after a flush has found no space.

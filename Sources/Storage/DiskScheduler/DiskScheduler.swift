@@ -1,3 +1,4 @@
+import BugInjection
 public import Bytes
 import Files
 import LogStorage
@@ -18,8 +19,8 @@ public final class DiskScheduler {
     static let longestWrite = Interval.milliseconds(5)
     /// When more bytes than this are staged they are written before the tick ends, while they are still in the
     /// processor's cache.
-    private static let earlyWriteBytes = 256 << 10
-    private static let writesBetweenClockReads = 32
+    private static var earlyWriteBytes: Int { Threshold.earlyWrite.isSmall ? 512 : 256 << 10 }
+    private static var writesBetweenClockReads: Int { Threshold.writesInTick.isSmall ? 1 : 32 }
 
     let shard: EventLoop
     let pool: BlockingPool

@@ -8,7 +8,7 @@ public import LogStorage
 /// write only once, and regards it as clean from then on. So a second sync would succeed although the bytes are lost.
 public struct SyncRounds {
     /// More dirty segments than this are synced by one `syncfs` of their file system.
-    static let separateSyncs = 4
+    static var separateSyncs: Int { Threshold.fileSystemSync.isSmall ? 1 : 4 }
 
     private let volume: any Volume
     private var failure: FileError?

@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import Files
 import LogStorage
@@ -10,9 +11,9 @@ import WriteAheadLog
 /// writes are not released.
 final class WriteAheadQueue {
     /// Producers that wait for no acknowledgement could fill the memory with requests.
-    private static let mostBytesInFlight = 16 << 20
+    private static var mostBytesInFlight: Int { Threshold.writeAheadBytesInFlight.isSmall ? 1_024 : 16 << 20 }
     /// So that a request fits into the smallest file.
-    private static let releasesInRequest = 256
+    private static var releasesInRequest: Int { Threshold.writeAheadReleases.isSmall ? 1 : 256 }
     private static let releaseRetryInterval = Interval.milliseconds(20)
 
     private struct Request {

@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import Files
 import MartletConfiguration
@@ -23,6 +24,7 @@ package struct BrokerModelRun: ModelRun {
     private var disk: SimulatedFileSystem
     private var workload: TransactionWorkload?
     private var life = 0
+    private let smallThresholds: Set<Threshold>
     /// A write or a sync fails in this life.
     private var isDiskBroken = false
 
@@ -41,6 +43,7 @@ package struct BrokerModelRun: ModelRun {
     init(seed: UInt64, etcd: SimulatedEtcd?, hasTransactions: Bool = false) throws {
         self.etcd = etcd
         generator = SeededGenerator(seed: seed)
+        smallThresholds = Threshold.small(withSeed: seed)
         simulation = Simulation(seed: generator.next())
         disk = SimulatedFileSystem(seed: generator.next())
         address = try BrokerModelRun.address(1)
@@ -107,8 +110,12 @@ package struct BrokerModelRun: ModelRun {
     // MARK: A life
 
     package mutating func live() throws {
+        try Threshold.withSmall(smallThresholds) { try runLife() }
+    }
+
+    private mutating func runLife() throws {
         life += 1
-        note("life \(life) begins")
+        note("life \(life) begins; small thresholds: \(smallThresholds.map { "\($0)" }.sorted())")
         isDiskBroken = false
         let settles = workload != nil && (life == BrokerModelRun.lives || generator.chance(0.15))
         if !settles { injectFaults() }

@@ -116,6 +116,8 @@ final class ClusterMember {
         case slow(Interval)
         /// Writes to logs are slow, and some of them find no space.
         case brieflyFull(seed: UInt64)
+        /// Writes to logs are quick, so the shards make them, and some of them find no space.
+        case nearlyFull(seed: UInt64)
     }
 
     /// Whether this run of the broker had any. Its stop need not be a clean one then.
@@ -133,11 +135,9 @@ final class ClusterMember {
                 case .failing?: faults.syncErrors = 0.5
                 case .slow(let time)?: faults.delayLogWrites(by: time)
                 case .brieflyFull(let seed)?:
-                    var generator = SeededGenerator(seed: seed)
                     faults.delayLogWrites(by: .milliseconds(30))
-                    for _ in 0..<20 {
-                        faults.script(.write, on: ".log", .full, skipping: Int.random(in: 0..<100, using: &generator))
-                    }
+                    faults.refuseSomeLogWrites(seed: seed)
+                case .nearlyFull(let seed)?: faults.refuseSomeLogWrites(seed: seed)
                 case .hanging?, nil: break
                 }
             }
@@ -175,6 +175,13 @@ final class ClusterMember {
 }
 
 extension SimulatedFaults {
+    fileprivate mutating func refuseSomeLogWrites(seed: UInt64) {
+        var generator = SeededGenerator(seed: seed)
+        for _ in 0..<20 {
+            script(.write, on: ".log", .full, skipping: Int.random(in: 0..<100, using: &generator))
+        }
+    }
+
     fileprivate mutating func delayLogWrites(by time: Interval) {
         beforeWrite = { path in if path.hasSuffix(".log") { Simulation.block(for: time) } }
     }

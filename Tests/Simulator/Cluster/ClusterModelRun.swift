@@ -26,6 +26,7 @@ package struct ClusterModelRun: ModelRun {
     private(set) var topicCount = 0
     private var workload: TransactionWorkload?
     private var life = 0
+    private let smallThresholds: Set<Threshold>
     private var clients: [SimulatedProcess] = []
 
     package var acknowledged: Int { world.change { $0.acknowledged } }
@@ -47,6 +48,7 @@ package struct ClusterModelRun: ModelRun {
     /// - Parameter size: the number of brokers; nil leaves it to the seed.
     init(seed: UInt64, size: Int?, _ moreSettings: [(String, String)]) throws {
         var generator = SeededGenerator(seed: seed)
+        smallThresholds = Threshold.small(withSeed: seed)
         simulation = Simulation(seed: generator.next())
         metadata = CurrentMetadata(of: "test", in: etcd)
         let settings = [
@@ -109,8 +111,12 @@ package struct ClusterModelRun: ModelRun {
     // MARK: A life
 
     package mutating func live() throws {
+        try Threshold.withSmall(smallThresholds) { try runLife() }
+    }
+
+    private mutating func runLife() throws {
         life += 1
-        note("life \(life) begins")
+        note("life \(life) begins; small thresholds: \(smallThresholds.map { "\($0)" }.sorted())")
         if life == 1 {
             for member in members { try member.start() }
             try startClients()

@@ -1,4 +1,5 @@
 import Admin
+import BugInjection
 import Bytes
 import KafkaClientCore
 import KafkaMessages
@@ -30,6 +31,7 @@ package final class CombinedModelRun: ModelRun {
     private var catalogs: [Catalog]
     private var generator: SeededGenerator
     private var life = 0
+    private let smallThresholds: Set<Threshold>
     /// Each run has its own mixture, so that what is frequent does not hide what needs peace.
     private let operations: [Operation]
     private let hasQuietPeriods: Bool
@@ -46,6 +48,7 @@ package final class CombinedModelRun: ModelRun {
 
     package init(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
+        smallThresholds = Threshold.small(withSeed: seed)
         driver = SimulationDriver(seed: generator.next())
         hasQuietPeriods = seed.isMultiple(of: 4)
         hasQueues = !seed.isMultiple(of: 2)
@@ -77,8 +80,12 @@ package final class CombinedModelRun: ModelRun {
     }
 
     package func live() throws {
+        try Threshold.withSmall(smallThresholds) { try runLife() }
+    }
+
+    private func runLife() throws {
         life += 1
-        driver.note("life \(life) begins")
+        driver.note("life \(life) begins; small thresholds: \(smallThresholds.map { "\($0)" }.sorted())")
         do {
             if life == 1 { try begin() }
             history.change { $0.isPaused = false }
@@ -172,7 +179,9 @@ extension CombinedModelRun {
         case kill, losePower, restart, pause, isolate, etcdAway
         /// Only one broker of a site is left, while `min.insync.replicas` is lowered.
         case lowerMinimum
-        case slowDisk, fullDisk, brieflyFullDisk, failingDisk
+        case slowDisk, fullDisk, brieflyFullDisk, nearlyFullDisk, failingDisk
+        /// A broker falls behind, and its disk is nearly full while it fetches the large responses with which it catches up.
+        case catchUpOnNearlyFullDisk
         case move
         /// A partition is moved off a broker that is down, and back.
         case moveAwayAndBack
@@ -205,6 +214,8 @@ extension CombinedModelRun {
             case .slowDisk: trouble(member, .slow(.milliseconds(Int64.random(in: 6...60, using: &generator))))
             case .fullDisk: trouble(member, .full)
             case .brieflyFullDisk: trouble(member, .brieflyFull(seed: generator.next()))
+            case .nearlyFullDisk: trouble(member, .nearlyFull(seed: generator.next()))
+            case .catchUpOnNearlyFullDisk: try catchUpOnNearlyFullDisk(member)
             case .failingDisk: trouble(member, .failing)
             case .move: try move(anyPartition(in: site), in: site)
             case .moveAwayAndBack: try moveAwayAndBack(anyPartition(in: site), from: member, in: site)
@@ -235,6 +246,14 @@ extension CombinedModelRun {
 
     private func trouble(_ member: ClusterMember, _ trouble: ClusterMember.DiskTrouble) {
         if member.hasStarted, member.diskTrouble == nil { member.diskTrouble = trouble }
+    }
+
+    private func catchUpOnNearlyFullDisk(_ member: ClusterMember) throws {
+        member.isPaused = true
+        try driver.pass(.seconds(7))
+        trouble(member, .nearlyFull(seed: generator.next()))
+        member.isPaused = false
+        try driver.pass(.seconds(2))
     }
 
     private func move(_ partition: TopicPartition, in site: Site) throws {

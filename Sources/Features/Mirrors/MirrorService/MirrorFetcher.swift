@@ -27,9 +27,9 @@ final class MirrorFetcher {
     }
 
     private static let responseBytes: Int64 = 4 << 20
-    private static let partitionBytes: Int32 = 1 << 20
+    private static var partitionBytes: Int32 { Threshold.mirrorFetch.isSmall ? 2_048 : 1 << 20 }
     /// Nothing is fetched while more bytes wait for the disk.
-    private static let unstoredLimit = 16 << 20
+    private static var unstoredLimit: Int { Threshold.mirrorFetch.isSmall ? 1_024 : 16 << 20 }
 
     let settings: MirrorSettings
     /// The most recently served come last, because a broker fills its response in this order.

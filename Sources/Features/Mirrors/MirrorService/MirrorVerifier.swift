@@ -1,3 +1,4 @@
+import BugInjection
 import Files
 import LogStorage
 import MartletCollections
@@ -9,11 +10,11 @@ import Runtime
 /// Reads what the mirrors of one shard have committed back from the disk, and compares the checksums.
 final class MirrorVerifier {
     /// Nothing is fetched for a partition that has more bytes to read back.
-    static let backlog: Int64 = 2 << 20
+    static var backlog: Int64 { Threshold.mirrorVerification.isSmall ? 8_192 : 2 << 20 }
     /// So a new leader, which does not know how far the last one came, finds all of them among this many bytes at the log's end.
-    static let window = 2 * backlog
+    static var window: Int64 { 2 * backlog }
     /// A direct read keeps writers of the file waiting, so it is short.
-    static let readBytes = 1 << 20
+    static var readBytes: Int { Threshold.mirrorVerification.isSmall ? 4_096 : 1 << 20 }
     private static let readsAtOnce = 2
 
     private let loop: EventLoop

@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import KafkaMessages
 import KafkaProtocol
@@ -35,7 +36,7 @@ public struct InFlightRange: Equatable, Sendable {
 /// The delivery state of one partition for one share group. `now` is in milliseconds of a monotonic clock.
 public struct InFlightRecords: Equatable, Sendable {
     /// With so many ranges no further record gets its first delivery.
-    public static let maximumRanges = 10_000
+    public static var maximumRanges: Int { Threshold.shareRanges.isSmall ? 16 : 10_000 }
 
     public internal(set) var ranges: [InFlightRange] = []
     /// The first record that was never delivered.

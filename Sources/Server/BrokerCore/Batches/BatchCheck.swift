@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import KafkaProtocol
 import MartletConfiguration
@@ -72,7 +73,7 @@ struct BatchJob: Sendable {
     }
 
     /// No further batch is copied when a job has so many bytes.
-    static let enoughBytes = 1 << 20
+    static var enoughBytes: Int { Threshold.batchJob.isSmall ? 256 : 1 << 20 }
     /// No further batch is begun after so much CPU time.
     private static let timeSlice = Interval.milliseconds(20)
 

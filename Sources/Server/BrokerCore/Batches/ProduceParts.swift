@@ -1,3 +1,4 @@
+import BugInjection
 import KafkaProtocol
 import Partitions
 
@@ -7,7 +8,7 @@ import Partitions
 /// Only the last one gets a response, with the outcomes of all. Nearly all requests are one part.
 final class ProduceParts {
     /// A part ends with the batch that reaches this size.
-    private static let bytes = 8 << 20
+    private static var bytes: Int { Threshold.produceParts.isSmall ? 256 : 8 << 20 }
 
     /// The first slot of the current part.
     private var start = 0

@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import Coordination
 import Files
@@ -8,7 +9,8 @@ import Records
 /// The records of a coordinator in one part of its log. Read and decoded on the blocking pool.
 struct LoadedRecords<Record: CoordinatorRecord>: Sendable {
     /// How many bytes of the log are read at a time.
-    static var windowBytes: Int { 4 << 20 }
+    static var windowBytes: Int { Threshold.coordinatorLoad.isSmall ? 2_048 : 4 << 20 }
+    private static var maximumDecompressedBytes: Int { 64 << 20 }
 
     private(set) var batches: [(records: [Record], transaction: TransactionPart?)] = []
     /// Describes what could not be read; nil if everything could. Records behind it were read if that was possible.
@@ -45,7 +47,8 @@ struct LoadedRecords<Record: CoordinatorRecord>: Sendable {
     private mutating func decode(_ batch: RecordBatchView, _ scratch: CodecScratch) {
         do {
             let bytes = try scratch.decompress(
-                batch.storedRecords, batch.header.attributes.compression ?? .none, limit: LoadedRecords.windowBytes * 16
+                batch.storedRecords, batch.header.attributes.compression ?? .none,
+                limit: LoadedRecords.maximumDecompressedBytes
             )
             var records = RecordIterator(bytes, count: batch.header.recordCount)
             while let record = try records.next() { decode(record, at: batch.header.baseOffset) }

@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import KafkaConnections
 import KafkaProtocol
@@ -18,7 +19,7 @@ final class RepairManager {
     private static let hopefulRounds = 10
     private static let pauses = (hopeful: Interval.seconds(1), later: Interval.seconds(10))
     private static let timeout = Interval.seconds(5)
-    private static let fetchBytes: Int32 = 1 << 20
+    private static var fetchBytes: Int32 { Threshold.repairFetch.isSmall ? 256 : 1 << 20 }
 
     var image = ClusterImage.empty
     private let loop: any ClientLoop

@@ -1,3 +1,4 @@
+import BugInjection
 import KafkaProtocol
 import Runtime
 
@@ -10,9 +11,9 @@ import Runtime
 struct RequestOrder {
     /// How many produce requests of a connection may wait at a time. At that limit nothing more is read from the
     /// connection until one completes.
-    static let maximumPendingProduces = 1_024
+    static var maximumPendingProduces: Int { Threshold.pipelinedRequests.isSmall ? 2 : 1_024 }
     /// The same for offset commits.
-    static let maximumPendingCommits = 16
+    static var maximumPendingCommits: Int { Threshold.pipelinedRequests.isSmall ? 2 : 16 }
     /// No request is served behind a commit of more bytes, until it has its response. This limits a connection's memory.
     static let largestPipelinedCommit = 4 << 10
 

@@ -14,7 +14,7 @@ struct CleanedSegment: ~Copyable {
     private var unsynced = 0
 
     /// The file is synced after so many bytes: in small steps, so that a producer's sync never waits for all of it.
-    private static let syncInterval = 8 << 20
+    private static var syncInterval: Int { Threshold.compactionSync.isSmall ? 1_024 : 8 << 20 }
 
     init(
         baseOffset: Int64, createdAt: Int64, _ place: LogLocation, indexInterval: Int, bufferSize: Int

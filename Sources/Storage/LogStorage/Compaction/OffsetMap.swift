@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 
 /// The newest offset of each key in the part of a log that is being compacted, in a table that grows to a fixed size.
@@ -10,7 +11,7 @@ struct OffsetMap: ~Copyable {
     static let slotSize = 24
     /// Slots of the smallest table.
     static let minimumSlots = 16
-    private static let initialSlots = 1 << 12
+    private static var initialSlots: Int { Threshold.offsetMapGrowth.isSmall ? minimumSlots : 1 << 12 }
     /// The factor by which the table grows. While it grows, the old and the new table together take a quarter more
     /// memory than the limit.
     private static let growth = 4

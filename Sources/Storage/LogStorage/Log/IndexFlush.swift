@@ -1,7 +1,9 @@
+import BugInjection
+
 /// The number of entries that the write under way adds to each index file of a segment.
 struct IndexFlush {
     /// This many entries are collected in memory before they are written.
-    static let threshold = 64
+    static var threshold: Int { Threshold.indexFlush.isSmall ? 2 : 64 }
 
     var offsetEntries: Int
     var timeEntries: Int

@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import Files
 import Records
@@ -23,7 +24,7 @@ extension LogRead {
     }
 
     /// `isCached` looks at one byte in so many.
-    private static let probeInterval: Int64 = 256 << 10
+    private static var probeInterval: Int64 { Threshold.recentBytes.isSmall ? 512 : 256 << 10 }
 
     /// Whether the bytes seem to be in the page cache, judged by a sample. Does not wait for the disk.
     ///
@@ -194,7 +195,7 @@ extension Log {
             && segments.active.writtenSize - read.position <= Log.recentBytes
     }
 
-    private static let recentBytes: Int64 = 8 << 20
+    private static var recentBytes: Int64 { Threshold.recentBytes.isSmall ? 512 : 8 << 20 }
 
     /// Completes a query with the result of its job. Returns a new job if the log was cut meanwhile. During a
     /// truncation it always does, so the caller should wait until that has ended.

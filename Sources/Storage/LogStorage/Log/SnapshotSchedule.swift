@@ -1,3 +1,5 @@
+import BugInjection
+
 /// The producers at an offset. They are written to a snapshot file once everything below that offset is durable.
 struct WaitingSnapshot: Sendable {
     let offset: Int64
@@ -10,7 +12,7 @@ struct WaitingSnapshot: Sendable {
 /// Which producer snapshots of a log have files, which wait for a sync, and when the next one is due.
 struct SnapshotSchedule {
     /// A snapshot is written after so many bytes, which limits what recovery has to read.
-    static let interval: Int64 = 64 << 20
+    static var interval: Int64 { Threshold.producerSnapshot.isSmall ? 2_048 : 64 << 20 }
 
     /// The offsets that name snapshot files, lowest first.
     private(set) var offsets: [Int64]

@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import Files
 import Records
@@ -6,7 +7,7 @@ import Records
 extension Segment {
     /// The most bytes whose checksums a shard compares on its own thread; more are left to the pool. One fetch may do that for
     /// hundreds of partitions.
-    private static let inlineBytes: Int64 = 64 << 10
+    private static var inlineBytes: Int64 { Threshold.verifiedBlock.isSmall ? 512 : 64 << 10 }
 
     /// Compares the checksums of all batches in the range that were not compared yet, and their leader epochs, which
     /// the checksums do not cover. Throws `damaged` at the first bad batch.

@@ -1,7 +1,9 @@
+import BugInjection
+
 /// The parts of a segment whose checksums were compared lately: all batches that begin in a block of 1
 /// MiB. Behind `end` everything was written lately and needs no comparison.
 struct VerifiedBlocks: Sendable {
-    static let blockSize: Int64 = 1 << 20
+    static var blockSize: Int64 { Threshold.verifiedBlock.isSmall ? 1_024 : 1 << 20 }
 
     /// Behind this position everything counts as compared.
     var end: Int64

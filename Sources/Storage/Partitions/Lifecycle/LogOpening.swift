@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import Files
 import LogStorage
@@ -20,7 +21,7 @@ struct LogOpening: Sendable {
     let knowledge: Knowledge
 
     /// Up to so many new partitions are synced one by one, which does not wait for other programs' writes.
-    private static let separateCreations = 8
+    private static var separateCreations: Int { Threshold.partitionsInJob.isSmall ? 1 : 8 }
 
     static func run(_ openings: [LogOpening], _ environment: PartitionEnvironment, now: Int64) -> [OpenedLog] {
         let new = openings.filter { if case .nothing = $0.knowledge { true } else { false } }

@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import DiskScheduler
 import Files
@@ -11,7 +12,7 @@ import Runtime
 /// Moves partitions between the log directories of this broker, while they serve.
 final class PartitionMover {
     /// When less than this remains, the partition is closed and the remainder is copied.
-    private static let smallPass: Int64 = 8 << 20
+    private static var smallPass: Int64 { Threshold.directoryMove.isSmall ? 2_048 : 8 << 20 }
     private static let maximumPasses = 16
     private static let restInterval = Interval.milliseconds(1)
 

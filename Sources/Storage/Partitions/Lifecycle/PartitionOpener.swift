@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import DiskScheduler
 import Files
@@ -11,7 +12,7 @@ import Runtime
 final class PartitionOpener {
     /// Jobs on the pool at a time, and partitions in a job.
     private static let concurrentJobs = 4
-    private static let jobSize = 32
+    private static var jobSize: Int { Threshold.partitionsInJob.isSmall ? 2 : 32 }
     /// After this time a log that could not be opened for lack of disk space or descriptors is tried again.
     private static let retryInterval = Interval.seconds(5)
     private static let (releaseInterval, mostReleaseWaits) = (Interval.milliseconds(20), 50)

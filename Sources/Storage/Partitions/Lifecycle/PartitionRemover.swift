@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import DiskScheduler
 import Files
@@ -28,7 +29,7 @@ final class PartitionRemover {
     private var renames: [DirectoryIndex: [Removal]] = [:]
     /// Log directories in which some get them now.
     private var isRenaming: Set<DirectoryIndex> = []
-    private static let largestRename = 100
+    private static var largestRename: Int { Threshold.partitionsInJob.isSmall ? 1 : 100 }
 
     init(
         _ resources: PartitionResources, _ roster: PartitionRoster, _ mover: PartitionMover, _ compactor: Compactor

@@ -129,7 +129,7 @@ public final class HostedPartition {
 extension HostedPartition: DiskClient {
     /// From this size on, records that are read go from the file to the socket by the kernel, without a copy; below it a read into
     /// the response is cheaper than a call of its own.
-    public static let fileThreshold = 32 << 10
+    public static var fileThreshold: Int { Threshold.sendFile.isSmall ? 256 : 32 << 10 }
 
     public var key: PartitionKey { PartitionKey(topicID: topicID, partition: id.partition) }
 

@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import MartletCollections
 import Metadata
@@ -6,7 +7,7 @@ import Metadata
 /// (KIP-1263).
 public final class AssignmentJob: Sendable {
     /// The size up to which a target takes a few milliseconds: subscribed topics times members, plus partitions.
-    static let largestSmallSize = 5_000
+    static var largestSmallSize: Int { Threshold.offloadedAssignment.isSmall ? 1 : 5_000 }
 
     let name: Name
     /// The group when the job was made.

@@ -35,7 +35,7 @@ struct SharedRecords: Sendable {
 /// One pass of a fetch over the partitions of a shard. Records are acquired only once their bytes are in hand.
 final class ShareRead {
     /// Of a larger batch only the acquired records are sent, unless it is compressed.
-    private static let largestUnslicedBatch = 32 << 10
+    private static var largestUnslicedBatch: Int { Threshold.shareBatchSlicing.isSmall ? 64 : 32 << 10 }
 
     private var order: ShareFetchOrder
     private let partitions: [SharePartition]

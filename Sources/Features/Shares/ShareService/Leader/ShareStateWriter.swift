@@ -1,4 +1,5 @@
 import BrokerCore
+import BugInjection
 import Bytes
 import KafkaMessages
 import KafkaProtocol
@@ -33,10 +34,10 @@ struct ShareStateWriter {
         fileprivate(set) var isFailing = false
     }
 
-    private static let maximumUnderWay = 4
+    private static var maximumUnderWay: Int { Threshold.shareStateWrites.isSmall ? 1 : 4 }
     private static let retryDelay = Interval.milliseconds(100)
     /// Large states are written at no more than this rate.
-    private static let bytesPerMillisecond = 4 << 10
+    private static var bytesPerMillisecond: Int { Threshold.shareStateWrites.isSmall ? 16 : 4 << 10 }
 
     let partition: SharePartition
 
