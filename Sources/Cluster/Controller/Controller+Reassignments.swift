@@ -50,13 +50,13 @@ extension Controller {
         var partition = PartitionChange(topic.partitions[index])
         if let replicas = wanted.replicas?.map(NodeID.init) {
             let present = partition.state.replicas.count - partition.state.removingReplicas.count
-            let target = try RequestedAssignment(replicas, width: nil, image)
+            // The brokers have to be registered, but need not run: the reassignment waits for them.
+            _ = try RequestedAssignment(replicas, width: nil, image)
             guard mayChangeFactor || replicas.count == present else {
                 throw ControllerError(
                     .invalidReplicationFactor,
                     "The replication factor is changed from \(present) to \(replicas.count)")
             }
-            try target.checkLeader(of: wanted.partitionIndex)
             partition.move(to: replicas, directory: image.directory)
         } else {
             guard partition.state.isReassigning else { throw ControllerError(.noReassignmentInProgress, nil) }

@@ -152,10 +152,13 @@ import Testing
         #expect(try #require(cluster.image.topics["t"]).partitions[0].minimumInSyncReplicas(2) == 2)
     }
 
-    @Test func fencedBrokersAreNoTarget() throws {
+    /// As in Kafka 4.3.1. The present replicas serve until the new ones are in sync.
+    @Test func aReassignmentWaitsForStoppedBrokers() throws {
         var cluster = try cluster()
         try cluster.fence([3, 4])
-        #expect(try cluster.reassign("t", to: [3, 4]) == 39)
+        #expect(try cluster.reassign("t", to: [9]) == 39)
+        #expect(try cluster.reassign("t", to: [3, 4]) == 0)
+        #expect(cluster.summary("t") == "leader 1 in sync 1,2 adding 3,4 removing 1,2")
         #expect(try cluster.reassign("t", to: [3, 2]) == 0)
     }
 }
