@@ -259,6 +259,26 @@ def test_a_group_of_1_000_members_with_topics_of_their_own(start):
     ticks.check()
 
 
+@pytest.mark.parametrize("subtopologies, partitions, tasks", [(1_000, 5, 5_000), (11, 500, 5_500), (1_000, 500, 0)])
+def test_a_streams_group_that_reads_one_topic_many_times(start, subtopologies, partitions, tasks):
+    ticks = start(**{"group.streams.initial.rebalance.delay.ms": 0})
+    names = create_topics(ticks.broker, 1, partitions)
+    await_coordinators(ticks.broker, "g")
+    request = frame("StreamsGroupHeartbeat", 0, {
+        "groupId": "g", "memberId": "m", "memberEpoch": 0, "rebalanceTimeoutMs": 600_000, "processId": "p",
+        "activeTasks": [], "standbyTasks": [], "warmupTasks": [], "userEndpoint": {"host": "localhost", "port": 1},
+        "topology": {"subtopologies": [{"subtopologyId": str(number), "sourceTopics": names} for number in range(subtopologies)]}})
+
+    def assigned_tasks(peer):
+        response = groups.parse("StreamsGroupHeartbeat", 0, peer.call(request))
+        assert response["errorCode"] == 0
+        return sum(len(row["partitions"]) for row in response["activeTasks"])
+
+    with Peer(ticks.broker) as peer, ticks.during(f"StreamsGroupHeartbeat: {subtopologies} subtopologies of {partitions} tasks"):
+        wait_until(lambda: assigned_tasks(peer) == tasks)
+    ticks.check()
+
+
 def test_a_group_of_1_000_patterns(start):
     ticks = start(**LONG_SESSIONS)
     names = create_topics(ticks.broker, 1_000, partitions=1)

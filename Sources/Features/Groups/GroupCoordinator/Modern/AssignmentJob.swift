@@ -22,11 +22,19 @@ public final class AssignmentJob: Sendable {
         assignor = group.preferredAssignor(of: assignors)
     }
 
+    /// Whether the job is quick enough for the shard's own thread.
     var isSmall: Bool {
+        if let topology = group.topology {
+            let configured = ConfiguredTopology(topology, image.topics)
+            let tasks = configured.status == nil ? configured.taskCount * (1 + standbyCount) : 0
+            let members = group.members.count
+            // The assignor compares all members for each task.
+            return members + tasks + members * tasks / 10 <= AssignmentJob.largestSmallSize
+        }
         var size = 0
         return group.subscribedTopics.allSatisfy { topic in
             let (members, partitions) = (group.members.count, image.topics[topic.text]?.partitions.count ?? 0)
-            // The other assignors compare all members for each partition.
+            // The assignor of share groups compares all members for each partition.
             size += members + partitions + (group.kind == .consumer ? 0 : members * max(members, partitions) / 10)
             return size <= AssignmentJob.largestSmallSize
         }

@@ -19,6 +19,12 @@ public struct StreamsStatus: Error {
 
 /// A topology with the partition counts that follow from the topics that exist.
 struct ConfiguredTopology {
+    /// How often partitions may be read beyond their first reader, in all subtopologies together.
+    ///
+    /// A shard stores an assignment in time that is linear in its tasks. Without this limit, one request could name a topic of 500 partitions
+    /// in 1,000 subtopologies, and cause half a million tasks. Kafka Streams reads each topic in only one subtopology.
+    static let maximumRepeatedInputs = 5_000
+
     let topology: StreamsTopology
     /// nil if all topics are as they have to be.
     private(set) var status: StreamsStatus?
@@ -34,6 +40,7 @@ struct ConfiguredTopology {
             partitionCounts.merge(Self.repartitionCounts(topology) { partitionCounts[$0] } ?? [:]) { source, _ in source
             }
             try enforceCopartitioning()
+            try checkRepeatedInputs()
             let inputs = Set(partitionCounts.keys)
             for subtopology in topology.subtopologies {
                 let count = taskCount(of: subtopology)
@@ -47,6 +54,9 @@ struct ConfiguredTopology {
             status = error
         }
     }
+
+    /// The number of active tasks.
+    var taskCount: Int { topology.subtopologies.reduce(0) { $0 + Int(taskCount(of: $1)) } }
 
     func taskCount(of subtopology: StreamsTopology.Subtopology) -> Int32 {
         subtopology.inputs.compactMap { partitionCounts[$0] }.max() ?? 0
@@ -105,6 +115,20 @@ struct ConfiguredTopology {
                 for topic in repartitioned { partitionCounts[topic.name] = count }
             }
         }
+    }
+
+    private func checkRepeatedInputs() throws(StreamsStatus) {
+        var seen: Set<String> = []
+        var repeated = 0
+        for topic in topology.subtopologies.flatMap(\.inputs) {
+            if seen.contains(topic) { repeated += Int(partitionCounts[topic] ?? 0) }
+            seen.insert(topic)
+        }
+        guard repeated > Self.maximumRepeatedInputs else { return }
+        throw StreamsStatus(
+            code: .incorrectlyPartitionedTopics,
+            detail: "Subtopologies read \(repeated) partitions that another one reads too. "
+                + "The limit is \(Self.maximumRepeatedInputs).")
     }
 
     private mutating func compareInternalTopics(with topics: TopicsImage) throws(StreamsStatus) {

@@ -154,10 +154,10 @@ extension StreamsGroupHeartbeatResponse {
             func rows(areStandby: Bool) -> [TopicPartition] {
                 topology.tasks(in: assigned, areStandby: areStandby).flatMap { subtopology, partitions in
                     subtopology.inputs.map { topic in
+                        let partitionCount = topics[topic]?.partitions.count ?? 0
                         var row = TopicPartition()
-                        (row.topic, row.partitions) = (
-                            topic, partitions.filter { $0 < topics[topic]?.partitions.count ?? 0 }
-                        )
+                        row.topic = topic
+                        row.partitions = Array(partitions.prefix { $0 < partitionCount })
                         return row
                     }
                 }

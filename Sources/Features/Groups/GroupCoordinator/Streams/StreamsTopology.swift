@@ -8,7 +8,6 @@ import Metadata
 struct StreamsTopology: Sendable, Equatable {
     typealias Subtopology = StreamsGroupHeartbeatRequest.Subtopology
 
-    /// It bounds the number of tasks that one topic can cause.
     static let maximumSubtopologies = 1_000
 
     let epoch: Int32
@@ -17,6 +16,8 @@ struct StreamsTopology: Sendable, Equatable {
     /// nil if a text is too long.
     let stored: [UInt8]?
     private let indexes: [Name: Int]
+    /// By topic, the index of the first subtopology that reads it.
+    private var readers: [String: Int] = [:]
 
     init(_ topology: StreamsGroupHeartbeatRequest.Topology) {
         epoch = topology.epoch
@@ -26,6 +27,9 @@ struct StreamsTopology: Sendable, Equatable {
         request.topology = topology
         request.topology?.subtopologies = subtopologies
         stored = try? request.stored(behind: 0, version: 0)
+        for (index, subtopology) in subtopologies.enumerated() {
+            for topic in subtopology.inputs where readers[topic] == nil { readers[topic] = index }
+        }
     }
 
     init?(stored bytes: [UInt8]) {
@@ -38,7 +42,7 @@ struct StreamsTopology: Sendable, Equatable {
     func index(of id: String) -> Int? { indexes[Name(id)] }
 
     func activeTasks(reading topic: String) -> UUID? {
-        subtopologies.firstIndex { $0.inputs.contains(topic) }.map { UUID(subtopology: $0) }
+        readers[topic].map { UUID(subtopology: $0) }
     }
 
     /// The active or the standby tasks of an assignment.

@@ -1,3 +1,4 @@
+import Bytes
 import KafkaMessages
 import KafkaProtocol
 import Testing
@@ -17,6 +18,20 @@ struct StreamsGroupTests {
 
     private func status(_ reply: StreamsHeartbeatReply) -> [StreamsStatus.Code?] {
         (reply.response.status ?? []).map { StreamsStatus.Code(rawValue: $0.statusCode) }
+    }
+
+    @Test func manyTasksOfOneTopicAreAssignedOnAnotherThread() throws {
+        let application = try StreamsApplication((0..<11).map { .init("\($0)", sources: ["in"]) }, topics: ["in": 500])
+        #expect(status(try application.join("a")) == [.assignmentDelayed])
+        let job = try #require(application.bench.jobs.first)
+        #expect(job.run().targets["a"]?.partitionCount == 5_500)
+    }
+
+    @Test func aTopologyCannotMultiplyATopicWithoutBound() throws {
+        let application = try StreamsApplication((0..<12).map { .init("\($0)", sources: ["in"]) }, topics: ["in": 500])
+        #expect(status(try application.join("a")) == [.incorrectlyPartitionedTopics])
+        #expect(application.bench.jobs.isEmpty)
+        #expect(application.members["a"]?.active == [])
     }
 
     @Test func tasksWaitForInternalTopicsThatFitTheirJoin() throws {
