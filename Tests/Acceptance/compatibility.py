@@ -31,6 +31,10 @@ Not among the scenarios, and different:
   although the running replicas have deleted them.
 * A fetch session belongs to the shard of the connection that opened it. From a new connection it may get FETCH_SESSION_ID_NOT_FOUND, as after an
   eviction, and the client opens another one.
+* A Fetch response has unknown partitions where the request has them. Kafka puts them last.
+* ListOffsets for the largest timestamp (-3) never returns the offset of a record that DeleteRecords has deleted. Kafka can return one.
+* A streams topology has at most 1,000 subtopologies. If they read more than 5,000 partitions that another subtopology reads too, the group gets no tasks,
+  and its status says why. Kafka Streams itself reads each topic in only one subtopology.
 * `listeners` and `listener.security.protocol.map` change at a restart only.
 * A lowered `retention.ms` or `retention.bytes` deletes old segments at once; Kafka waits for its next check, up to 5 minutes.
 * The patterns of client metrics subscriptions are not compiled: of wrong ones only unbalanced brackets are refused.

@@ -34,7 +34,14 @@ extension Transaction {
             guard state != .ongoing, follows(expected), expected.epoch == previousEpoch else {
                 return .refuse(.producerFenced)
             }
-            if producer.epoch <= Transaction.lastEpoch { return .reply(.accepted(producer)) }
+            if producer.epoch <= Transaction.lastEpoch {
+                guard state != .empty || timeoutMs != self.timeoutMs else { return .reply(.accepted(producer)) }
+                // The epoch is not raised again, but the request's timeout counts from now on.
+                let initialized = Transaction(
+                    producer: producer, previousProducerID: previousProducerID, previousEpoch: previousEpoch,
+                    timeoutMs: timeoutMs, client: client)
+                return .accept(initialized)
+            }
         }
         if state == .ongoing { return .change(to: fenced(at: now), .refused(.concurrentTransactions)) }
         var next = Transaction(producer: producer, previousEpoch: expected?.epoch, timeoutMs: timeoutMs, client: client)
