@@ -85,6 +85,38 @@ def test_inconsistent_values_are_refused(settings, reason):
     assert reason in helm("template martlet", settings, version="1.34", status=1)
 
 
+def broker_settings(settings="", values="", node_address=pods.NODE_ADDRESS, **variables):
+    """What broker 1 is given by server.properties and by the arguments in start.sh."""
+    files = named("ConfigMap", render(settings, values))["martlet"]["data"]
+    script = files["start.sh"].replace("/tmp/client.properties", "/dev/null").replace("exec martlet", r"printf '%s\n'")
+    environment = [f"{name}={value}" for name, value in variables.items()]
+    arguments = run("env", "POD_NAME=martlet-1", f"NODE_IP={node_address}", *environment, "bash", "-c", script)
+    return dict(line.split("=", 1) for line in (files["server.properties"] + arguments).splitlines() if "=" in line)
+
+
+@pytest.mark.parametrize("address, advertised", [("192.0.2.1", "192.0.2.1:30093"), ("fd00:1::2", "[fd00:1::2]:30093")])
+def test_the_address_of_the_node_is_advertised(address, advertised):
+    assert broker_settings(NODE_PORTS, node_address=address)["advertised.listeners"].endswith(f",EXTERNAL://{advertised}")
+
+
+@pytest.mark.parametrize("written", ["9223372036854775807", "9007199254740991", '"9007199254740993"', "-1", "0", "0.5", "false"])
+def test_a_setting_arrives_as_it_was_written(written):
+    assert broker_settings(values=f"config: {{some.key: {written}}}")["some.key"] == written.strip('"')
+
+
+@pytest.mark.parametrize("number", [2**53 + 1, -2**53 - 1, 2**64])
+def test_a_number_that_helm_has_rounded_is_refused(number):
+    assert "put the number in quotes" in helm("template martlet", "", f"config: {{log.retention.ms: {number}}}", status=1)
+
+
+def test_the_console_accepts_the_names_of_services_and_pods_beside_the_configured_ones():
+    settings = broker_settings("clusterDomain=k8s.test", "config: {martlet.console.hosts: 'a.test, b.test'}", MARTLET_CONSOLE_HOSTS="c.test")
+    own = {
+        name + suffix for name in ("martlet-http", "martlet", "martlet-1.martlet")
+        for suffix in ("", ".default", ".default.svc", ".default.svc.k8s.test", ".default.svc.k8s.test.")}
+    assert set(settings["martlet.console.hosts"].split(",")) == own | {"martlet-1", "a.test", "b.test", "c.test"}
+
+
 def test_brokers_are_live_while_they_wait_and_ready_when_they_have_caught_up(pods_of, image, etcd_image):
     manifests = render(f"image={image},etcd.image={etcd_image},{NODE_PORTS}", "config: {log.retention.ms: 604800000}")
     first, second, third = brokers = pods_of("martlet", manifests)

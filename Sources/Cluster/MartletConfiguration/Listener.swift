@@ -42,15 +42,17 @@ struct ListenerAddress: Equatable {
         self.port = port
     }
 
-    /// Returns the host without brackets; nil if it is malformed. An IPv6 address must have brackets, and no other host
-    /// may have them.
+    /// Returns the host without brackets; nil if it is malformed. Only an IPv6 address may have brackets. As in
+    /// Kafka it needs none, so that `PLAINTEXT://$(POD_IP):9092` works with either kind of address.
     private static func host(_ text: Substring) -> String? {
         var host = text
         if text.hasPrefix("["), text.hasSuffix("]") {
             host = text.dropFirst().dropLast()
             guard host.isIPv6 else { return nil }
         } else if text.isIPv6 {
-            return nil
+            // An address without a port, such as `fd00::1`, has lost its last group to the port.
+            let groups = text.split(separator: ":", omittingEmptySubsequences: false)
+            guard groups.count == 8 || groups.dropFirst().dropLast().contains("") else { return nil }
         }
         let isPlain = host.utf8.allSatisfy { byte in
             switch byte {

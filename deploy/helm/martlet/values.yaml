@@ -8,11 +8,14 @@ imagePullSecrets: []
 replicas: 3
 
 # Settings of all brokers, as in docs/CONFIGURATION.md. From three brokers on, default.replication.factor is 3 and
-# min.insync.replicas is 2, unless they are set here.
+# min.insync.replicas is 2, unless they are set here. Put numbers of more than 15 digits in quotes.
 config: {}
 
 # Further variables of the brokers, for example a setting from a secret.
 extraEnv: []
+
+# The DNS domain of the Kubernetes cluster. The console and the HTTP API accept the full names of their services in it.
+clusterDomain: cluster.local
 
 storage:
   size: 20Gi

@@ -189,7 +189,8 @@ import Testing
     @Test(arguments: [
         ("PLAINTEXT://localhost:9092", "localhost", 9092), ("plaintext://[::1]:0", "::1", 0),
         ("PLAINTEXT://:65535", "", 65535), ("PLAINTEXT://[fe80::1%eth0]:1", "fe80::1%eth0", 1),
-        ("PLAINTEXT://0.0.0.0:9092", "0.0.0.0", 9092),
+        ("PLAINTEXT://0.0.0.0:9092", "0.0.0.0", 9092), ("PLAINTEXT://::1:9092", "::1", 9092),
+        ("PLAINTEXT://fd00:1:2:3:4:5:6:7:9092", "fd00:1:2:3:4:5:6:7", 9092),
     ])
     func reads(_ text: String, _ host: String, _ port: UInt16) throws {
         #expect(
@@ -198,7 +199,8 @@ import Testing
 
     @Test(arguments: [
         "localhost:9092", "PLAINTEXT://localhost", "PLAINTEXT://localhost:", "PLAINTEXT://localhost:65536",
-        "PLAINTEXT://localhost:-1", "PLAINTEXT://::1:9092", "PLAINTEXT://[localhost]:9092", "PLAINTEXT://a b:9092",
+        "PLAINTEXT://localhost:-1", "PLAINTEXT://fd00::1", "PLAINTEXT://a:1:9092", "PLAINTEXT://[localhost]:9092",
+        "PLAINTEXT://a b:9092",
         "://localhost:9092", "PLAINTEXT:/localhost:9092", "PLAINTEXT://[::1:9092", "", "FANCY://localhost:9092",
         "SASL_PLAINTEXT://localhost:9092",
         "PLAINTEXT://localhost:9092,PLAINTEXT://localhost:9093",

@@ -11,6 +11,11 @@
 {{ include "martlet.name" . }}-etcd.{{ .Release.Namespace }}.svc
 {{- end }}
 
+{{/* An upgrade with --reuse-values lacks the defaults that the installed chart did not have. */}}
+{{- define "martlet.clusterDomain" -}}
+{{ .Values.clusterDomain | default "cluster.local" }}
+{{- end }}
+
 {{- define "martlet.scheme" -}}
 {{ if .Values.tls.secretName }}https{{ else }}http{{ end }}
 {{- end }}

@@ -51,3 +51,34 @@ martlet.metadata.store.key.file: /mnt/etcd-certificate/tls.key
 martlet.metadata.store.password.file: /mnt/etcd-user/password
 {{- end }}
 {{- end }}
+
+{{/* The value of martlet.console.hosts: each name that DNS has for the two services, and the names in `config`. */}}
+{{- define "martlet.consoleHosts" -}}
+{{- $name := include "martlet.name" . }}
+{{- $hosts := get .Values.config "martlet.console.hosts" | toString | nospace | splitList "," }}
+{{- range $service := list (print $name "-http") $name }}
+  {{- $namespaced := print $service "." $.Release.Namespace }}
+  {{- $full := print $namespaced ".svc." (include "martlet.clusterDomain" $) }}
+  {{- $hosts = concat $hosts (list $service $namespaced (print $namespaced ".svc") $full (print $full ".")) }}
+{{- end }}
+{{- $hosts | compact | uniq | join "," }}
+{{- end }}
+
+{{/*
+Takes a list of a setting's name and value, and writes the value for a properties file.
+
+Helm reads each number of a values file as a float64, which has lost digits from 2^53 on. The largest 64-bit integer,
+Kafka's usual "never", arrives as 2^63 and is restored. Any other such number is refused.
+*/}}
+{{- define "martlet.settingValue" -}}
+{{- $value := last . }}
+{{- if kindIs "float64" $value }}
+  {{- if eq $value 9223372036854775808.0 }}
+    {{- $value = "9223372036854775807" }}
+  {{- else if or (ge $value 9007199254740992.0) (le $value -9007199254740992.0) }}
+    {{- fail (printf "%s in config has more digits than Helm keeps: put the number in quotes" (first .)) }}
+  {{- end }}
+{{- end }}
+{{- /* JSON's escapes are those of a properties file, and it writes large numbers without an exponent. */}}
+{{- toRawJson $value | trimPrefix "\"" | trimSuffix "\"" }}
+{{- end }}

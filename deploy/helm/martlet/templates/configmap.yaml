@@ -6,9 +6,9 @@ metadata:
 data:
   server.properties: |
     {{- $defaults := include "martlet.defaultSettings" . | fromYaml }}
-    {{- range $key, $value := mergeOverwrite $defaults .Values.config (include "martlet.fixedSettings" . | fromYaml) }}
-    {{- /* JSON's escapes are those of a properties file, and it writes large numbers without an exponent. */}}
-    {{ $key }}={{ toRawJson $value | trimPrefix "\"" | trimSuffix "\"" }}
+    {{- $hosts := include "martlet.consoleHosts" . }}
+    {{- range $key, $value := mergeOverwrite $defaults .Values.config (dict "martlet.console.hosts" $hosts) (include "martlet.fixedSettings" . | fromYaml) }}
+    {{ $key }}={{ include "martlet.settingValue" (list $key $value) }}
     {{- end }}
 
   # Lets commands in `kubectl exec` connect as the broker does.
@@ -29,8 +29,17 @@ data:
     {{- if eq .type "LoadBalancer" }}
     advertised+=,EXTERNAL://$POD_NAME.{{ .domain }}:9094
     {{- else if .type }}
+    if [[ $NODE_IP == *:* ]]; then NODE_IP="[$NODE_IP]"; fi
     advertised+=,EXTERNAL://{{ with .domain }}$POD_NAME.{{ . }}{{ else }}$NODE_IP{{ end }}:$(({{ .firstNodePort }} + ordinal))
     {{- end }}
+    {{- end }}
+
+    # The names of pods are not in server.properties, where a new number of replicas would restart all of them.
+    console_hosts={{ squote $hosts }}${MARTLET_CONSOLE_HOSTS:+,$MARTLET_CONSOLE_HOSTS}
+    full_host=$host.{{ include "martlet.clusterDomain" . }}
+    console_hosts+=,$POD_NAME,$POD_NAME.{{ include "martlet.name" . }},${host%.svc},$host,$full_host,$full_host.
+    {{- with .Values.external.domain }}
+    console_hosts+=,$POD_NAME.{{ . }}
     {{- end }}
 
     cat > /tmp/client.properties <<END
@@ -47,4 +56,5 @@ data:
     {{- end }}
     END
 
-    exec martlet server --kafka-env --config /etc/martlet/server.properties --set "node.id=$ordinal" --set "advertised.listeners=$advertised"
+    exec martlet server --kafka-env --config /etc/martlet/server.properties --set "node.id=$ordinal" --set "advertised.listeners=$advertised" \
+        --set "martlet.console.hosts=$console_hosts"
