@@ -78,7 +78,7 @@ def test_lists_have_records_sizes_and_lag(cli):
     cli.run(f"consume {topic} --group g{topic} --from beginning --count 3")
     assert re.search(rf"^{topic} +10 +\d+ B +3 +1$", cli.run("topic list --long").stdout, re.MULTILINE)
     assert re.search(r"^  0 .* 4 +\d+ B +0 +4$", cli.run(f"topic describe {topic}").stdout, re.MULTILINE)
-    assert re.search(rf"^g{topic} +\d+ +Empty +{topic} ", cli.run("group list --long").stdout, re.MULTILINE)
+    assert re.search(rf"^g{topic} +\d+ \(\+\d+ without a commit\) +Empty +{topic} ", cli.run("group list --long").stdout, re.MULTILINE)
     cli.run(f"group reset-offsets g{topic} --topic {topic} --to-offset 1 --execute")
     top, = cli.objects("top --interval 1")
     for groups in top["groups"], cli.objects("group list"):

@@ -106,7 +106,8 @@ def test_describe_agrees_with_kafkas_tool(broker, kafka_tools, orders, protocol)
         (report,) = rows(ok(broker, "group", "describe", "billing", "--json"))
         printed = kafka_tools.call("kafka-consumer-groups", "--describe", "--group", "billing")
         assert rows(ok(broker, "group", "list", "--json")) == [
-            {"group": "billing", "type": protocol, "state": "Stable", "protocolType": "consumer", "lag": 15, "topics": ["orders"]}]
+            {"group": "billing", "type": protocol, "state": "Stable", "protocolType": "consumer", "lag": 15,
+             "uncommitted": report["uncommitted"], "topics": ["orders"]}]
         text = ok(broker, "group", "describe")
     expected = {}
     for line in printed.splitlines():

@@ -166,6 +166,27 @@ def test_a_group_is_shown_reset_and_deleted(api, name):
     assert mirrors.offsets(api.broker, group) == {} and refusal(api.get, path) == 404
 
 
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_records_in_partitions_without_a_commit_are_counted_beside_the_lag(api, name, protocol):
+    def figures():
+        return column([*api.items("/groups", filter=group), api.get(f"/groups/{group}")], "lag", "uncommitted")
+
+    group = f"{name}-readers"
+    api.create(name, partitions=2)
+    api.produce(name, *[{"value": "v", "partition": partition} for partition in [0] * 3 + [1] * 5])
+    mirrors.commit(api.broker, group, name, 1)
+    assert figures() == [(2, 5)] * 2
+    assert column(api.get(f"/groups/{group}")["unassigned"], "partition", "uncommitted") == [(1, 5)]
+
+    other = api.create(f"{name}-other")
+    api.produce(other, "never committed")
+    with contextlib.closing(transactions.consumer(api.broker, group, **{"group.protocol": protocol})) as member:
+        member.subscribe([name, other])
+        wait_until(lambda: member.poll(0.1) is None and len(member.assignment()) == 3)
+        assert figures() == [(2, 6)] * 2
+        assert column(api.items("/groups", topic=other), "group", "lag", "uncommitted") == [(group, None, 1)]
+
+
 @nightly
 def test_more_groups_than_one_request_takes_are_sorted_by_lag(alone):
     filled(alone, "t", 600)
@@ -190,8 +211,13 @@ def test_an_open_transaction_is_hidden_listed_and_aborted(api, name):
         api.produce(name, "plain")
         assert api.read(name) == api.search(name) == [] and values(api.read(name, isolation="uncommitted")) == ["open", "plain"]
         assert column(api.items("/transactions", filter=name, open="true"), "partitions") == [[{"topic": name, "partition": 0}]]
+        path = f"/topics/{name}"
+        held_back = [{"partition": 0, "from": 0, "to": 2}]
+        assert api.get(f"{path}/records")["heldBack"] == api.post(f"{path}/search")["coverage"]["heldBack"] == held_back
+        assert api.get(f"{path}/records", isolation="uncommitted")["heldBack"] == []
         api.post(f"/transactions/{name}/abort")
         assert values(stream.take(1)) == ["plain"]
+        assert api.get(f"{path}/records")["heldBack"] == []
     with pytest.raises(KafkaException, match="(?i)fenced"):
         writer.commit_transaction(60)
     assert refusal(api.post, f"/transactions/{name}/abort") == 409

@@ -11,6 +11,7 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 
 import brokers
 from clients import create_topic, wait_until
+from programs import Program
 from group_protocol import Connection
 
 SETTINGS = {
@@ -111,6 +112,20 @@ def test_a_bad_line_aborts_and_readers_pass_the_aborted_end(broker, name):
     assert read(broker, name, isolation="read_uncommitted") == list("12345")
     assert read(broker, name) == read(broker, name, "--group", name) == list("1234")
     assert rows(broker, "group", "describe", name)[0]["lag"] == 0
+
+
+@pytest.mark.parametrize("options", [
+    "--until-end", "--until-end --group held", pytest.param("", marks=pytest.mark.nightly),
+    pytest.param("--group held", marks=pytest.mark.nightly)])
+def test_a_reader_says_that_an_open_transaction_holds_records_back(broker, options):
+    topic = "held" + options.replace(" ", "")
+    create_topic(broker, topic, 2)
+    producer = begin(broker, topic, topic, 0, 1)
+    command = ["consume", topic, "--from", "beginning", "--isolation", "read_committed", "-b", broker.address]
+    with Program(brokers.BINARY, *command, *options.split()) as reader:
+        reader.wait_for(f"an open transaction holds {topic}-0 back from offset 0 on, as in 1 other partition", seconds=45)
+        reader.stop()
+    producer.abort_transaction(30)
 
 
 def test_an_interrupt_aborts_even_if_it_also_ends_the_input(broker, name, start_producing):

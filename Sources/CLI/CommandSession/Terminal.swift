@@ -6,7 +6,7 @@ import Runtime
 /// The standard streams of the process, with the styles for text on them.
 package struct Terminal {
     /// Empties the line in which the cursor stands.
-    static let lineEraser = "\r\u{1B}[K"
+    package static let lineEraser = "\r\u{1B}[K"
 
     package let outputStyle: Style
     package let errorStyle: Style

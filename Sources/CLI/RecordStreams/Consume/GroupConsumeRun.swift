@@ -138,6 +138,11 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         hasEnded = true
         _ = write()
         progress.clear()
-        member.leave { self.session.finish(code) }
+        let mayBeHeldBack =
+            untilEnd && code == .success && member.configuration.fetching.isolationLevel == .readCommitted
+        member.leave { [session, positions] in
+            guard mayBeHeldBack else { return session.finish(code) }
+            session.noteHeldRecords(at: positions) { session.finish(code) }
+        }
     }
 }

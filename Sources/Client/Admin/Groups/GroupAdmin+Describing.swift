@@ -4,11 +4,18 @@ import KafkaMessages
 import KafkaProtocol
 
 /// One group in the response of the API that describes its kind.
-private protocol DescribedGroupRow {
+protocol DescribedGroupRow {
+    var groupId: String { get }
     var errorCode: Int16 { get }
     var errorMessage: String? { get }
     var groupState: String { get }
     func description(coordinator: Int32) -> GroupDescription
+}
+
+extension DescribedGroupRow {
+    var assignedTopics: Set<String> {
+        Set(description(coordinator: -1).members.flatMap(\.assignment).map(\.topic))
+    }
 }
 
 extension GroupAdmin {
@@ -55,7 +62,7 @@ extension GroupAdmin {
 }
 
 extension ConsumerGroupDescribeResponse.DescribedGroup: DescribedGroupRow {
-    fileprivate func description(coordinator: Int32) -> GroupDescription {
+    func description(coordinator: Int32) -> GroupDescription {
         let members = members.sorted { $0.memberId < $1.memberId }.map {
             GroupDescription.Member(
                 id: $0.memberId, instanceId: $0.instanceId, clientId: $0.clientId, host: shownHost($0.clientHost),
@@ -70,7 +77,7 @@ extension ConsumerGroupDescribeResponse.DescribedGroup: DescribedGroupRow {
 }
 
 extension DescribeGroupsResponse.DescribedGroup: DescribedGroupRow {
-    fileprivate func description(coordinator: Int32) -> GroupDescription {
+    func description(coordinator: Int32) -> GroupDescription {
         // Members of other kinds, as Kafka Connect's, tell each other something else.
         let areConsumers = protocolType == ConsumerProtocolBytes.protocolType
         let members = members.sorted { $0.memberId < $1.memberId }.map {
@@ -88,7 +95,7 @@ extension DescribeGroupsResponse.DescribedGroup: DescribedGroupRow {
 }
 
 extension ShareGroupDescribeResponse.DescribedGroup: DescribedGroupRow {
-    fileprivate func description(coordinator: Int32) -> GroupDescription {
+    func description(coordinator: Int32) -> GroupDescription {
         let members = members.sorted { $0.memberId < $1.memberId }.map {
             GroupDescription.Member(
                 id: $0.memberId, instanceId: nil, clientId: $0.clientId, host: shownHost($0.clientHost),
@@ -103,7 +110,7 @@ extension ShareGroupDescribeResponse.DescribedGroup: DescribedGroupRow {
 
 extension StreamsGroupDescribeResponse.DescribedGroup: DescribedGroupRow {
     /// A member's partitions are the inputs of its active tasks.
-    fileprivate func description(coordinator: Int32) -> GroupDescription {
+    func description(coordinator: Int32) -> GroupDescription {
         let inputs = Dictionary(
             (topology?.subtopologies ?? []).map {
                 ($0.subtopologyId, $0.sourceTopics + $0.repartitionSourceTopics.map(\.name))

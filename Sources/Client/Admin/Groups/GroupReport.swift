@@ -32,7 +32,7 @@ package struct GroupReport: Equatable {
 
         /// The number of records in the log of a partition without a committed offset. How many of them the member
         /// reads depends on its `auto.offset.reset`, which brokers do not know.
-        var uncommitted: Int64? {
+        package var uncommitted: Int64? {
             guard committed == nil, let start, let end else { return nil }
             let (count, overflow) = end.subtractingReportingOverflow(start)
             return overflow ? nil : max(0, count)
@@ -49,6 +49,8 @@ package struct GroupReport: Equatable {
     package let description: GroupDescription
     /// Ordered by topic and partition.
     package let rows: [Row]
+    /// The other partitions of the group's topics that have records. They have neither a committed offset nor a member.
+    package let unassigned: [Row]
     /// The errors for partitions whose end is unknown.
     package let unknownEnds: [TopicPartition: ClientError]
     /// The time of the report, in milliseconds since 1970.
@@ -66,12 +68,15 @@ package struct GroupReport: Equatable {
         for member in description.members {
             for partition in member.assignment { readers[partition] = member }
         }
-        rows = Set(committed.keys).union(readers.keys).sorted().map {
+        func row(for partition: TopicPartition) -> Row {
             Row(
-                partition: $0, committed: committed[$0], start: starts[$0], end: try? ends[$0]?.get(),
-                oldestUnread: oldestUnread[$0], member: description.kind == .share ? nil : readers[$0],
-                share: shares[$0])
+                partition: partition, committed: committed[partition], start: starts[partition],
+                end: try? ends[partition]?.get(), oldestUnread: oldestUnread[partition],
+                member: description.kind == .share ? nil : readers[partition], share: shares[partition])
         }
+        let own = Set(committed.keys).union(readers.keys)
+        rows = own.sorted().map(row)
+        unassigned = Set(ends.keys).subtracting(own).sorted().map(row).filter { ($0.uncommitted ?? 0) > 0 }
     }
 
     /// The number of unread records in all partitions whose lag is known.
@@ -82,9 +87,9 @@ package struct GroupReport: Equatable {
         }
     }
 
-    /// The number of records in assigned partitions without a committed offset, as far as known.
+    /// The number of records in partitions without a committed offset, assigned or not, as far as known.
     package var uncommitted: Int64 {
-        rows.reduce(0) { sum, row in
+        (rows + unassigned).reduce(0) { sum, row in
             let (sum, overflow) = sum.addingReportingOverflow(row.uncommitted ?? 0)
             return overflow ? .max : sum
         }
@@ -136,8 +141,9 @@ extension GroupAdmin {
         completion: @escaping (GroupReport) -> Void
     ) {
         let assigned = Set(description.members.flatMap(\.assignment))
-        listOffsets(.latest, assigned.union(committed.keys)) { ends in
-            listOffsets(.earliest, assigned.subtracting(committed.keys)) { starts in
+        listEnds(inTopicsOf: assigned.union(committed.keys)) { ends in
+            let reachable = ends.compactMapValues { try? $0.get() }.keys
+            listOffsets(.earliest, Set(reachable).subtracting(committed.keys)) { starts in
                 let unread = committed.mapValues(\.offset).filter { $0.value < (try? ends[$0.key]?.get()) ?? .min }
                 recordTimes(at: unread) { times in
                     completion(
@@ -145,6 +151,21 @@ extension GroupAdmin {
                             description, committed: committed, starts: starts.compactMapValues { try? $0.get() },
                             ends: ends, oldestUnread: times, shares: shares, now: client.loop.wallClockMs))
                 }
+            }
+        }
+    }
+
+    /// Looks up the high watermarks of the partitions, and of all other partitions of their topics.
+    private func listEnds(
+        inTopicsOf partitions: Set<TopicPartition>,
+        completion: @escaping ([TopicPartition: Result<Int64, ClientError>]) -> Void
+    ) {
+        client.describeCluster(topics: Set(partitions.map(\.topic)).sorted()) { result in
+            switch result {
+            case .success(let cluster):
+                listOffsets(.latest, partitions.union(cluster.allPartitions), completion: completion)
+            case .failure(let error):
+                completion(Dictionary(uniqueKeysWithValues: partitions.map { ($0, .failure(error)) }))
             }
         }
     }
@@ -163,7 +184,7 @@ extension GroupAdmin {
 extension GroupReport: JSONRepresentable {
     package var json: JSON {
         let group = description
-        let partitions = rows.map { row in
+        func encode(_ row: Row) -> JSON {
             JSON(members: [
                 "topic": .string(row.partition.topic), "partition": .integer(row.partition.partition),
                 "committed": .nullable(row.committed?.offset), "end": .nullable(row.end), "lag": .nullable(row.lag),
@@ -177,7 +198,9 @@ extension GroupReport: JSONRepresentable {
             "protocolType": .string(group.protocolType), "assignor": .string(group.assignor),
             "epoch": .nullable(group.epoch), "coordinator": .integer(group.coordinator), "lag": .integer(lag),
             "lagSeconds": seconds(lagMilliseconds), "uncommitted": .integer(uncommitted),
-            "members": .array(group.members.map(\.json)), "partitions": .array(partitions),
+            "members": .array(group.members.map(\.json)), "partitions": .array(rows.map(encode)),
+            "unassigned": unassigned.isEmpty ? nil : .array(unassigned.map(encode)),
+            "problems": unknownEnds.isEmpty ? nil : .strings(problems),
         ])
     }
 }

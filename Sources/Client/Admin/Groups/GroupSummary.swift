@@ -12,81 +12,173 @@ package struct GroupSummary {
     package let topics: [String]
     /// The unread records in partitions with a committed offset; nil if there is no offset, or the end of a log is unknown.
     package let lag: Int64?
+    /// The records that `lag` leaves out: those of the partitions without a committed offset, in the topics that the
+    /// group has offsets in or that are assigned to its members. It is nil if the end of a log is unknown.
+    package let uncommitted: Int64?
 
-    package init(group: ListedGroup, topics: [String] = [], lag: Int64? = nil) {
-        (self.group, self.topics, self.lag) = (group, topics, lag)
+    package init(group: ListedGroup, topics: [String] = [], lag: Int64? = nil, uncommitted: Int64? = nil) {
+        self.group = group
+        self.topics = topics
+        self.lag = lag
+        self.uncommitted = uncommitted
+    }
+
+    /// The most records that the group is known to have left to read, by which lists are sorted; nil if nothing is known.
+    package var backlog: Int64? {
+        guard let uncommitted, uncommitted > 0 else { return lag }
+        return (lag ?? 0) &+ uncommitted
     }
 }
 
-private typealias Logs = [String: [Int32: TopicSummary.Extent]]
+private typealias Logs = [String: TopicSummary]
 private typealias TopicOffsets = OffsetFetchResponse.OffsetFetchResponseTopics
 
-extension GroupSummary {
-    fileprivate init(_ group: ListedGroup, _ offsets: [TopicOffsets], _ logs: Logs) {
-        var lag: Int64? = offsets.isEmpty ? nil : 0
+/// What a coordinator has reported about a group.
+private struct GroupPositions {
+    var offsets: [TopicOffsets] = []
+    var shares: [TopicPartition: ShareProgress] = [:]
+    var assignedTopics: Set<String> = []
+
+    var topicsWithOffsets: Set<String> { Set(offsets.map(\.name) + shares.keys.map(\.topic)) }
+    var topics: Set<String> { topicsWithOffsets.union(assignedTopics) }
+
+    func limited(to topic: String?) -> GroupPositions {
+        guard let topic else { return self }
+        return GroupPositions(
+            offsets: offsets.filter { $0.name == topic }, shares: shares.filter { $0.key.topic == topic },
+            assignedTopics: assignedTopics.intersection([topic]))
+    }
+
+    func summary(of group: ListedGroup, logs: Logs) -> GroupSummary {
+        GroupSummary(
+            group: group, topics: topicsWithOffsets.sorted(), lag: lag(in: logs), uncommitted: uncommitted(in: logs))
+    }
+
+    private func lag(in logs: Logs) -> Int64? {
+        guard !offsets.isEmpty || !shares.isEmpty else { return nil }
+        var total: Int64 = 0
+        for progress in shares.values {
+            guard let lag = progress.lag else { return nil }
+            total &+= lag
+        }
         for topic in offsets {
-            let extents = logs[topic.name]
+            let extents = logs[topic.name]?.partitions
             for row in topic.partitions where row.committedOffset >= 0 {
-                lag = extents?[row.partitionIndex].flatMap { log in
-                    lag.map { $0 &+ max(log.end &- row.committedOffset, 0) }
-                }
+                guard let extent = extents?[row.partitionIndex] else { return nil }
+                total &+= max(extent.end &- row.committedOffset, 0)
             }
         }
-        self.init(group: group, topics: offsets.map(\.name).sorted(), lag: lag)
+        return total
+    }
+
+    private func uncommitted(in logs: Logs) -> Int64? {
+        var committed = Dictionary(grouping: shares.keys, by: \.topic).mapValues { $0.map(\.partition) }
+        for topic in offsets {
+            committed[topic.name] = topic.partitions.compactMap { $0.committedOffset >= 0 ? $0.partitionIndex : nil }
+        }
+        var total: Int64 = 0
+        for topic in topics {
+            guard let log = logs[topic], log.partitions.count == log.partitionCount else { return nil }
+            let indexes = committed[topic] ?? []
+            guard indexes.count < log.partitionCount else { continue }
+            total &+= log.partitions.values.sum(\.records)
+            total &-= indexes.sum { log.partitions[$0]?.records ?? 0 }
+        }
+        return total
     }
 }
 
 extension GroupAdmin {
     private static let groupsInRequest = 500
 
-    /// Adds the lag to groups of `list`, with a request for each 500 (KIP-709). Before Kafka 3.0 it stays unknown.
+    /// Adds the lag to groups of `list`, with requests for 500 at a time (KIP-709). Before Kafka 3.0 it stays unknown.
     ///
-    /// - Parameter topic: counts only this topic, and leaves out the groups without an offset in it.
+    /// - Parameter topic: counts only this topic, and leaves out the groups with neither an offset nor a backlog in it.
     package func summarize(
         _ groups: [ListedGroup], in topic: String? = nil,
         completion: @escaping AdminCompletion<PartialList<GroupSummary>>
     ) {
         var summaries = groups.map { GroupSummary(group: $0) }
-        var (logs, waiting) = (Logs?.none, [Int: [TopicOffsets]]())
-        let problems = ResultCollector<[ClientError]>(count: 3) {
-            completion(
-                .success(
-                    PartialList(
-                        items: summaries.filter { topic == nil || !$0.topics.isEmpty }, problems: Array($0.joined()))))
+        var assignedTopics: [Int: Set<String>] = [:]
+        var logs: Logs?
+        var waiting: [Int: GroupPositions] = [:]
+        let problems = ResultCollector<[ClientError]>(count: 2) { problems in
+            let items = summaries.filter { topic == nil || !$0.topics.isEmpty || $0.backlog != nil }
+            completion(.success(PartialList(items: items, problems: Array(problems.joined()))))
         }
-        func add(_ place: Int, _ offsets: [TopicOffsets]) {
-            let counted = topic == nil ? offsets : offsets.filter { $0.name == topic }
+        func add(_ positions: GroupPositions, at index: Int) {
+            var positions = positions
+            positions.assignedTopics = assignedTopics[index] ?? []
+            positions = positions.limited(to: topic)
             if let logs {
-                summaries[place] = GroupSummary(groups[place], counted, logs)
+                summaries[index] = positions.summary(of: groups[index], logs: logs)
             } else {
-                waiting[place] = counted
+                waiting[index] = positions
             }
         }
-        fetchShares(of: groups) { place, progress in
-            let counted = progress.filter { topic == nil || $0.key.topic == topic }
-            let lags = counted.values.compactMap(\.lag)
-            summaries[place] = GroupSummary(
-                group: groups[place], topics: Set(counted.keys.map(\.topic)).sorted(),
-                lag: lags.isEmpty || lags.count < counted.count ? nil : lags.sum { $0 })
-        } completion: {
-            problems.put($0, at: 2)
-        }
         let listed = orFail(completion) { (topics: PartialList<TopicSummary>) in
-            logs = Dictionary(topics.items.map { ($0.name, $0.partitions) }) { first, _ in first }
-            for (place, offsets) in exchange(&waiting, with: [:]) { add(place, offsets) }
+            logs = Dictionary(topics.items.map { ($0.name, $0) }) { first, _ in first }
+            for (index, positions) in exchange(&waiting, with: [:]) { add(positions, at: index) }
             problems.put(topics.problems, at: 1)
         }
+        func fetchPositions(then: @escaping () -> Void) {
+            let failures = ResultCollector<[ClientError]>(count: 3) { failures in
+                problems.put(Array(failures.joined().prefix(1)), at: 0)
+                then()
+            }
+            fetchAssignedTopics(of: groups) { index, topics in
+                assignedTopics[index] = topics
+            } completion: { errors in
+                failures.put(errors, at: 0)
+                fetchOffsets(
+                    of: groups, visit: { add(GroupPositions(offsets: $1), at: $0) },
+                    completion: { failures.put($0, at: 1) })
+                fetchShares(
+                    of: groups, visit: { add(GroupPositions(shares: $1), at: $0) },
+                    completion: { failures.put($0, at: 2) })
+            }
+        }
         guard topic != nil || groups.count > Self.groupsInRequest else {
-            return fetchOffsets(of: groups, visit: add) {
-                problems.put($0, at: 0)
-                client.admin.topics.list(
-                    Array(Set(waiting.values.joined().map(\.name))), withPartitions: true, completion: listed)
+            return fetchPositions {
+                let topics = Set(waiting.values.flatMap { $0.topics })
+                client.admin.topics.list(Array(topics), withPartitions: true, completion: listed)
             }
         }
         // Many groups read most topics. If those come first, each response is summed up while the broker works on the next. Their
         // request follows one for the brokers, so the offsets wait for the same.
         client.admin.topics.list(topic.map { [$0] }, withPartitions: true, completion: listed)
-        client.describeCluster(topics: []) { _ in fetchOffsets(of: groups, visit: add) { problems.put($0, at: 0) } }
+        client.describeCluster(topics: []) { _ in fetchPositions {} }
+    }
+
+    /// Describes the groups that have members. Offsets alone do not show a topic in which a group has never committed.
+    private func fetchAssignedTopics(
+        of groups: [ListedGroup], visit: @escaping (Int, Set<String>) -> Void,
+        completion: @escaping ([ClientError]) -> Void
+    ) {
+        let kinds: [GroupDescription.Kind] = [.classic, .consumer, .share, .streams]
+        let failures = ResultCollector<[ClientError]>(count: kinds.count) { completion(Array($0.joined())) }
+        for (index, kind) in kinds.enumerated() {
+            func fetch<Request: KafkaRequest>(
+                ids: WritableKeyPath<Request, [String]>, rows: @escaping (Request.Response) -> [some DescribedGroupRow]
+            ) {
+                func request(_ names: [String]) -> Request {
+                    var request = Request()
+                    request[keyPath: ids] = names
+                    return request
+                }
+                ask(
+                    about: groups, where: { ($0.type ?? "classic") == kind.rawValue && $0.state != "Empty" },
+                    request: request, versions: Request.versions,
+                    rows: { response in rows(response).map { ($0.groupId, $0.assignedTopics) } }, visit: visit,
+                    completion: { failures.put($0, at: index) })
+            }
+            switch kind {
+            case .classic: fetch(ids: \DescribeGroupsRequest.groups, rows: \.groups)
+            case .consumer: fetch(ids: \ConsumerGroupDescribeRequest.groupIds, rows: \.groups)
+            case .share: fetch(ids: \ShareGroupDescribeRequest.groupIds, rows: \.groups)
+            case .streams: fetch(ids: \StreamsGroupDescribeRequest.groupIds, rows: \.groups)
+            }
+        }
     }
 
     private func fetchOffsets(
@@ -103,8 +195,8 @@ extension GroupAdmin {
             return request
         }
         ask(
-            about: groups, areShared: false, request, versions: 8...9,
-            rows: { $0.groups.map { ($0.groupId, $0.topics) } }, visit, completion)
+            about: groups, where: { $0.type != "share" }, request: request, versions: 8...9,
+            rows: { $0.groups.map { ($0.groupId, $0.topics) } }, visit: visit, completion: completion)
     }
 
     private func fetchShares(
@@ -112,18 +204,20 @@ extension GroupAdmin {
         completion: @escaping ([ClientError]) -> Void
     ) {
         ask(
-            about: groups, areShared: true, { DescribeShareGroupOffsetsRequest($0) }, versions: 0...1,
-            rows: { $0.groups.map { ($0.groupId, $0.progress) } }, visit, completion)
+            about: groups, where: { $0.type == "share" }, request: { DescribeShareGroupOffsetsRequest($0) },
+            versions: 0...1,
+            rows: { $0.groups.map { ($0.groupId, $0.progress) } }, visit: visit, completion: completion)
     }
 
-    /// Asks the coordinators about the share groups, or about the others. `visit` gets the place of a group in `groups`, and its row;
+    /// Asks the coordinators about the chosen groups. `visit` gets the place of a group in `groups`, and its row;
     /// `completion` the first failure, if there is one.
     private func ask<Request: KafkaRequest, Row>(
-        about groups: [ListedGroup], areShared: Bool, _ request: ([String]) -> Request, versions: ClosedRange<Int16>,
-        rows: @escaping (Request.Response) -> [(String, Row)], _ visit: @escaping (Int, Row) -> Void,
-        _ completion: @escaping ([ClientError]) -> Void
+        about groups: [ListedGroup], where isChosen: (ListedGroup) -> Bool, request: ([String]) -> Request,
+        versions: ClosedRange<Int16>,
+        rows: @escaping (Request.Response) -> [(String, Row)], visit: @escaping (Int, Row) -> Void,
+        completion: @escaping ([ClientError]) -> Void
     ) {
-        let chosen = groups.indices.filter { (groups[$0].type == "share") == areShared }
+        let chosen = groups.indices.filter { isChosen(groups[$0]) }
         let parts = Dictionary(grouping: chosen) { groups[$0].coordinator }.values.flatMap {
             $0.chunks(ofCount: Self.groupsInRequest)
         }
@@ -145,5 +239,8 @@ extension GroupAdmin {
 }
 
 extension GroupSummary: JSONRepresentable {
-    package var json: JSON { group.json.merging(JSON(members: ["lag": .nullable(lag), "topics": .strings(topics)])) }
+    package var json: JSON {
+        group.json.merging(
+            JSON(members: ["lag": .nullable(lag), "uncommitted": .nullable(uncommitted), "topics": .strings(topics)]))
+    }
 }

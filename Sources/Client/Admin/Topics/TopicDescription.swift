@@ -89,12 +89,14 @@ extension TopicDescription: JSONRepresentable {
         func list(_ ids: [Int32]) -> JSON { .array(ids.map { .integer($0) }) }
         let partitions = topic.partitions.map {
             let extent = summary?.partitions[$0.index]
+            let awaited = awaitedBrokers[TopicPartition(topic: topic.name, partition: $0.index)]
             return JSON(members: [
                 "partition": .integer($0.index), "leader": .nullable($0.leader),
                 "leaderEpoch": .integer($0.leaderEpoch),
                 "replicas": list($0.replicas), "inSync": list($0.inSyncReplicas),
                 "startOffset": .nullable(extent?.start), "endOffset": .nullable(extent?.end),
                 "records": .nullable(extent?.records), "size": .nullable(extent?.size),
+                "awaitedBrokers": awaited.map(list),
             ])
         }
         return JSON(members: [

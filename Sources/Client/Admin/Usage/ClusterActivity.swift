@@ -59,7 +59,7 @@ extension AdminClient {
         let listed = orFail(completion) { (list: PartialList<TopicSummary>) in
             var activity = ClusterActivity(list, at: topics.client.loop.now, after: earlier)
             let summarized: AdminCompletion<PartialList<GroupSummary>> = { result in
-                activity.groups = (activity.items(of: result) ?? []).sorted { ($0.lag ?? -1) > ($1.lag ?? -1) }
+                activity.groups = (activity.items(of: result) ?? []).sorted { ($0.backlog ?? -1) > ($1.backlog ?? -1) }
                 usage.clients {
                     activity.clients = activity.items(of: $0)?.busiestFirst
                     completion(.success(activity))

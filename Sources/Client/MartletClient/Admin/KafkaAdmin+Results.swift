@@ -71,9 +71,14 @@ extension KafkaAdmin {
         public let partitions: [TopicPartition: Progress]
         /// The sum of the known lags.
         public let lag: Int64
+        /// The records that `lag` leaves out, because the group has no committed offset in their partitions. How many of
+        /// them it reads depends on the `auto.offset.reset` of its members.
+        public let uncommitted: Int64
 
         init(_ report: GroupReport) {
-            (state, lag) = (report.description.state, report.lag)
+            state = report.description.state
+            lag = report.lag
+            uncommitted = report.uncommitted
             members = report.description.members.map {
                 Member(
                     id: $0.id, clientID: $0.clientId, host: $0.host, assignment: $0.assignment.map(TopicPartition.init))

@@ -106,16 +106,11 @@ package final class RecordSearch {
 
 extension RecordSearch.Coverage: JSONRepresentable {
     package var json: JSON {
-        let ranges = scanned.sorted { $0.key < $1.key }.map {
-            JSON(members: [
-                "partition": .integer($0.partition), "from": .integer($1.lowerBound), "to": .integer($1.upperBound),
-            ])
-        }
-        return JSON(members: [
-            "scanned": .array(ranges), "records": .integer(records), "bytes": .integer(bytes),
+        JSON(members: [
+            "scanned": .ranges(scanned), "records": .integer(records), "bytes": .integer(bytes),
             "remaining": .integer(rest.count),
             "deleted": .integer(deleted), "undecoded": .integer(undecoded),
-            "unavailable": .array(rest.unavailable.map { .integer($0) }),
+            "unavailable": .array(rest.unavailable.map { .integer($0) }), "heldBack": .ranges(rest.heldBack),
         ])
     }
 }

@@ -1,6 +1,7 @@
 import Admin
 import Bytes
 import KafkaClientCore
+import TextFormats
 
 /// A part of a topic, as offsets.
 package struct RecordSelection: Equatable, Sendable {
@@ -10,6 +11,10 @@ package struct RecordSelection: Equatable, Sendable {
     package var ranges: OffsetRanges
     /// Partitions that are left out, because they have no leader.
     package let unavailable: [Int32]
+    /// Offsets that are left out because of an open transaction, from its first record to the high watermark.
+    ///
+    /// `resolve` finds them for the ranges that end at the last stable offset. They are not part of a cursor.
+    package private(set) var heldBack = OffsetRanges()
 
     package init(topic: String, topicID: UUID, ranges: OffsetRanges, unavailable: [Int32]) {
         (self.topic, self.topicID, self.ranges, self.unavailable) = (topic, topicID, ranges, unavailable)
@@ -41,19 +46,46 @@ package struct RecordSelection: Equatable, Sendable {
         let found = orFail(completion) { (partitions: [TopicPartition]) in
             let (topic, cluster) = (selection.topic, client.metadata)
             let unavailable = partitions.filter { cluster.leader(of: $0) == nil }.map(\.partition)
-            let measured = orFail(completion) { (bounds: OffsetRanges) in
-                narrow(bounds, at: start, isEnd: false) {
-                    narrow($0, at: end, isEnd: true) {
-                        let id = cluster.topics[topic]?.id ?? .zero
-                        completion(
-                            .success(RecordSelection(topic: topic, topicID: id, ranges: $0, unavailable: unavailable)))
+            let available = partitions.filter { cluster.leader(of: $0) != nil }
+            func select(highWatermarks: [TopicPartition: Int64]) {
+                let measured = orFail(completion) { (bounds: OffsetRanges) in
+                    narrow(bounds, at: start, isEnd: false) {
+                        narrow($0, at: end, isEnd: true) { ranges in
+                            let id = cluster.topics[topic]?.id ?? .zero
+                            var result = RecordSelection(
+                                topic: topic, topicID: id, ranges: ranges, unavailable: unavailable)
+                            result.findHeldBack(stable: bounds, highWatermarks: highWatermarks)
+                            completion(.success(result))
+                        }
                     }
                 }
+                client.bounds(of: available, isolationLevel: isolationLevel, completion: measured)
             }
-            client.bounds(
-                of: partitions.filter { cluster.leader(of: $0) != nil }, isolationLevel: isolationLevel,
-                completion: measured)
+            guard isolationLevel == .readCommitted else { return select(highWatermarks: [:]) }
+            // The high watermarks are read before the last stable offsets. In the other order, any record that is written
+            // between the two requests would seem to be behind an open transaction.
+            client.admin.topics.offsets(
+                of: available, at: .latest, completion: orFail(completion) { select(highWatermarks: $0) })
         }
         client.admin.topics.find(selection, completion: found)
+    }
+
+    private mutating func findHeldBack(stable: OffsetRanges, highWatermarks: [TopicPartition: Int64]) {
+        for (partition, range) in ranges where range.upperBound == stable[partition]?.upperBound {
+            guard let highWatermark = highWatermarks[partition], highWatermark > range.upperBound else { continue }
+            heldBack[partition] = range.upperBound..<highWatermark
+        }
+    }
+}
+
+extension JSON {
+    /// A list of `{"partition", "from", "to"}`, ordered by partition. `to` is exclusive.
+    package static func ranges(_ ranges: OffsetRanges) -> JSON {
+        let items = ranges.sorted { $0.key < $1.key }.map {
+            JSON(members: [
+                "partition": .integer($0.partition), "from": .integer($1.lowerBound), "to": .integer($1.upperBound),
+            ])
+        }
+        return .array(items)
     }
 }

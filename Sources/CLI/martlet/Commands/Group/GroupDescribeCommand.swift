@@ -77,7 +77,8 @@ extension GroupReport {
         if !description.assignor.isEmpty { head.append("assignor \(description.assignor.printable)") }
         head.append("coordinator \(description.coordinator)")
         var text = head.joined(separator: "  ") + "\n"
-        if description.kind == .share { return text + shareText }
+        let notes = uncommittedNotes.map { "  \($0)\n" }.joined()
+        if description.kind == .share { return text + shareText + notes }
         if !rows.isEmpty { text += table }
         for member in description.members where member.assignment.isEmpty {
             text += "  \(member.id.printable) (\(member.whereabouts)) has no partitions\n"
@@ -86,17 +87,31 @@ extension GroupReport {
             let age = lagMilliseconds.map { ", the oldest for \(Waiting.text($0))" } ?? ""
             text += "  \(counted(lag, "record")) \(lag == 1 ? "waits" : "wait")\(age)\n"
         }
-        if let uncommittedText { text += "  \(uncommittedText)\n" }
-        return text
+        return text + notes
     }
 
-    /// A text about the partitions that the lag does not include; nil if every partition has a committed offset.
+    /// Sentences about the partitions that the lag does not include.
+    var uncommittedNotes: [String] { [uncommittedText, unassignedText].compactMap { $0 } }
+
+    private var unassignedText: String? {
+        guard !unassigned.isEmpty else { return nil }
+        return """
+            \(counted(unassigned.count, "partition")) of the group's topics \(unassigned.count == 1 ? "has" : "have") \
+            neither an offset nor a member: the lag leaves out \(counted(unassigned.sum { $0.uncommitted ?? 0 }, "record"))
+            """
+    }
+
+    /// A text about the assigned partitions without a committed offset; nil if there are none.
     var uncommittedText: String? {
         let count = rows.count { $0.committed == nil }
         guard count > 0 else { return nil }
+        let records = counted(rows.sum { $0.uncommitted ?? 0 }, "record")
+        guard description.kind != .share else {
+            return "no start offset yet in \(counted(count, "partition")): the lag leaves out \(records)"
+        }
         return """
             \(counted(count, "partition")) \(count == 1 ? "is" : "are") read without a committed offset: \
-            \(counted(uncommitted, "record")) to read if auto.offset.reset is earliest, none if it is latest
+            \(records) to read if auto.offset.reset is earliest, none if it is latest
             """
     }
 

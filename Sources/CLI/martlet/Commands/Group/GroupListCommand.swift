@@ -10,7 +10,8 @@ struct GroupListCommand: ParsableCommand {
             commandName: "list", abstract: "List groups with their lag",
             discussion: """
                 A terminal shows a table; a pipe or a file gets only the names, unless --long is given. The lag is the \
-                number of records after the group's committed offsets.
+                number of records after the group's committed offsets. The records of partitions without a committed \
+                offset follow it, as in '7 (+120 without a commit)'.
                 """,
             examples: [
                 Example("all groups", "martlet group list"),
@@ -63,8 +64,12 @@ extension TextTable {
         self.init(["group", "lag", "state", "topics", "type", "protocol"])
         for summary in groups {
             let group = summary.group
+            var lag = Cell.count(summary.lag)
+            if let uncommitted = summary.uncommitted, uncommitted > 0 {
+                lag += " (+\(Cell.count(uncommitted)) without a commit)"
+            }
             append([
-                group.name, Cell.count(summary.lag), group.state ?? "-", Cell.names(summary.topics), group.type ?? "-",
+                group.name, lag, group.state ?? "-", Cell.names(summary.topics), group.type ?? "-",
                 group.protocolType,
             ])
         }

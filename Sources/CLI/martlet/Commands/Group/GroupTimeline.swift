@@ -94,8 +94,7 @@ struct GroupTimeline {
     // MARK: Lag
 
     private func laggards(_ report: GroupReport) -> String {
-        let text = lagging(report)
-        return report.uncommittedText.map { "\(text)\($0.prefix(1).uppercased())\($0.dropFirst()).\n" } ?? text
+        lagging(report) + report.uncommittedNotes.map { "\($0.prefix(1).uppercased())\($0.dropFirst()).\n" }.joined()
     }
 
     private func lagging(_ report: GroupReport) -> String {
@@ -104,7 +103,7 @@ struct GroupTimeline {
             guard report.unknownEnds.isEmpty else {
                 return "There are no unread records in the partitions whose ends are known.\n"
             }
-            return report.rows.contains { $0.committed == nil }
+            return !report.uncommittedNotes.isEmpty
                 ? "There are no unread records in partitions with a committed offset.\n"
                 : "There are no unread records.\n"
         }

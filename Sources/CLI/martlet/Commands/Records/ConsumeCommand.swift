@@ -122,6 +122,7 @@ struct ConsumeCommand: ParsableCommand {
             var output = format.output(decoder: decoder, session)
             output.filter = filter
             session.findPartitions(of: topics, numbers: partition) { partitions in
+                if isolation == .readCommitted, !isBounded { session.watchHeldRecords(in: Set(partitions)) }
                 guard let group else { return read(partitions, to: output, session) }
                 let names = Set(partitions.map(\.topic)).sorted()
                 if share {

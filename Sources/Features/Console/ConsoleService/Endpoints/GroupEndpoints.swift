@@ -27,7 +27,7 @@ enum GroupEndpoints {
             keys: [
                 "group": { .text($0.group.name) }, "state": { .text($0.group.state ?? "") },
                 "type": { .text($0.group.type ?? "") },
-                "lag": { .number($0.lag) },
+                "lag": { .number($0.backlog) },
             ])
         // Otherwise only the offsets of one page are read.
         let needsAllOffsets = topic != nil || listing.sortName == "lag"

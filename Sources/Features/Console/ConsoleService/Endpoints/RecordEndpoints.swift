@@ -125,6 +125,7 @@ enum RecordEndpoints {
             rest.ranges = page.rest
             let more = JSON(members: [
                 "cursor": query.nextCursor(rest), "unavailable": .array(rest.unavailable.map { .integer($0) }),
+                "heldBack": .ranges(rest.heldBack),
             ])
             call.respond(HTTPResponse(records: page.records.compactMap(\.self), more))
         }

@@ -11,7 +11,7 @@ enum TopicEndpoints {
             Endpoint(.post, "/topics", takes: ["topic", "partitions", "replicationFactor", "config"], create),
             Endpoint(.get, "/topics/{topic}") { call, _ in
                 call.admin.topics.describe(
-                    [call["topic"]], withAwaitedBrokers: false, completion: call.responding { try $0[0].get().json })
+                    [call["topic"]], withAwaitedBrokers: true, completion: call.responding { try $0[0].get().json })
             },
             Endpoint(.patch, "/topics/{topic}", takes: ["partitions", "config"], alter),
             Endpoint(.delete, "/topics/{topic}") { call, _ in
