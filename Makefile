@@ -332,7 +332,7 @@ client-tools: java-packages
 	$(call install,$(if $(KAFKA_HOME),libavro-java))
 
 console-tools: .venv/console-installed
-	$(call install,chromium)
+	$(call install,chromium nginx-light)
 
 .venv/console-installed: Tests/Acceptance/requirements-console.txt $(VENV)
 	.venv/bin/pip install -q -r $<

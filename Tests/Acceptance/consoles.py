@@ -1,8 +1,10 @@
 """Brokers that serve the console, and a browser tab on it. Playwright is imported late: only `make nightly` installs it."""
 import contextlib
+import copy
 import json
 import re
 import shlex
+import socket
 import subprocess
 from urllib.parse import quote, urlencode
 
@@ -11,6 +13,7 @@ import clusters
 import sasl
 from certificates import Identity
 from clients import wait_until
+from programs import Program, need_program
 from reserved_ports import reserve_port
 from secured import AUTHORIZER, Secured, output, password_of, trusting
 
@@ -69,8 +72,8 @@ def listeners(scheme=""):
 
 
 @contextlib.contextmanager
-def open_broker(directory):
-    with Secured(directory, SETTINGS | listeners(), ["PLAINTEXT"]) as broker:
+def open_broker(directory, settings=None):
+    with Secured(directory, SETTINGS | listeners() | (settings or {}), ["PLAINTEXT"]) as broker:
         yield Site([broker])
 
 
@@ -88,6 +91,35 @@ def secured_cluster(directory):
         first.add_users("admin", client=first.client("SSL") | {"ssl.keystore.location": authority.issue("CN=broker").file})
         wait_until(lambda: all(broker.run("topic", "list").returncode == 0 for broker in members))
         yield Site(members, key)
+
+
+@contextlib.contextmanager
+def behind_nginx(site, directory):
+    """The site under the path /kafka/ of an nginx with the configuration that CONSOLE.md shows."""
+    documented, = re.findall(r"```nginx\n(.*?)```", (brokers.ROOT / "docs/CONSOLE.md").read_text(), re.DOTALL)
+    port = reserve_port()
+    identity = Identity(directory).issue("CN=proxy", "localhost")
+    temporary = " ".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    (directory / "nginx.conf").write_text(f"""
+        daemon off; master_process off; pid nginx.pid; events {{}}
+        http {{
+            access_log off; {temporary}
+            server {{
+                listen 127.0.0.1:{port} ssl; ssl_certificate {identity.file}; ssl_certificate_key {identity.file};
+                {documented.replace("https://10.0.0.1:9644", site.url)}
+            }}
+        }}""")
+
+    def is_listening():
+        assert not nginx.ended, nginx.lines
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", port)) == 0
+
+    with Program(need_program("/usr/sbin/nginx"), "-p", directory, "-c", "nginx.conf", "-e", "stderr") as nginx:
+        wait_until(is_listening)
+        proxied = copy.copy(site)
+        proxied.url = f"https://127.0.0.1:{port}/kafka"
+        yield proxied
 
 
 class Console:
@@ -114,6 +146,7 @@ class Console:
         return self
 
     def __exit__(self, *_):
+        self.page.unroute_all(behavior="ignoreErrors")
         self.context.close()
         assert not self.faults
 

@@ -12,6 +12,7 @@ from confluent_kafka import Consumer, Producer, ShareConsumer
 
 import clusters
 import consoles
+import mirrors
 from clients import wait_until
 from consoles import Console, expect
 from secured import AUTHORIZER, Secured, password_of
@@ -93,6 +94,16 @@ def orders(count):
 
 def refuse(route, _request=None, status=503):
     route.fulfill(status=status, json={"status": status, "title": "Busy", "detail": "Try later."})
+
+
+def alter_responses(console, pattern, change):
+    """Lets `change` edit the broker's responses, for states that take long to bring about."""
+    def respond(route):
+        body = route.fetch().json()
+        change(body)
+        route.fulfill(json=body)
+
+    console.page.route(pattern, respond)
 
 
 def test_an_empty_broker_says_what_to_do(browser, tmp_path):
@@ -346,16 +357,68 @@ def test_the_live_tail_resumes_without_a_gap_and_is_bounded(console, site, name)
     expect(console.records).to_have_count(500)
 
 
-def test_the_live_tail_outlasts_a_restart(browser, tmp_path):
-    with consoles.open_broker(tmp_path) as site, Console(browser, site) as console:
+@pytest.mark.parametrize("has_proxy", [False, True])
+def test_the_live_tail_outlasts_a_restart(browser, tmp_path, has_proxy):
+    with contextlib.ExitStack() as stack:
+        site = stack.enter_context(consoles.open_broker(tmp_path, {"martlet.console.anonymous.remote": str(has_proxy).lower()}))
+        if has_proxy:
+            site = stack.enter_context(consoles.behind_nginx(site, tmp_path))
+        console = stack.enter_context(Console(browser, site))
         site.create("orders", orders(1))
         console.open("topics", "orders", live="true", **{"from": 0})
         console.shows("k0")
         site.brokers[0].kill()
-        console.shows("Reconnecting")
+        console.shows("status 502" if has_proxy else "does not respond", "Reconnecting")
         site.brokers[0].start()
         site.produce("orders", orders(2))
         expect(console.records.get_by_role("link")).to_have_text(["2", "1", "0"])
+
+
+@on_three
+def test_the_console_works_under_the_path_of_a_proxy(browser, site, name, tmp_path):
+    site.create(name, orders(3))
+    group = name + MARKUP
+    site.call("consume", name, "--group", group, "--from", "beginning", "--until-end")
+    with consoles.behind_nginx(site, tmp_path) as proxied, Console(browser, proxied) as console:
+        console.page.goto(f"{proxied.url}#/topics/{name}?record=0:1")
+        console.log_in("admin")
+        expect(console.dialog).to_contain_text("k1")
+        console.click("Close")
+        console.main.get_by_label("Select all shown").check()
+        with console.page.expect_download() as download:
+            console.click("Download")
+        assert len(download.value.path().read_text().splitlines()) == 3
+
+        console.click("Live tail")
+        expect(console.main.locator(".status .badge")).to_have_text("Live")
+        for count, uses_commands in enumerate([False, True], start=1):
+            console.uses_commands = uses_commands
+            console.begin("Write record", {"Value": "proxied"})
+            console.confirm("Write")
+            expect(console.records).to_have_count(count)
+
+        console.open("groups", group)
+        expect(console.stat("Lag")).to_have_text("2")
+        expect(console.main.locator("canvas[width]")).to_be_visible()
+        console.click("Log out")
+        console.shows("Log in to Martlet")
+
+
+@on_one
+def test_a_shown_time_means_the_same_to_commands_and_in_links(console, site, name):
+    site.create(name, orders(3))
+    console.open("topics", name)
+    console.fill({"From": "2020-01-01 09:01"})
+    console.click("Search")
+    expect(console.records).to_have_count(2)
+    expect(console.page).to_have_url(re.compile(re.escape("09%3A01%2B09%3A00")))
+    shown = console.records.last.locator("td").nth(3).inner_text()
+    assert shown == "2020-01-01 09:02:00+09:00"
+    assert json.loads(site.call("consume", name, "--from", shown, "--until-end", "--json"))["key"] == "k2"
+    console.begin("Trim", {"Time": shown})
+    console.shows("Asia/Seoul", "2020-01-01T00:02:00.000Z")
+    console.fill({"Time": "2020-02-30"})
+    console.shows("is not a time")
 
 
 def test_records_are_written(console, site, name, both_ways):
@@ -447,7 +510,7 @@ def test_a_group_with_its_member_and_trend(console, site, name):
         console.follow(group)
         expect(console.stat("Lag")).to_have_text("9")
         console.shows("steady")
-        site.produce(name, orders(5))
+        site.produce(name, orders(50))
         console.inspect("rising")
         for tab in ("Members", "Rebalances"):
             console.follow(tab)
@@ -456,6 +519,42 @@ def test_a_group_with_its_member_and_trend(console, site, name):
         console.begin("Delete")
         console.click("Delete group")
         expect(console.dialog.get_by_role("alert")).to_be_visible()
+
+
+@on_one
+def test_the_trend_counts_partitions_without_a_commit(console, site, name):
+    site.create(name, [{"value": "v", "partition": 0}] * 100, partitions=2)
+    mirrors.commit(site.brokers[0], name, name, 0)
+    console.open("groups", filter=name)
+    console.shows("steady")
+    site.produce(name, [{"value": "v", "partition": 1}] * 500)
+    mirrors.commit(site.brokers[0], name, name, 60)
+    console.inspect("40 + 500 without a commit", "rising")
+    console.open("groups", name)
+    console.inspect("40 + 500 without a commit", "rising", f"no offset in {name} (1)")
+    assert "the lag leaves out 500 records" in site.call("group", "describe", name)
+
+    console.begin("Reset offsets", {"Move to": "An offset", "Offset": "999"})
+    console.click("Preview")
+    console.shows("999 is past the end")
+    console.click("Cancel")
+    mirrors.commit(site.brokers[0], name, name, 999)
+    console.shows(f"beyond the end of {name} (0)")
+
+    alter_responses(console, f"**/v1/groups/{name}", lambda group: group["partitions"][0].update(end=None, lag=None))
+    console.inspect(f"These figures leave out {name} (0)", "at least 0 +")
+    expect(console.stat("Trend")).to_have_text("–")
+
+
+@on_one
+def test_a_trend_has_to_exceed_the_noise(console):
+    console.open("topics")
+    for samples, direction in (
+            ([0, 0, 1, 3], "steady"), ([3, 2, 1, 0], "steady"), ([0, 900, 100, 800, 50, 950], "steady"),
+            ([1_000_000, 999_950, 999_900, 999_850], "steady"), ([900, 900, 0, 100, 200, 300], "steady"),
+            ([1_000_000, 1_000_050, 1_000_100, 1_000_150], "rising"), ([400, 300, 200, 100], "falling")):
+        found = console.page.evaluate("async samples => (await import('/console/trend.js')).directionOf(samples)", samples)
+        assert found == direction, samples
 
 
 def test_a_group_is_reset_and_deleted(console, site, name, both_ways):
@@ -548,6 +647,46 @@ def test_a_transaction_is_aborted(console, site, name, both_ways):
     console.begin("Abort")
     console.confirm("Abort transaction")
     console.shows("No transactions match")
+
+
+@on_one
+def test_each_view_of_records_says_what_an_open_transaction_holds_back(console, site, name):
+    site.create(name, orders(1))
+    producer = Producer(site.client | {"transactional.id": name, "transaction.timeout.ms": 600_000})
+    producer.init_transactions(60)
+    producer.begin_transaction()
+    producer.produce(name, "undecided")
+    assert producer.flush(60) == 0
+    site.produce(name, orders(2))
+    notice = "holds back up to 3 records: partition 0 from offset 1"
+    console.open("topics", name)
+    console.inspect(notice)
+    console.open("topics", name, key="k0")
+    console.shows("Finished: 1 record found", notice)
+    console.begin("Replay all", {"Target topic": name})
+    console.click("Preview")
+    console.shows("1 record will be written", notice)
+    console.open("topics", name, live="true")
+    console.shows(notice)
+    producer.commit_transaction(60)
+    expect(console.records).to_have_count(3)
+    expect(console.main).not_to_contain_text("holds back")
+
+
+@on_one
+def test_a_mirror_shows_halted_partitions_and_gaps(console, site, name, broker):
+    def halt(response):
+        for partition in response["items"][0]["partitions"]:
+            partition.update(state="halted", problem="The logs differ.", lag=None, gaps=[{"start": 5, "end": 9}])
+
+    clusters.call(broker, "topic", "create", name)
+    site.call("mirror", "create", "--name", name, "--from", broker.address, name)
+    alter_responses(console, "**/v1/mirrors?*", halt)
+    console.open("mirrors", filter=name)
+    console.shows("Halted", "at least 0")
+    console.follow(name)
+    expect(console.stat("State")).to_have_text("Halted")
+    console.inspect(f"before they were mirrored: 5 to 8 of {name}-0")
 
 
 def test_a_mirror_is_paused_and_resumed(console, site, name, broker, both_ways):

@@ -6,6 +6,12 @@ from brokers import ROOT
 FOLDER = ROOT / "Sources/Features/Console/CConsoleFiles"
 
 
+def test_no_address_begins_at_the_root():
+    """A proxy may serve the console under a path."""
+    files = [FOLDER / "openapi.json", *(FOLDER / "web").rglob("*.*")]
+    assert [path.name for path in files if re.search(r"""["'`(]/(console|api)/""", path.read_text())] == []
+
+
 def test_every_file_is_embedded_at_its_address():
     source = (FOLDER / "files.c").read_text()
     files = dict(re.findall(r'(\w+)\[\] = \{\n#embed "web/(.+)"', source))

@@ -14,7 +14,8 @@ export class Problem extends Error {
     this.status = status;
   }
 
-  get isTemporary() { return [UNREACHABLE, 429, 503].includes(this.status); }
+  /** A proxy responds with 502 or 504 while the broker is unreachable. */
+  get isTemporary() { return [UNREACHABLE, 429, 502, 503, 504].includes(this.status); }
 }
 
 /** A template tag that escapes names: path`/groups/${name}`. */
@@ -85,7 +86,7 @@ async function send(method, route, { query, body, signal, headers = {} }) {
   if (/\/\.\.?(\/|$)/.test(route)) throw new Error("A browser cannot ask for the names “.” and “..”. Use the command line.");
   if (body) headers["Content-Type"] = "application/json";
   const options = { method, headers, signal, body: JSON.stringify(body), cache: "no-store" };
-  const response = await fetch(`/api/v1${route}${queryString(query)}`, options).catch(unreachable);
+  const response = await fetch(`api/v1${route}${queryString(query)}`, options).catch(unreachable);
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({ detail: `The response has the status ${response.status}.` }));
   throw refusal(route, { ...problem, status: response.status });

@@ -32,7 +32,7 @@ export function chart(signal, poll, { title, series, samples, unit, placeholder 
   poll.watch(draw, signal);
   addEventListener("themechange", draw, { signal });
   signal.addEventListener("abort", () => drawn?.destroy());
-  return h("figure.chart", h("figcaption", h("strong", title), legend), plot);
+  return h("figure.chart", h("figcaption", h("strong", title), legend, h("small", `UTC${format.zone(Date.now())}`)), plot);
 }
 
 function dataset(label, field, points, legend) {
@@ -57,7 +57,7 @@ function options(points, fields, unit, style) {
   const grid = { color: style.borderTopColor, drawBorder: false, drawTicks: false };
   const clock = time => format.clock(time).slice(0, stepSize < 60_000 ? 8 : 5);
   const callbacks = {
-    title: ([item]) => format.clock(item.parsed.x),
+    title: ([item]) => format.time(item.parsed.x),
     label: item => `${item.dataset.label}: ${unit(item.parsed.y)}`,
   };
   return {

@@ -33,11 +33,18 @@ export const duration = optional(milliseconds => {
 
 export const clock = value => new Date(value).toTimeString().slice(0, 8);
 
-/** In the browser's time zone. A record may have any number as its timestamp. */
+/** The offset of the browser's time zone from UTC at a time, such as +09:00. */
+export function zone(value) {
+  const minutes = Math.round(-new Date(value).getTimezoneOffset());
+  const distance = Math.abs(minutes);
+  return `${minutes < 0 ? "-" : "+"}${pad(Math.floor(distance / 60))}:${pad(distance % 60)}`;
+}
+
+/** A local time with its zone, in a form that the commands and the API read too. A record may have any number as its timestamp. */
 export const time = optional(value => {
   const date = new Date(value);
   if (isNaN(date) || value < 0) return String(value);
-  return `${date.getFullYear()}-${pad(date.getMonth() + 1)}-${pad(date.getDate())} ${clock(date)}`;
+  return `${date.getFullYear()}-${pad(date.getMonth() + 1)}-${pad(date.getDate())} ${clock(date)}${zone(date)}`;
 });
 
 /** The first few names, and how many others there are. */

@@ -78,7 +78,7 @@ function shell(signal) {
   return h("div.shell",
     h("header.sidebar",
       button("Skip to content", () => main.focus(), "skip"),
-      h("div.brand", h("img", { src: "/console/logo.svg", alt: "" }), h("strong", "Martlet"), menuButton),
+      h("div.brand", h("img", { src: "console/logo.svg", alt: "" }), h("strong", "Martlet"), menuButton),
       button([icon("search"), "Go to", h("kbd", "Ctrl K")], () => openPalette(SECTIONS), "go-to"), links, account()),
     main);
 }

@@ -1,5 +1,8 @@
+import * as format from "./format.js";
+
 const AGE_UNITS = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-export const TIME_HINT = "An age such as 15m, 2h or 7d, or a local time such as 2026-11-25 20:45.";
+export const TIME_HINT = "An age such as 15m, 2h or 7d, or a time such as 2026-11-25 20:45. "
+  + `Without a zone (Z, +01:00) it is in ${Intl.DateTimeFormat().resolvedOptions().timeZone}.`;
 
 /** A JSON number that JavaScript would round, or write differently. */
 export class ExactNumber {
@@ -34,8 +37,17 @@ export function time(typed) {
   const [, amount, unit] = text.match(/^(\d+)([smhd])$/) ?? [];
   const [, day, clock = "00:00"] = text.match(/^(\d{4}-\d\d-\d\d)(?:[ T](.+))?$/) ?? [];
   const date = new Date(unit ? Math.max(0, Date.now() - amount * AGE_UNITS[unit]) : day ? `${day}T${clock}` : NaN);
-  if (isNaN(date)) throw new Error(`“${text}” is not a time. ${TIME_HINT}`);
+  // Date takes February 30 for a day in March.
+  const isMissingDay = day && !new Date(day).toJSON()?.startsWith(day);
+  if (isNaN(date) || isMissingDay) throw new Error(`“${text}” is not a time. ${TIME_HINT}`);
   return date.toISOString();
+}
+
+/** Adds the browser's zone to a time without one, so that it means the same to others. Any other text stays as it is. */
+export function withZone(typed) {
+  const [, day, clock = "00:00"] = typed.trim().match(/^(\d{4}-\d\d-\d\d)(?:[ T]([\d:.]+))?$/) ?? [];
+  const date = new Date(day ? `${day}T${clock}` : NaN);
+  return isNaN(date) ? typed : `${day} ${clock}${format.zone(date)}`;
 }
 
 /** Lines of NAME=VALUE, as a list of pairs. */

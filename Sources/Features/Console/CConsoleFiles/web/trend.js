@@ -1,27 +1,56 @@
 // The broker keeps no history of lag, so the browser remembers what its polls have seen.
 import { sparkline } from "./charts.js";
 import { h } from "./dom.js";
+import * as format from "./format.js";
 import { muted } from "./widgets.js";
 
 const MAXIMUM_GROUPS = 500;
 const KEPT_MILLISECONDS = 15 * 60_000;
 const RECENT_SAMPLES = 24;
+const MINIMUM_SAMPLES = 4;
+const MINIMUM_CHANGE = 10;
+const MINIMUM_FALL_RATIO = 0.01;
 const histories = new Map();
 
 export const lagHistory = (group, topic) => histories.get(JSON.stringify([group, topic])) ?? [];
 
-export function recordLag({ group, lag }, topic) {
-  if (lag == null) return;
-  const [key, time] = [JSON.stringify([group, topic]), Date.now()];
+/** The lag of a group or a partition, and the records that it leaves out. */
+export function lagFigure(lag, { uncommitted }) {
+  if (!uncommitted) return format.number(lag);
+  const rest = `${format.number(uncommitted)} without a commit`;
+  return lag == null ? muted(rest) : [format.number(lag), muted(` + ${rest}`)];
+}
+
+/** A sum that lacks a partition ends the history: otherwise a partition that goes offline would look like progress. */
+export function recordLag({ group, lag, uncommitted }, { topic, isComplete }) {
+  const key = JSON.stringify([group, topic]);
+  const time = Date.now();
   const kept = lagHistory(group, topic).filter(sample => sample.time > time - KEPT_MILLISECONDS && sample.time < time - 1000);
   histories.delete(key);
-  histories.set(key, [...kept, { time, lag: Number(lag) }]);
+  if (!isComplete) return;
+  histories.set(key, [...kept, { time, backlog: Number(lag) + Number(uncommitted) }]);
   if (histories.size > MAXIMUM_GROUPS) histories.delete(histories.keys().next().value);
 }
 
+/**
+ * Compares the newest third of the samples with the oldest third.
+ *
+ * The lag of a group that keeps up rises between its commits and drops at each, so two single samples say nothing.
+ * There is a trend only if all of one third are clearly above all of the other.
+ */
+export function directionOf(samples) {
+  const third = Math.ceil(samples.length / 3);
+  const oldest = samples.slice(0, third);
+  const newest = samples.slice(-third);
+  if (Math.min(...newest) - Math.max(...oldest) >= MINIMUM_CHANGE) return "rising";
+  const fall = Math.min(...oldest) - Math.max(...newest);
+  const growsAgain = newest.at(-1) - newest[0] >= MINIMUM_CHANGE;
+  return fall >= Math.max(MINIMUM_CHANGE, oldest[0] * MINIMUM_FALL_RATIO) && !growsAgain ? "falling" : "steady";
+}
+
 export function lagTrend(group, topic) {
-  const lags = lagHistory(group, topic).slice(-RECENT_SAMPLES).map(sample => sample.lag);
-  if (lags.length < 2) return h("span.trend", muted(lags.length ? "measuring…" : "–"));
-  const direction = ["falling", "steady", "rising"][Math.sign(lags.at(-1) - lags[0]) + 1];
-  return h("span.trend", { class: direction }, sparkline(lags), direction);
+  const samples = lagHistory(group, topic).slice(-RECENT_SAMPLES).map(sample => sample.backlog);
+  if (samples.length < MINIMUM_SAMPLES) return h("span.trend", muted(samples.length ? "measuring…" : format.NONE));
+  const direction = directionOf(samples);
+  return h("span.trend", { class: direction }, sparkline(samples), direction);
 }

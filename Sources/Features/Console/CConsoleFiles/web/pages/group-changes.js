@@ -1,6 +1,7 @@
 import * as api from "../api.js";
 import * as commands from "../commands.js";
 import { changeDialog } from "../dialogs.js";
+import { h } from "../dom.js";
 import * as format from "../format.js";
 import { field, input, row, select, when } from "../forms.js";
 import * as parse from "../parse.js";
@@ -11,7 +12,9 @@ import { notice, right } from "../widgets.js";
 const TARGETS = { earliest: "The beginning", latest: "The end", time: "A time", offset: "An offset", shift: "A relative offset" };
 
 const MOVES = [
-  column("Topic", "topic"), numeric("Partition", "partition"), numeric("Now", "from"), numeric("New", "to"),
+  column("Topic", "topic"), numeric("Partition", "partition"), numeric("Now", "from"),
+  numeric("New", "to", (to, { wanted }) =>
+    [format.number(to), wanted != null && h("small", `${format.number(wanted)} is ${wanted < to ? "before the start" : "past the end"}`)]),
   column("Effect", null, (_, { from, to }) => {
     if (from == null || from === to) return format.NONE;
     return to > from ? `skips ${format.number(to - from)}` : `reads ${format.number(from - to)} again`;

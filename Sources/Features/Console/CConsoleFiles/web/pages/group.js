@@ -5,8 +5,8 @@ import * as format from "../format.js";
 import { Poll } from "../poll.js";
 import { address } from "../router.js";
 import { column, localList, numeric, prose, shortTable, sortable, table } from "../table.js";
-import { lagHistory, lagTrend, recordLag } from "../trend.js";
-import { button, detailHeader, empty, link, muted, part, right, section, stateBadge, stats, tabs } from "../widgets.js";
+import { lagFigure, lagHistory, lagTrend, recordLag } from "../trend.js";
+import { button, detailHeader, empty, link, muted, notice, part, right, section, stateBadge, stats, tabs } from "../widgets.js";
 import { deleteGroup, resetGroup } from "./group-changes.js";
 import { queue } from "./queue.js";
 
@@ -17,7 +17,7 @@ const OFFSETS = [
   numeric("Partition", "partition"),
   numeric("Committed", "committed", nextRecordLink),
   numeric("End", "end"),
-  numeric("Lag", "lag"),
+  numeric("Lag", "lag", lagFigure),
   numeric("Behind", "lagSeconds", format.seconds),
   CLIENT,
 ].map(sortable);
@@ -48,15 +48,15 @@ const AWAITED = [
 export function groupPage(signal, group) {
   const needs = right("describe", "group", group);
   const poll = new Poll(signal, request => api.get(api.path`/groups/${group}`, {}, request));
-  poll.watch(({ data, error }) => data && !error && recordLag(data), signal);
+  poll.watch(({ data, error }) => data && !error && recordLag(data, { isComplete: hasCompleteLag(data) }), signal);
   const loadHistory = request => api.get(api.path`/groups/${group}/history`, {}, request);
   const topics = () => [...new Set(poll.data?.partitions.map(({ topic }) => topic))];
   return [
     detailHeader("groups", group,
       button("Reset offsets", () => resetGroup(group, topics())), button("Delete", () => deleteGroup(group))),
-    part(signal, poll, data => [summary(data), data.type === "share" && queue(data)], needs),
+    part(signal, poll, data => [summary(data), lagNotices(data), data.type === "share" && queue(data)], needs),
     chart(signal, poll, {
-      title: "Lag", series: { Records: "lag" }, unit: format.number, samples: () => lagHistory(group),
+      title: "Backlog", series: { Records: "backlog" }, unit: format.number, samples: () => lagHistory(group),
       placeholder: "The trend appears while this page is open.",
     }),
     tabs(signal, {
@@ -75,11 +75,31 @@ export function groupPage(signal, group) {
   ];
 }
 
+const isUnmeasured = ({ lag, uncommitted }) => lag == null && uncommitted == null;
+const hasCompleteLag = ({ partitions, problems }) => !problems && !partitions.some(isUnmeasured);
+
+function lagNotices({ partitions, unassigned = [], problems = [] }) {
+  const unmeasured = partitions.filter(isUnmeasured);
+  const uncommitted = [...partitions, ...unassigned].filter(partition => partition.uncommitted > 0);
+  const beyondEnd = partitions.filter(partition => partition.lag < 0);
+  return [
+    (unmeasured.length > 0 || problems.length > 0) && notice("warn",
+      unmeasured.length > 0 && h("p", `These figures leave out ${format.topicPartitions(unmeasured)}.`),
+      problems.map(problem => h("p", format.capitalized(problem)))),
+    beyondEnd.length > 0 && notice("warn",
+      `The committed offset is beyond the end of ${format.topicPartitions(beyondEnd)}. The group may skip new records there.`),
+    uncommitted.length > 0 && notice("info",
+      `The group has no offset in ${format.topicPartitions(uncommitted)}. `,
+      "The backlog and its trend count all records there, though a group that starts at the end reads fewer."),
+  ];
+}
+
 function summary(group) {
+  const isAgePartial = group.lagSeconds != null && (group.uncommitted > 0 || !hasCompleteLag(group));
   return stats({
     State: stateBadge(group.state),
-    Lag: format.number(group.lag),
-    Behind: format.seconds(group.lagSeconds),
+    Lag: [!hasCompleteLag(group) && muted("at least "), lagFigure(group.lag, group)],
+    Behind: [isAgePartial && muted("at least "), format.seconds(group.lagSeconds)],
     Trend: lagTrend(group.group),
     Members: format.number(group.members.length),
     Type: [group.type, muted(` ${group.assignor}`)],
@@ -87,9 +107,9 @@ function summary(group) {
   });
 }
 
-function offsetsWithClients({ partitions, members }) {
+function offsetsWithClients({ partitions, unassigned = [], members }) {
   const clients = new Map(members.map(({ member, client, host }) => [member, { client, host }]));
-  return partitions.map(partition => ({ ...partition, ...clients.get(partition.member) }));
+  return [...partitions, ...unassigned].map(partition => ({ ...partition, ...clients.get(partition.member) }));
 }
 
 function nextRecordLink(offset, { topic, partition }) {

@@ -1,18 +1,22 @@
 import { martlet } from "../commands.js";
 import { column, numeric, prose, serverList, sortable } from "../table.js";
-import { lagTrend, recordLag } from "../trend.js";
+import { lagFigure, lagTrend, recordLag } from "../trend.js";
 import { empty, link, pageHeader, stateBadge, topicLinks } from "../widgets.js";
 
 export const groupsPage = signal => [pageHeader("Groups"), groupList(signal)];
 
+function hasCompleteLag({ lag, uncommitted, topics }) {
+  return topics.length > 0 ? lag != null && uncommitted != null : uncommitted > 0;
+}
+
 export function groupList(signal, topic) {
   return serverList(signal, {
     route: "/groups", query: { topic }, label: "groups",
-    onload: groups => groups.forEach(group => recordLag(group, topic)),
+    onload: groups => groups.forEach(group => recordLag(group, { topic, isComplete: hasCompleteLag(group) })),
     columns: [
       sortable(prose("Group", "group", group => link("groups", group))),
       sortable(column("State", "state", stateBadge)),
-      sortable(numeric("Lag", "lag")),
+      sortable(numeric("Lag", "lag", lagFigure)),
       column("Trend", null, (_, { group }) => lagTrend(group, topic)),
       prose("Topics", "topics", topics => topicLinks(topics)),
       sortable(column("Type", "type")),

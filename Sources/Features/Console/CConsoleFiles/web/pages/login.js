@@ -23,7 +23,7 @@ export function loginPage({ reason, cancel } = {}) {
   }
 
   return h("main.login",
-    h("img", { src: "/console/logo.svg", alt: "" }), h("h1", "Log in to Martlet"), muted(reason ?? location.host),
+    h("img", { src: "console/logo.svg", alt: "" }), h("h1", "Log in to Martlet"), muted(reason ?? location.host),
     !isSecureContext && notice("warn", "This connection is not encrypted. Open the console over HTTPS to log in."),
     form(logIn,
       field("Method", method),

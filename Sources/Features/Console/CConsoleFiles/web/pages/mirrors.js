@@ -5,20 +5,20 @@ import { h, patch } from "../dom.js";
 import * as format from "../format.js";
 import { Poll } from "../poll.js";
 import { actions, column, localList, numeric, prose, serverList, sortable } from "../table.js";
-import { badge, button, detailHeader, empty, link, notice, pageHeader, part, right, stateBadge, stats, tabs } from "../widgets.js";
+import { badge, button, detailHeader, empty, link, muted, notice, pageHeader, part, right, stateBadge, stats, tabs } from "../widgets.js";
 
 const NEEDS = right("describe", "cluster");
-const STATE = sortable(prose("State", "state", (state, { problem }) => [stateBadge(state), h("small", problem)]));
+const stateColumn = stateOf => sortable(prose("State", "state", (_, item) => [stateBadge(stateOf(item)), h("small", item.problem)]));
 
 const MIRRORS = [
   sortable(column("Mirror", "name", name => link("mirrors", name))),
-  STATE,
+  stateColumn(effectiveState),
   column("Source", "source"),
   numeric("Partitions", "partitions", partitions => {
     const stuck = partitions.filter(partition => partition.problem).length;
     return [stuck > 0 && badge(`${format.number(stuck)} with a problem`, "bad"), " ", format.number(partitions.length)];
   }),
-  sortable(numeric("Lag", "lag")),
+  sortable(numeric("Lag", "lag", (_, mirror) => totalLag(mirror))),
   actions(mirror => switchButton(mirror, "small")),
 ];
 
@@ -26,7 +26,7 @@ const PARTITIONS = [
   column("Topic", "topic", topic => link("topics", topic)),
   column("Source topic", "sourceTopic"),
   numeric("Partition", "partition"),
-  STATE,
+  stateColumn(partition => partition.state),
   numeric("Copied to", "committedOffset"),
   numeric("Source end", "sourceEndOffset"),
   numeric("Lag", "lag"),
@@ -71,10 +71,32 @@ export function mirrorPage(signal, name) {
   ];
 }
 
-function summary({ state, source, lag, groups, schemas, problem, remarks }) {
+/** A mirror's own state is only what it was told to do. Its partitions show whether it does that. */
+function effectiveState({ state, problem, partitions }) {
+  if (state !== "running") return state;
+  const states = new Set(partitions.map(partition => partition.state));
+  if (states.has("halted")) return "halted";
+  return problem || states.has("waiting") || states.has("unknown") ? "waiting" : state;
+}
+
+function totalLag({ lag, partitions }) {
+  const isPartial = partitions.some(partition => partition.lag == null && partition.state !== "promoted");
+  return [isPartial && muted("at least "), format.number(lag)];
+}
+
+function summary(mirror) {
+  const { source, groups, schemas, problem, remarks, partitions } = mirror;
+  const troubled = partitions.filter(partition => partition.problem && partition.state !== "promoted");
+  const gaps = partitions.flatMap(({ topic, partition, gaps }) =>
+    gaps.map(({ start, end }) => `${format.number(start)} to ${format.number(end - 1)} of ${topic}-${partition}`));
+  const aborted = partitions.filter(partition => partition.state === "promoted" && partition.unfinishedTransactions.length > 0);
   return [
-    stats({ State: stateBadge(state), Source: source, Lag: format.number(lag), Groups: groups, Schemas: schemas }),
-    problem && notice("bad", problem), remarks.map(remark => notice("info", remark)),
+    stats({ State: stateBadge(effectiveState(mirror)), Source: source, Lag: totalLag(mirror), Groups: groups, Schemas: schemas }),
+    problem && notice("bad", problem),
+    troubled.length > 0 && notice("warn", `Partitions with a problem: ${format.topicPartitions(troubled)}.`),
+    gaps.length > 0 && notice("warn", `The source deleted offsets before they were mirrored: ${format.some(gaps)}.`),
+    aborted.length > 0 && notice("warn", `The promotion aborted open transactions in ${format.topicPartitions(aborted)}.`),
+    remarks.map(remark => notice("info", remark)),
   ];
 }
 

@@ -48,6 +48,12 @@ function summary({ partitions, ...topic }) {
   });
 }
 
+function offlineReason({ awaitedBrokers }) {
+  if (!awaitedBrokers) return null;
+  if (awaitedBrokers.length === 0) return h("small", "No replica is known to have all records");
+  return h("small", `Waits for broker ${awaitedBrokers.join(" or ")}`);
+}
+
 function partitionList(signal, poll, topic) {
   const recordsLink = partition => h("a.name", { href: address("topics", topic, { partition }) }, partition);
   return localList(signal, poll, {
@@ -57,7 +63,7 @@ function partitionList(signal, poll, topic) {
     tools: button("Add partitions", () => addPartitions(topic, poll.data?.partitions.length ?? 0)),
     columns: [
       sortable(column("Partition", "partition", recordsLink)),
-      sortable(column("State", "state", state => badge(state, TONES[state]))),
+      sortable(column("State", "state", (state, partition) => [badge(state, TONES[state]), offlineReason(partition)])),
       sortable(column("Leader", "leader")),
       column("Replicas", "replicas", brokers => format.some(brokers, 9)),
       column("In sync", "inSync", brokers => format.some(brokers, 9)),

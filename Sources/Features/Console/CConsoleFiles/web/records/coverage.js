@@ -1,5 +1,6 @@
 import { h } from "../dom.js";
 import * as format from "../format.js";
+import { address } from "../router.js";
 import { column, numeric, shortTable } from "../table.js";
 import { notice } from "../widgets.js";
 
@@ -9,6 +10,16 @@ export function leaderless(partitions) {
   return partitions.length > 0 && notice("warn", `Partitions without a leader are left out: ${format.some(partitions, 20)}.`);
 }
 
+/** `ranges` is `heldBack` of a response. Their offsets include markers and aborted records, so the count is an upper bound. */
+export function heldBack(ranges = []) {
+  if (ranges.length === 0) return null;
+  const count = ranges.reduce((sum, { from, to }) => sum + (to - from), 0);
+  const starts = ranges.map(({ partition, from }) => `partition ${partition} from offset ${format.number(from)}`);
+  return notice("info",
+    "An ", h("a", { href: address("transactions", null, { open: true }) }, "open transaction"),
+    ` holds back up to ${format.count(count, "record")}: ${format.some(starts)}. Tick “Uncommitted” to include them.`);
+}
+
 /** What the responses of a search or a replay have covered together. */
 export class Coverage {
   #sums = { records: 0, bytes: 0, deleted: 0, undecoded: 0 };
@@ -16,6 +27,7 @@ export class Coverage {
   #unavailable = new Set();
   #offsets = 0;
   #remaining;
+  #heldBack;
 
   add(coverage) {
     for (const name in this.#sums) this.#sums[name] += coverage[name];
@@ -25,6 +37,7 @@ export class Coverage {
       this.#offsets += to - from;
     }
     this.#remaining = coverage.remaining;
+    this.#heldBack ??= coverage.heldBack;
   }
 
   progress() {
@@ -49,6 +62,7 @@ export class Coverage {
     const { deleted, undecoded } = this.#sums;
     return [
       leaderless([...this.#unavailable]),
+      heldBack(this.#heldBack),
       deleted > 0 && notice("warn", `Deleted before the search reached them: ${format.count(deleted, "record")}.`),
       undecoded > 0 && notice("warn", `Not decoded, and compared as bytes only: ${format.count(undecoded, "record")}.`),
     ];

@@ -19,6 +19,7 @@ export function recordsPanel(signal, topic) {
     filterFields());
 
   function apply(follows) {
+    for (const control of [filters.elements.from, filters.elements.until]) control.value = parse.withZone(control.value);
     const data = new FormData(filters);
     const state = Object.fromEntries([...data.keys()].map(name => [name, data.getAll(name)]));
     push(address("topics", topic, { ...state, live: follows || null }));

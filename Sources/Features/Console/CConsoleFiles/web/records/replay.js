@@ -41,7 +41,8 @@ async function preview(route, request, { signal, show }) {
     plan.start ??= page.start;
     plan.count += page.count;
     sample.push(...page.records.slice(0, SAMPLE_SIZE - sample.length));
-    coverage.add(page.coverage);
+    // Ticked records have been read already, so no transaction holds them back.
+    coverage.add(request.positions ? { ...page.coverage, heldBack: [] } : page.coverage);
     show(h("div.status", coverage.progress(), `Counting: ${format.count(plan.count, "record")} so far`));
   }
   show(

@@ -2,7 +2,7 @@ import * as api from "../api.js";
 import { martlet } from "../commands.js";
 import { patch } from "../dom.js";
 import { button, empty, failure, loading, muted } from "../widgets.js";
-import { Coverage, leaderless } from "./coverage.js";
+import { Coverage, heldBack, leaderless } from "./coverage.js";
 
 const PAGE_SIZE = 50;
 const MATCHES_BEFORE_PAUSE = 100;
@@ -11,6 +11,7 @@ const MATCHES_BEFORE_PAUSE = 100;
 export function browse(list, order) {
   const { signal, topic, query, needs } = list;
   let cursor;
+  let heldRanges;
   let isLoading = false;
   const read = () => api.get(api.path`/topics/${topic}/records`, { ...query, order, cursor, limit: PAGE_SIZE }, signal);
 
@@ -22,11 +23,12 @@ export function browse(list, order) {
       do {
         page = await api.retrying(read, signal);
         cursor = page.cursor;
+        heldRanges ??= page.heldBack;
       } while (cursor && page.records.length === 0);
       list.append(page.records);
       patch(list.status, list.total > 0 && muted(`${list.tally}, ${order} first`));
-      patch(list.notes, leaderless(page.unavailable));
-      patch(list.footer, cursor ? button("Load more", more) : list.total === 0 && noRecords(topic, query));
+      patch(list.notes, leaderless(page.unavailable), heldBack(heldRanges));
+      patch(list.footer, cursor ? button("Load more", more) : list.total === 0 && noRecords(topic, query, heldRanges));
     } catch (error) {
       patch(list.footer, failure(error, { needs, retry: more }));
     }
@@ -37,7 +39,8 @@ export function browse(list, order) {
   more();
 }
 
-function noRecords(topic, { offset, time, until, partition }) {
+function noRecords(topic, { offset, time, until, partition }, heldRanges) {
+  if (heldRanges?.length > 0) return empty("No records before the open transaction");
   if ((offset ?? time ?? until ?? partition) != null) return empty("No records in this range", "Widen it, or follow the live tail.");
   return empty("No records", "Write one with the button above, or in a terminal.", `echo hello | ${martlet("produce", [topic])}`);
 }
@@ -45,10 +48,6 @@ function noRecords(topic, { offset, time, until, partition }) {
 /** Searches until the end, a page of matches, or the user's stop. It can be continued from each. */
 export function search(list) {
   const { topic, query, needs } = list;
-  const advice = [
-    "A record has to meet all conditions, and case matters.",
-    !query.isolation && " Tick “Uncommitted” to search in and beyond open transactions too.",
-  ];
   const coverage = new Coverage();
   let cursor;
 
@@ -77,7 +76,7 @@ export function search(list) {
     }
     report(cursor ? "Paused" : "Finished", cursor && continueButton);
     if (cursor) patch(list.footer, button("Find more", proceed));
-    if (list.total === 0) patch(list.footer, empty("No record matches", advice));
+    if (list.total === 0) patch(list.footer, empty("No record matches", "A record has to meet all conditions, and case matters."));
   }
 
   proceed();

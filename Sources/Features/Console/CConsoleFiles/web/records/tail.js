@@ -1,8 +1,9 @@
 import * as api from "../api.js";
 import { patch } from "../dom.js";
 import { count } from "../format.js";
-import { sleep } from "../poll.js";
+import { Poll, sleep } from "../poll.js";
 import { badge, button, empty, failure, muted, notice } from "../widgets.js";
+import { heldBack } from "./coverage.js";
 import { MAXIMUM_ROWS } from "./list.js";
 
 const DRAW_INTERVAL = 250;
@@ -12,7 +13,7 @@ const TONES = { Live: "good", Reconnecting: "warn" };
 /** Follows a topic. A browser has six connections for all its tabs, so a hidden tab gives up its own, and resumes later. */
 export function tail(list) {
   const { topic, needs, query: { until, ...query } } = list;
-  let connection, lastId, timer, state;
+  let connection, lastId, timer, state, lastError, heldRanges;
   let isPaused = false;
   let deleted = 0;
   let pending = [];
@@ -29,7 +30,8 @@ export function tail(list) {
 
   function enter(next, error) {
     state = next;
-    patch(list.notes, error && failure(error, { needs }),
+    lastError = error;
+    patch(list.notes, error && failure(error, { needs }), heldBack(heldRanges),
       deleted > 0 && notice("warn", `Deleted before they could be shown: ${count(deleted, "record")}.`));
     draw();
   }
@@ -46,7 +48,14 @@ export function tail(list) {
   }
 
   async function follow(signal) {
+    heldRanges = [];
     enter("Connecting");
+    if (query.isolation !== "uncommitted") {
+      watchHeldBack(signal, list, ranges => {
+        heldRanges = ranges;
+        enter(state, lastError);
+      });
+    }
     while (!signal.aborted) {
       try {
         for await (const event of api.events(api.path`/topics/${topic}/stream`, query, lastId, signal)) {
@@ -78,4 +87,19 @@ export function tail(list) {
 
   document.addEventListener("visibilitychange", () => !isPaused && connect(), { signal: list.signal });
   connect();
+}
+
+/**
+ * Polls the empty page at the end of the topic for what open transactions hold back.
+ * A busy transactional producer nearly always has one open, so a transaction counts only when two polls have seen it.
+ */
+function watchHeldBack(signal, { topic, query }, show) {
+  const end = { partition: query.partition, offset: Number.MAX_SAFE_INTEGER };
+  const poll = new Poll(signal, request => api.get(api.path`/topics/${topic}/records`, end, request));
+  let seen = new Map();
+  poll.watch(({ data, error }) => {
+    const ranges = (!error && data?.heldBack) || [];
+    show(ranges.filter(({ partition, from }) => seen.get(partition) === String(from)));
+    seen = new Map(ranges.map(({ partition, from }) => [partition, String(from)]));
+  }, signal);
 }
