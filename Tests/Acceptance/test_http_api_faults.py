@@ -98,7 +98,7 @@ def test_readers_move_to_another_broker_which_says_what_is_unavailable(cluster):
     with other.follow("t", earlier.id) as stream:
         assert places(stream.take(3)) == places(first["records"] + other.search("t", cursor=first["cursor"])) == [(0, 0), (1, 0), (2, 0)]
     assert column(other.get("/cluster")["brokers"], "state") == ["fenced", "running", "running"]
-    assert other.get("/topics/single")["partitions"][offline]["leader"] is None
+    assert column([other.get("/topics/single")["partitions"][offline]], "leader", "awaitedBrokers") == [(None, [1])]
     assert other.get("/topics/single/records")["unavailable"] == other.post("/topics/single/search")["coverage"]["unavailable"] == [offline]
     failure = problem(other.produce, "single", *to_each("y"))
     assert failure["status"] == refusal(other.follow, "single") == refusal(other.replay, "single", target="t") == 503
