@@ -593,6 +593,8 @@ def test_a_queue_is_shown_and_redriven(console, site, name, both_ways):
         worker.subscribe([name])
         wait_until(lambda: len(worker.poll(1)))
         site.produce(name, orders(4))
+        console.open("groups", filter=name)
+        expect(console.rows.locator("td.numeric")).to_have_text("7")
         console.open("groups", group)
         for label, count in {"In flight": "1", "Retrying": "2", "Dead": "3", "Waiting": "4"}.items():
             expect(console.stat(label)).to_have_text(count)
