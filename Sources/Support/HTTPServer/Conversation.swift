@@ -24,6 +24,8 @@ final class Conversation {
     private var isTooLarge = false
     private var overflow = 0
     private var reservedBytes = 0
+    /// Whether a refusal was sent in place of the handler's response.
+    private var isResponseReplaced = false
     private var connection: LibraryConnection?
 
     init(core: ServerCore, target: String) {
@@ -89,7 +91,7 @@ final class Conversation {
     }
 
     private func dispatch(_ request: HTTPRequest, to route: HTTPRoute, _ connection: LibraryConnection) -> Bool {
-        let exchange = Exchange()
+        let exchange = Exchange(descriptor: connection.descriptor)
         guard core.began(exchange) else { return refuse(.serviceUnavailable, connection) }
         state = .dispatched(exchange)
         core.isAtWork(connection, true)
@@ -104,6 +106,7 @@ final class Conversation {
                 reservedBytes = body.count
             } else {
                 response = core.routes.refusal(.serviceUnavailable, "Too many large responses are being sent.")
+                isResponseReplaced = true
             }
         }
         return connection.send(response, closing: core.isStopping)
@@ -119,12 +122,13 @@ final class Conversation {
         return connection.send(response, closing: core.isStopping)
     }
 
-    func ended() {
+    /// - Parameter isComplete: whether a whole response was written to the socket.
+    func ended(isComplete: Bool) {
         if !body.isEmpty { core.holdBody(-body.count) }
         if let connection { core.isAtWork(connection, false) }
         guard case .dispatched(let exchange) = state else { return }
         if reservedBytes > 0 { core.release(reservedBytes) }
-        exchange.end()
+        exchange.end(wasSent: isComplete && !isResponseReplaced)
         core.ended(exchange)
     }
 }

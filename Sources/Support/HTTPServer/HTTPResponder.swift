@@ -1,3 +1,4 @@
+import CMicrohttpd
 import Synchronization
 
 /// Accepts the response to one request, at once or later, from any thread. Until then the connection is suspended, and
@@ -12,36 +13,61 @@ public final class HTTPResponder: Sendable {
 
     /// Responds to the request. Returns false if the response comes too late, because there was another one or the server
     /// stops.
+    ///
+    /// - Parameter completion: is called once, on any thread, with whether all of this response was written to the socket.
     @discardableResult
-    public func respond(_ response: HTTPResponse) -> Bool { exchange.respond(response) }
+    public func respond(_ response: HTTPResponse, completion: (@Sendable (_ wasSent: Bool) -> Void)? = nil) -> Bool {
+        exchange.respond(response, completion: completion)
+    }
+
+    /// Whether the request has no response yet, and its client has not closed its side of the connection.
+    public var isAwaited: Bool { exchange.isAwaited }
 }
 
 /// A request that was given to a handler: *awaited* until the handler has returned → *suspended* until there is an
 /// `respond` → *responded* until the server's thread sends the response → *sent* → *ended*.
 final class Exchange: Sendable {
+    typealias Completion = @Sendable (_ wasSent: Bool) -> Void
+
     private enum State {
         case awaited
         case suspended(LibraryConnection)
-        case responded(HTTPResponse)
-        case sent(HTTPResponse.Body)
+        case responded(HTTPResponse, Completion?)
+        case sent(HTTPResponse.Body, Completion?)
         case ended
     }
 
     private let state = Mutex(State.awaited)
+    /// The socket. The library closes it only after the exchange has ended.
+    private let descriptor: Int32
+
+    init(descriptor: Int32) { self.descriptor = descriptor }
+
+    var isAwaited: Bool {
+        state.withLock { state in
+            switch state {
+            case .awaited, .suspended: !martlet_http_peer_has_closed(descriptor)
+            case .responded, .sent, .ended: false
+            }
+        }
+    }
 
     @discardableResult
-    func respond(_ response: HTTPResponse) -> Bool {
+    func respond(_ response: HTTPResponse, completion: Completion? = nil) -> Bool {
         let isTaken = state.withLock { (state) -> Bool in
             switch state {
-            case .awaited: state = .responded(response)
+            case .awaited: state = .responded(response, completion)
             case .suspended(let connection):
-                state = .responded(response)
+                state = .responded(response, completion)
                 connection.resume()
             case .responded, .sent, .ended: return false
             }
             return true
         }
-        if !isTaken { response.body.close() }
+        if !isTaken {
+            response.body.close()
+            completion?(false)
+        }
         return isTaken
     }
 
@@ -49,9 +75,13 @@ final class Exchange: Sendable {
     func popResponse(orSuspend connection: LibraryConnection) -> HTTPResponse? {
         state.withLock { state in
             switch state {
-            case .responded(let response):
+            case .responded(let response, let completion):
                 // Only a stream is needed again; the library has a copy of bytes.
-                if case .stream = response.body { state = .sent(response.body) } else { state = .sent(.bytes([])) }
+                if case .stream = response.body {
+                    state = .sent(response.body, completion)
+                } else {
+                    state = .sent(.bytes([]), completion)
+                }
                 return response
             case .awaited:
                 connection.suspend()
@@ -68,22 +98,23 @@ final class Exchange: Sendable {
     func cancel() {
         respond(.text("The server is stopping.\n", status: .serviceUnavailable))
         let body = state.withLock { (state) -> HTTPResponse.Body? in
-            if case .sent(let body) = state { body } else { nil }
+            if case .sent(let body, _) = state { body } else { nil }
         }
         body?.close()
     }
 
     /// Ends the exchange, because the connection has completed the request. The connection is not resumed after this.
-    func end() {
-        let body = state.withLock { (state) -> HTTPResponse.Body? in
-            defer { state = .ended }
-            switch state {
-            case .sent(let body): return body
-            case .responded(let response): return response.body
-            case .awaited, .suspended, .ended: return nil
-            }
+    func end(wasSent: Bool) {
+        let last = state.withLock { exchange(&$0, with: .ended) }
+        switch last {
+        case .sent(let body, let completion):
+            body.close()
+            completion?(wasSent)
+        case .responded(let response, let completion):
+            response.body.close()
+            completion?(false)
+        case .awaited, .suspended, .ended: break
         }
-        body?.close()
     }
 }
 

@@ -25,9 +25,9 @@ var libraryCallbacks: martlet_http_callbacks {
             size.pointee = 0
             return conversation.received(part, method: String(cString: method), LibraryConnection(connection))
         },
-        ended: { _, request, _ in
+        ended: { _, request, isComplete in
             guard let request else { return }
-            Unmanaged<Conversation>.fromOpaque(request).takeRetainedValue().ended()
+            Unmanaged<Conversation>.fromOpaque(request).takeRetainedValue().ended(isComplete: isComplete)
         },
         says: { owner, text in
             guard let text, let core = ServerCore.of(owner) else { return }

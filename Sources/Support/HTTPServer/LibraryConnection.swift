@@ -20,7 +20,9 @@ struct LibraryConnection: Sendable, Hashable {
 
     var isSecure: Bool { martlet_http_is_secure(pointer) }
 
-    var peer: SocketAddress? { SocketAddress.peer(of: martlet_http_descriptor(pointer)) }
+    var descriptor: Int32 { martlet_http_descriptor(pointer) }
+
+    var peer: SocketAddress? { SocketAddress.peer(of: descriptor) }
 
     /// The header lines of the request that is being read.
     var headers: HTTPHeaders {

@@ -7,6 +7,7 @@
 
 #include <gnutls/abstract.h>
 #include <microhttpd.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -163,6 +164,11 @@ void martlet_http_stop(martlet_http_daemon *daemon) {
 void martlet_http_suspend(martlet_http_connection *connection) { library.MHD_suspend_connection(connection); }
 void martlet_http_resume(martlet_http_connection *connection) { library.MHD_resume_connection(connection); }
 void martlet_http_shut(int fd) { shutdown(fd, SHUT_RDWR); }
+
+bool martlet_http_peer_has_closed(int fd) {
+    struct pollfd watched = {.fd = fd, .events = POLLRDHUP};
+    return poll(&watched, 1, 0) > 0;
+}
 
 martlet_http_certificate *martlet_http_read_certificate(const char *chain, const char *key) {
     gnutls_datum_t texts[] = {{(unsigned char *)chain, strlen(chain)}, {(unsigned char *)key, strlen(key)}};

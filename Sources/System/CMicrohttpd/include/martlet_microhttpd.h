@@ -58,6 +58,8 @@ void martlet_http_suspend(martlet_http_connection *connection);
 void martlet_http_resume(martlet_http_connection *connection);
 /* Makes the connection end; the library finds out by itself. */
 void martlet_http_shut(int fd);
+/* Whether the peer has closed or reset its side. It neither reads nor waits, and any thread may call it. */
+bool martlet_http_peer_has_closed(int fd);
 
 /* A chain of certificates with its key, both in PEM. NULL if GnuTLS cannot use them. */
 martlet_http_certificate *martlet_http_read_certificate(const char *chain, const char *key);
