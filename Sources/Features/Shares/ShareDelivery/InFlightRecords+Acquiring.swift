@@ -104,11 +104,34 @@ extension InFlightRecords {
         nextOffset = taken.upperBound
     }
 
+    /// Acquires what is available of a batch from which compaction has removed records, and finishes the offsets between them.
+    ///
+    /// - Parameter present: the offsets that have a record, in ascending order.
+    /// - Precondition: `batch` begins at or before `nextOffset`.
+    public mutating func acquire(
+        _ batch: Range<Int64>, withRecordsAt present: [Range<Int64>], into acquisition: inout Acquisition, now: Int64,
+        _ rules: ShareRules
+    ) {
+        var position = batch.lowerBound
+        for run in present {
+            let offsets = run.clamped(to: position..<batch.upperBound)
+            if offsets.isEmpty { continue }
+            skip(position..<offsets.lowerBound)
+            guard acquisition.allowance.limit > 0 else { return }
+            acquire(offsets, into: &acquisition, now: now, rules)
+            guard offsets.upperBound <= nextOffset else { return }
+            position = offsets.upperBound
+        }
+        skip(position..<batch.upperBound)
+    }
+
     /// Takes back an acquisition that its member has not heard of. It does not count as a delivery.
     public mutating func withdraw(_ acquisition: Acquisition, now: Int64) {
-        for range in acquisition.ranges {
-            update(range.offsets, deliveries: -1) { $0.holder == acquisition.member ? .available(from: now) : $0.state }
-        }
+        for range in acquisition.ranges { withdraw(range.offsets, from: acquisition.member, now: now) }
+    }
+
+    mutating func withdraw(_ offsets: Range<Int64>, from member: Name, now: Int64) {
+        update(offsets, deliveries: -1) { $0.holder == member ? .available(from: now) : $0.state }
     }
 
     private func takesNewRecords(_ acquisition: Acquisition) -> Bool {

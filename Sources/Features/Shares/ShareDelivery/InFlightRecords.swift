@@ -76,6 +76,10 @@ public struct InFlightRecords: Equatable, Sendable {
     {
         for run in runs { try check(run, by: member, rules) }
         for run in runs {
+            if run.isWithdrawal {
+                withdraw(run.offsets, from: member, now: now)
+                continue
+            }
             update(run.offsets) { range in
                 switch run.type {
                 case .accept, .gap: nil
@@ -85,6 +89,27 @@ public struct InFlightRecords: Equatable, Sendable {
                 }
             }
         }
+    }
+
+    /// Returns the acknowledgements without those of finished records, and without rejections of rejected ones.
+    ///
+    /// A member without a session sends a request again when it has lost the response. Kafka's clients never do, and
+    /// `acknowledge` refuses it as Kafka does. Renewals and offsets that were never delivered stay, to be refused there.
+    public func removingRepetitions(from runs: [AcknowledgementRun]) -> [AcknowledgementRun] {
+        var remaining: [AcknowledgementRun] = []
+        for run in runs {
+            guard run.type != .renew, run.offsets.upperBound <= nextOffset else {
+                remaining.append(run)
+                continue
+            }
+            for range in ranges[indices(of: run.offsets)] {
+                if run.type == .reject, range.state == .archiving(wasRejected: true) { continue }
+                var part = run
+                part.offsets = run.offsets.clamped(to: range.offsets)
+                remaining.append(part)
+            }
+        }
+        return remaining
     }
 
     /// Ends the locks of a member whose session has ended.

@@ -24,6 +24,7 @@ public struct ShareFetchRequest: KafkaRequest {
     public var topics: [FetchTopic] = []
     public var forgottenTopicsData: [ForgottenTopic] = []
     public var isSessionless = false
+    public var skipsGaps = false
     public init() {}
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -45,6 +46,7 @@ public struct ShareFetchRequest: KafkaRequest {
         try cursor.taggedFields { (tag, field) throws(DecodeError) in
             switch tag {
             case 10000: isSessionless = try field.bool()
+            case 10001: skipsGaps = try field.bool()
             default: return false
             }
             return true
@@ -68,10 +70,16 @@ public struct ShareFetchRequest: KafkaRequest {
         try writer.writeArray(topics, compact: true, version: version)
         try writer.writeArray(forgottenTopicsData, compact: true, version: version)
         let hasIsSessionless = isSessionless
-        writer.writeTagCount(hasIsSessionless)
+        let hasSkipsGaps = skipsGaps
+        writer.writeTagCount(hasIsSessionless, hasSkipsGaps)
         if hasIsSessionless {
             let start = writer.beginTaggedField(10000)
             writer.write(isSessionless)
+            writer.insertSize(at: start)
+        }
+        if hasSkipsGaps {
+            let start = writer.beginTaggedField(10001)
+            writer.write(skipsGaps)
             writer.insertSize(at: start)
         }
     }

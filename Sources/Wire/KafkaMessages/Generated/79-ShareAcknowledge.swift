@@ -95,20 +95,33 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
         public var firstOffset: Int64 = 0
         public var lastOffset: Int64 = 0
         public var acknowledgeTypes: [Int8] = []
+        public var isUndelivered = false
         public init() {}
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             firstOffset = try cursor.int64()
             lastOffset = try cursor.int64()
             acknowledgeTypes = try cursor.array(compact: true)
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 10000: isUndelivered = try field.bool()
+                default: return false
+                }
+                return true
+            }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(firstOffset)
             writer.write(lastOffset)
             try writer.writeArray(acknowledgeTypes, compact: true)
-            writer.writeUnsignedVarint(0)
+            let hasIsUndelivered = isUndelivered
+            writer.writeTagCount(hasIsUndelivered)
+            if hasIsUndelivered {
+                let start = writer.beginTaggedField(10000)
+                writer.write(isUndelivered)
+                writer.insertSize(at: start)
+            }
         }
 
         package static func minimumSize(version: Int16) -> Int { 18 }

@@ -39,7 +39,7 @@ enum ShareFetchHandler {
                 (
                     PartitionKey(topicID: topic.topicId, partition: $0.partitionIndex),
                     $0.acknowledgementBatches.map {
-                        (first: $0.firstOffset, last: $0.lastOffset, types: $0.acknowledgeTypes)
+                        AcknowledgementRun.Batch(first: $0.firstOffset, last: $0.lastOffset, types: $0.acknowledgeTypes)
                     }
                 )
             }
@@ -55,7 +55,7 @@ enum ShareFetchHandler {
             },
             fetch: (
                 demand, FetchingClient(context).largestFetch(of: body.maxBytes), .milliseconds(Int64(body.maxWaitMs))
-            ))
+            ), skipsGaps: body.skipsGaps)
     }
 
     private static func fill(

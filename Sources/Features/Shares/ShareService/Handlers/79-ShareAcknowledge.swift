@@ -14,7 +14,9 @@ enum ShareAcknowledgeHandler {
                 (
                     PartitionKey(topicID: topic.topicId, partition: $0.partitionIndex),
                     $0.acknowledgementBatches.map {
-                        (first: $0.firstOffset, last: $0.lastOffset, types: $0.acknowledgeTypes)
+                        AcknowledgementRun.Batch(
+                            first: $0.firstOffset, last: $0.lastOffset, types: $0.acknowledgeTypes,
+                            isUndelivered: $0.isUndelivered)
                     }
                 )
             }

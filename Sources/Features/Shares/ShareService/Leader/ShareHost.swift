@@ -37,11 +37,20 @@ final class ShareHost {
         _ runs: [AcknowledgementRun], in key: PartitionKey, by member: ShareMember,
         then: @escaping (ShareError?) -> Void
     ) {
-        if case .failure(let refused) = environment.topics.served(key.topicID, key.partition) {
-            return then(ShareError(refused.error))
+        switch environment.topics.served(key.topicID, key.partition) {
+        case .failure(let refused): then(ShareError(refused.error))
+        case .success(let hosted) where member.session == nil:
+            guard let partition = open(member.group, hosted) else { return then(SharePartition.noLocks) }
+            guard let records = partition.records else {
+                // The locks have ended, but only the stored state says whether the records are finished.
+                partition.state.load(createsGroup: false)
+                return then(ShareError(.coordinatorLoadInProgress))
+            }
+            partition.acknowledge(records.removingRepetitions(from: runs), by: member.id, then: then)
+        case .success:
+            guard let partition = existing(member.group, key) else { return then(SharePartition.noLocks) }
+            partition.acknowledge(runs, by: member.id, then: then)
         }
-        guard let partition = existing(member.group, key) else { return then(SharePartition.noLocks) }
-        partition.acknowledge(runs, by: member.id, then: then)
     }
 
     /// Acquires from the partitions in turn until the demand is met. If they have nothing, the fetch waits in all of them.
@@ -65,6 +74,13 @@ final class ShareHost {
 
     func endWait(_ fetch: ShareFetchID, of group: Name, in keys: [PartitionKey]) {
         for key in keys { existing(group, key)?.endWait(fetch) }
+    }
+
+    /// Takes back an acquisition that was not sent to its member.
+    func withdraw(_ acquisition: Acquisition, of group: Name, in key: PartitionKey) {
+        guard let partition = existing(group, key) else { return }
+        partition.records?.withdraw(acquisition, now: partition.now)
+        partition.settle()
     }
 
     func release(_ member: ShareMember, in keys: [PartitionKey]) {

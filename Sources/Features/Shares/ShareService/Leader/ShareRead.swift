@@ -22,6 +22,8 @@ struct ShareFetchOrder: Sendable {
     /// The first batch is sent even if it is larger.
     var bytes: Int
     var hasNewPartitions: Bool
+    /// Whether offsets that compaction has removed from a batch are passed over. Otherwise they are acquired, as in Kafka.
+    let skipsGaps: Bool
 }
 
 /// The acquired records of one partition, or its error.
@@ -36,6 +38,8 @@ struct SharedRecords: Sendable {
 final class ShareRead {
     /// Of a larger batch only the acquired records are sent, unless it is compressed.
     private static let largestUnslicedBatch = 32 << 10
+    /// The shard decompresses no more of a batch to find its gaps. Those of a larger one are left to the client.
+    private static let maximumDecompressedBytes = 1 << 20
 
     private var order: ShareFetchOrder
     private let partitions: [SharePartition]
@@ -49,6 +53,7 @@ final class ShareRead {
     private var batches: [UInt8] = []
     /// Scattered retries and aborted transactions must not keep the shard busy for long.
     private var budget = 8 << 20
+    private lazy var scratch = CodecScratch()
 
     init(
         _ order: ShareFetchOrder, _ partitions: [SharePartition], failed: [SharedRecords],
@@ -130,13 +135,43 @@ final class ShareRead {
             }
             partition.lastBatch = (batch.bytes.count, Int(header.recordCount))
             guard batch.bytes.count <= order.bytes || acquisition.demand.isEmpty else { return .max }
-            records.acquire(own, into: &acquisition, now: now, rules)
+            let looksForGaps = order.skipsGaps && header.recordCount <= header.lastOffsetDelta
+            if looksForGaps, let present = offsetsOfRecords(in: batch) {
+                records.acquire(own, withRecordsAt: present, into: &acquisition, now: now, rules)
+            } else {
+                records.acquire(own, into: &acquisition, now: now, rules)
+            }
             let taken = acquisition.ranges.reversed().prefix { $0.offsets.upperBound > own.lowerBound }
             if let first = taken.last, let last = taken.first {
                 add(batch, (first.offsets.lowerBound..<last.offsets.upperBound).clamped(to: own), bytes.count)
             }
+            if looksForGaps, budget <= 0 { break }
         }
         return position > offsets.lowerBound ? position : .max
+    }
+
+    /// The runs of offsets at which a batch has records; nil if it is damaged or too large.
+    private func offsetsOfRecords(in batch: RecordBatchView) -> [Range<Int64>]? {
+        let header = batch.header
+        guard batch.isChecksumValid, let codec = header.attributes.compression else { return nil }
+        do {
+            let bytes = try scratch.decompress(batch.storedRecords, codec, limit: Self.maximumDecompressedBytes)
+            budget -= bytes.count
+            var records = RecordIterator(bytes, count: header.recordCount)
+            var runs: [Range<Int64>] = []
+            while let record = try records.next() {
+                let offset = header.offset(of: record)
+                guard runs.last?.upperBound ?? header.baseOffset <= offset, offset < header.nextOffset else {
+                    return nil
+                }
+                let first = runs.last?.upperBound == offset ? runs.removeLast().lowerBound : offset
+                runs.append(first..<offset + 1)
+            }
+            return runs
+        } catch {
+            budget -= Self.maximumDecompressedBytes
+            return nil
+        }
     }
 
     private func add(_ batch: RecordBatchView, _ taken: Range<Int64>, _ expectedBytes: Int) {

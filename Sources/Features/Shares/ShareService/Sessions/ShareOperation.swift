@@ -23,6 +23,7 @@ struct ShareRequest {
     var forgotten: [PartitionKey] = []
     /// nil for ShareAcknowledge.
     var fetch: (demand: Acquisition.Demand, bytes: Int, wait: Interval)?
+    var skipsGaps = false
 }
 
 /// Serves a `ShareRequest` on the shard of its connection. The acknowledgements go out first; then the shards are asked in turn until one has
@@ -72,7 +73,8 @@ final class ShareOperation {
         guard let fetch = request.fetch, !fetch.demand.isMet, !session.isClosed else { return operation.finishPart() }
         operation.order = ShareFetchOrder(
             id: manager.makeFetchID(), member: session.member, demand: fetch.demand, bytes: fetch.bytes,
-            hasNewPartitions: hasNewPartitions)
+            hasNewPartitions: hasNewPartitions, skipsGaps: request.skipsGaps)
+        session.fetchesUnderWay += 1
         operation.fetch(wait: fetch.wait, listsAll: request.epoch == 0)
     }
 
@@ -188,13 +190,31 @@ final class ShareOperation {
         for (shard, keys, isWaiting) in shards where isWaiting {
             manager.peers.call(shard, { $1($0.host.endWait(order.id, of: order.member.group, in: keys)) }, then: {})
         }
-        if session.isClosed { manager.sessions.close(session) }
         finishPart()
+    }
+
+    /// Takes back what the fetch has acquired, so that it does not count as delivered.
+    private func withdrawAcquisitions() {
+        for shard in shards {
+            for key in shard.keys {
+                guard let acquisition = rows[key]?.records.acquisition else { continue }
+                self[key].records = SharedRecords(key: key)
+                manager.peers.call(
+                    shard.index,
+                    { [group = session.member.group] in $1($0.host.withdraw(acquisition, of: group, in: key)) },
+                    then: {})
+            }
+        }
     }
 
     private func finishPart() {
         outstanding -= 1
         guard outstanding == 0 else { return }
+        if order != nil {
+            if FetchingClient(context).isAbandoned || session.isClosed { withdrawAcquisitions() }
+            session.fetchesUnderWay -= 1
+            if session.isClosed { manager.sessions.close(session) }
+        }
         respond(rows.values.sorted { $0.records.key.partition < $1.records.key.partition })
         context.session.finishBusy()
     }

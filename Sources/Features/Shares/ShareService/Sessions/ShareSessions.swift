@@ -31,6 +31,8 @@ final class ShareSession {
     /// Whether each is in `partitions`. The member may hold records of one that it has forgotten.
     fileprivate var known: [PartitionKey: Bool] = [:]
     fileprivate(set) var isClosed = false
+    /// How many of its fetches have no response yet.
+    var fetchesUnderWay = 0
 
     fileprivate init(_ member: ShareMember, owner: Principal) { (self.member, self.owner) = (member, owner) }
 
@@ -86,10 +88,14 @@ final class ShareSessions {
         return (session, hasNew)
     }
 
-    /// It may be called again, for a fetch that was under way.
+    /// Ends a session, and releases its records.
+    ///
+    /// A fetch that is under way may have acquired records that the member will never see. A release would count them as
+    /// delivered. So that fetch withdraws them first, and then calls this again.
     func close(_ session: ShareSession) {
         remove(session)
         session.isClosed = true
+        guard session.fetchesUnderWay == 0 else { return }
         for (shard, keys) in Dictionary(
             grouping: session.known.keys, by: { environment.topics[$0.topicID]?.route($0.partition)?.shard })
         {

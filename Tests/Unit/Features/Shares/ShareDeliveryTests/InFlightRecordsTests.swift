@@ -26,10 +26,17 @@ private struct Queue {
     }
 
     @discardableResult
-    mutating func acknowledge(_ type: AcknowledgeType, _ ranges: [Range<Int64>], by member: Name = "a") -> ErrorCode {
+    mutating func acknowledge(
+        _ type: AcknowledgeType, _ ranges: [Range<Int64>], by member: Name = "a", isUndelivered: Bool = false,
+        mayRepeat: Bool = false
+    ) -> ErrorCode {
         do {
-            let runs = try AcknowledgementRun.runs(
-                of: ranges.map { ($0.lowerBound, $0.upperBound - 1, [type.rawValue]) }, mayRenew: true)
+            let batches = ranges.map {
+                AcknowledgementRun.Batch(
+                    first: $0.lowerBound, last: $0.upperBound - 1, types: [type.rawValue], isUndelivered: isUndelivered)
+            }
+            var runs = try AcknowledgementRun.runs(of: batches, mayRenew: true)
+            if mayRepeat { runs = records.removingRepetitions(from: runs) }
             try records.acknowledge(runs, by: member, now: now, rules)
             return .none
         } catch {
@@ -77,6 +84,49 @@ struct InFlightRecordsTests {
         queue.acknowledge(.accept, [0..<5, 7..<8])
         #expect(
             [queue.acknowledge(.accept, [0..<5]), queue.acknowledge(.accept, [7..<8])] == [.none, .invalidRecordState])
+    }
+
+    @Test func aWithdrawalCostsNeitherADeliveryNorAPause() throws {
+        var queue = Queue()
+        queue.rules.retryBackoff = 1_000
+        for _ in 0...queue.rules.deliveryLimit {
+            #expect(queue.fetch() == [0..<100])
+            #expect(queue.records.ranges.map(\.deliveries) == [1])
+            #expect(queue.acknowledge(.release, [0..<100], by: "b", isUndelivered: true) == .invalidRecordState)
+            #expect(queue.acknowledge(.release, [0..<100], isUndelivered: true) == .none)
+            try queue.restart()
+        }
+    }
+
+    @Test func onlyWhatHasEndedARecordMayBeRepeated() {
+        var queue = Queue()
+        queue.fetch()
+        queue.acknowledge(.accept, [1..<2])
+        queue.acknowledge(.reject, [3..<4])
+        queue.acknowledge(.release, [4..<5])
+        #expect(queue.acknowledge(.accept, [1..<3], mayRepeat: true) == .none)
+        #expect(queue.acknowledge(.reject, [3..<4], mayRepeat: true) == .none)
+        #expect(queue.acknowledge(.renew, [1..<2], mayRepeat: true) == .invalidRecordState)
+        #expect(queue.acknowledge(.accept, [3..<4], mayRepeat: true) == .invalidRecordState)
+        #expect(queue.acknowledge(.accept, [4..<5], mayRepeat: true) == .invalidRecordState)
+        #expect(queue.acknowledge(.accept, [100..<101], mayRepeat: true) == .invalidRequest)
+        #expect(queue.records.ranges.map(\.offsets) == [0..<1, 3..<4, 4..<5, 5..<100])
+    }
+
+    @Test func theGapsOfABatchAreFinishedWithoutADelivery() {
+        var queue = Queue()
+        queue.fetch(atMost: 5, cutsBatches: true)
+        queue.acknowledge(.release, [0..<5])
+        for offset: Int64 in [3, 50, 51, 90] {
+            let demand = Acquisition.Demand(maxRecords: 1, batchSize: 0, cutsBatches: true)
+            var acquisition = queue.contenders.beginAcquisition(
+                by: "a", demand, of: queue.records, below: 100, now: 0, queue.rules)
+            queue.records.acquire(
+                0..<100, withRecordsAt: [3..<4, 50..<52, 90..<91], into: &acquisition, now: 0, queue.rules)
+            #expect(acquisition.ranges.map(\.offsets) == [offset..<offset + 1])
+            queue.acknowledge(.accept, [offset..<offset + 1])
+        }
+        #expect(queue.records.startOffset == 100)
     }
 
     @Test func onlyARenewedLockLasts() {
