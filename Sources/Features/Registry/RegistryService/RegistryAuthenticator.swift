@@ -25,20 +25,27 @@ final class RegistryAuthenticator {
     private let access: AccessManager
     private let logins: HTTPAuthenticator
     private let post: Post
+    private let isMetadataCurrent: () -> Bool
     private let needsTLS: Bool
     private let admitsAnonymous: Bool
 
     init(
         _ loop: EventLoop, _ configuration: BrokerConfiguration, _ service: RegistryServer, _ access: AccessManager,
-        _ logins: LoginManager, post: @escaping Post
+        _ logins: LoginManager, isMetadataCurrent: @escaping () -> Bool, post: @escaping Post
     ) {
         (self.service, self.access, self.post) = (service, access, post)
         self.logins = HTTPAuthenticator(loop, logins, access.audit, listener: "registry")
+        self.isMetadataCurrent = isMetadataCurrent
         admitsAnonymous = configuration.admitsAnonymous
         needsTLS = configuration.settings.value(of: "martlet.sasl.plain.without.tls") != .boolean(true)
     }
 
     func serve(_ operation: RegistryOperation, of caller: RegistryCaller, then: @escaping (RegistryResponse) -> Void) {
+        let isSecured = !admitsAnonymous || access.authorizer != nil
+        guard !isSecured || isMetadataCurrent() else {
+            let reason = "This broker has lost etcd, and cannot check logins and permissions: use another one."
+            return then(RegistryResponse(RegistryError(.storeFailed, reason)))
+        }
         logIn(caller) { [self] outcome in
             switch outcome {
             case .failure(let error): then(RegistryResponse(error))

@@ -17,6 +17,7 @@ package final class SchemaManager: ShardService {
         let http: RegistryHTTP?
     }
 
+    private unowned let shard: ShardContext
     private let validator: ProduceValidator
     /// nil on all other shards, and before the registry's first use.
     private var server: RegistryServer?
@@ -51,6 +52,7 @@ package final class SchemaManager: ShardService {
             shard.view, shard.partitions, shard.writer, shard.controllerChannel
         )
         (self.shared, access, self.peers) = (shared, shard.environment.access, peers)
+        self.shard = shard
         validator = ProduceValidator(loop: shard.loop, workers: shared.workers) { time, then in
             peers.call(0, { $0.registry.reader.catchUp(within: time, then: $1) }, then: then)
         }
@@ -68,9 +70,10 @@ package final class SchemaManager: ShardService {
             self.http = http
             http.publish(registry.reader.replay?.image)
         }
-        authenticator = RegistryAuthenticator(decisions.loop, configuration, registry, access, logins) { work in
-            post { work($0.access) }
-        }
+        authenticator = RegistryAuthenticator(
+            decisions.loop, configuration, registry, access, logins,
+            isMetadataCurrent: { [unowned shard] in shard.connections?.admits == true },
+            post: { work in post { work($0.access) } })
         http.open { operation, caller, respond in
             post { $0.authenticator?.serve(operation, of: caller, then: respond) }
         }

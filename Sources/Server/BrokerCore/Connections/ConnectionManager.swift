@@ -31,7 +31,8 @@ package final class ConnectionManager {
     private var accepted: UInt64 = 0
     /// The number of refused connections that wait to be closed. Used only on the first shard.
     private var delayedConnections = 0
-    private var admits = true
+    /// False while the other brokers go on without this one, so that its users and permissions may be out of date.
+    package private(set) var admits = true
 
     /// - Parameter server: gets the requests of all connections.
     init(
