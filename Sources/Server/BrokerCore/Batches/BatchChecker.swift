@@ -35,7 +35,7 @@ package final class BatchChecker {
     private let view: ClusterView
     private let topics: TopicTable
     private let logs: BrokerConfiguration.Logs
-    private let workers: BatchWorkers
+    package let workers: BatchWorkers
     private let scratch = CodecScratch()
     /// The users whose validation was too costly for the shard in the tick that began at that time.
     private var costly: (tick: MonotonicTime, users: Set<BatchWorkers.User>) = (.distantFuture, [])

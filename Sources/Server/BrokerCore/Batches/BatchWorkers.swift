@@ -4,26 +4,25 @@ import Metadata
 import Quotas
 import Runtime
 
-/// Runs the `BatchJob`s of one shard on worker threads. Users take turns, and pay for the time with their request quota.
+/// Runs the costly work on the records of one shard on worker threads: `BatchJob`s, and the encoding for the HTTP API.
+/// Users take turns, and pay for the time with their request quota.
 package final class BatchWorkers {
     /// Clients without a login are distinguished by their client ids.
-    struct User: Hashable {
+    package struct User: Hashable {
         private let principal: Principal
         private let clientID: Name?
 
-        init(_ principal: Principal, clientID: @autoclosure () -> String) {
+        package init(_ principal: Principal, clientID: @autoclosure () -> String) {
             self.principal = principal
             self.clientID = principal == .anonymous ? Name(clientID()) : nil
         }
     }
 
     private final class Entry {
-        /// nil once it has started or was abandoned.
-        var job: BatchJob?
-        let quota: ClientQuota?
-        var awaited: Awaited<BatchJob.Result?>?
-
-        init(_ job: BatchJob, _ quota: ClientQuota?) { (self.job, self.quota) = (job, quota) }
+        /// nil once the job has started or was abandoned.
+        var start: (() -> Void)?
+        /// nil once the caller has its result.
+        var cancel: (() -> Void)?
     }
 
     /// Two, so that one user's jobs never make another user's wait.
@@ -42,43 +41,67 @@ package final class BatchWorkers {
 
     /// Calls `then` once, later: with the result, or with nil if the time is up or the job is cancelled.
     ///
-    /// - Parameter quota: the client's quota of request time.
+    /// - Parameters:
+    ///   - job: returns its result, and the time that counts against the quota.
+    ///   - bytes: the memory that the job holds.
+    ///   - quota: the client's quota of request time.
     /// - Returns: a function that cancels the job.
+    package func run<Value: Sendable>(
+        _ job: @escaping @Sendable () -> (value: Value, time: Interval), bytes: Int, for user: User,
+        quota: ClientQuota?,
+        within time: Interval, then: @escaping (Value?) -> Void
+    ) -> () -> Void {
+        let entry = Entry()
+        loop.chargeMemory(bytes)
+        let awaited = Awaited<Value?>(
+            on: loop, within: time, else: { nil },
+            then: { [loop] result in
+                entry.start = nil
+                entry.cancel = nil
+                loop.chargeMemory(-bytes)
+                then(result)
+            })
+        entry.cancel = { awaited.finish(nil) }
+        entry.start = { [self] in
+            loop.run(patientlyOn: pool, job: job) { [self] result in
+                finishJob(of: user, time: result.time, quota: quota)
+                awaited.finish(result.value)
+                startJobs()
+            }
+        }
+        queue.add(entry, of: user)
+        startJobs()
+        return { entry.cancel?() }
+    }
+
     func run(
         _ job: BatchJob, for user: User, quota: ClientQuota?, within time: Interval,
         then: @escaping (BatchJob.Result?) -> Void
     ) -> () -> Void {
-        let (entry, bytes) = (Entry(job, quota), job.bytes)
-        loop.chargeMemory(bytes)
-        entry.awaited = Awaited(
-            on: loop, within: time, else: { nil },
-            then: { [loop] result in
-                (entry.job, entry.awaited) = (nil, nil)
-                loop.chargeMemory(-bytes)
-                then(result)
-            })
-        queue.add(entry, of: user)
-        startJobs()
-        return { entry.awaited?.finish(nil) }
+        let timedJob = { @Sendable in
+            let result = job.run()
+            return (value: result, time: result.cpuTime)
+        }
+        return run(timedJob, bytes: job.bytes, for: user, quota: quota, within: time, then: then)
     }
 
-    func cancelWaitingJobs() { for entry in queue.waitingJobs { entry.awaited?.finish(nil) } }
+    func cancelWaitingJobs() { for entry in queue.waitingJobs { entry.cancel?() } }
 
     private func startJobs() {
         while running < BatchWorkers.threadsPerShard, let (user, entry) = queue.next() {
-            guard let job = entry.job.take() else {
+            guard let start = entry.start.take() else {
                 queue.release(user)
                 continue
             }
             running += 1
-            loop.run(patientlyOn: pool, job: { job.run() }, then: { [self] in finish(entry, of: user, $0) })
+            start()
         }
     }
 
-    private func finish(_ entry: Entry, of user: User, _ result: BatchJob.Result) {
+    private func finishJob(of user: User, time: Interval, quota: ClientQuota?) {
         running -= 1
         // A connection pauses for a second at most, and a user may have many. So the user's next job waits.
-        let pauseMs = entry.quota.map { quotas.record(result.cpuTime.percentSeconds, of: $0) } ?? 0
+        let pauseMs = quota.map { quotas.record(time.percentSeconds, of: $0) } ?? 0
         if pauseMs > 0 {
             loop.schedule(after: .milliseconds(min(pauseMs, BatchWorkers.longestPauseMs))) { [self] in
                 queue.release(user)
@@ -87,7 +110,5 @@ package final class BatchWorkers {
         } else {
             queue.release(user)
         }
-        entry.awaited?.finish(result)
-        startJobs()
     }
 }

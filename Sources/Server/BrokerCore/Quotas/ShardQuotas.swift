@@ -54,6 +54,19 @@ package final class ShardQuotas {
         min(record(percentSeconds, of: quota), usage.window.sampleMs)
     }
 
+    /// Counts time in which another thread worked for a client.
+    ///
+    /// - Returns: the milliseconds until the client is within its quota of request time again.
+    @discardableResult
+    package func record(_ time: Interval, of user: Principal, clientID: String) -> Int64 {
+        guard let quota = requestQuota(of: user, clientID: clientID) else { return 0 }
+        return record(time.percentSeconds, of: quota)
+    }
+
+    package func requestQuota(of user: Principal, clientID: String) -> ClientQuota? {
+        table.quota(.request, user: user.name, clientID: Name(clientID))
+    }
+
     /// Counts a throttle time sent to a client.
     func throttled(_ key: QuotaKey, ms: Int64) { usage.throttled(key, ms: ms, now: now) }
 
