@@ -1,4 +1,5 @@
 """A client of the HTTP API that compares each response with openapi.json, and librdkafka as the other side."""
+import contextlib
 import copy
 import http.client
 import json
@@ -75,6 +76,12 @@ class Api:
 
     def request(self, method, target, body=None):
         """The response, with its body unread."""
+        with self.sent(method, target, body) as connection:
+            return connection.getresponse()
+
+    @contextlib.contextmanager
+    def sent(self, method, target, body=None):
+        """The connection of a request whose response has not been read."""
         connection = http.client.HTTPConnection("127.0.0.1", self.port, 120, (self.source, 0))
         connection.connect()
         if self.tls:
@@ -82,7 +89,7 @@ class Api:
         # The socket stays open until the response is closed, too.
         with connection.sock:
             connection.request(method, target, body, ({"Content-Type": "application/json"} if body else {}) | self.headers)
-            return connection.getresponse()
+            yield connection
 
     def call(self, method, path, body=None, /, **parameters):
         """The parameters go into the query or the body, as the method has it. The result is JSON, None or a `Stream`."""

@@ -13,12 +13,13 @@ import pytest
 
 import mirrors
 from clients import Background, wait_until
-from clusters import Cluster
+from clusters import Cluster, call
 from hostile import MIB, Memory
 from http_api import SETTINGS, Api, column, consume, places, problem, producer, records_of, refusal, send, values
 from notation import unsigned_varint
-from registries import Registry, avro, protobuf
-from test_cluster_etcd import stopped_etcd
+from registries import Registry, avro, json_schema, protobuf
+from secured import AUTHORIZER
+from test_cluster_etcd import Relay, stopped_etcd
 from test_durability import fill
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
@@ -112,6 +113,66 @@ def test_records_and_lists_are_served_while_etcd_is_away(cluster):
         assert refusal(api.create, "new") == 503
         assert places(api.produce("t", *to_each("x"))) == places(api.search("t"))
     wait_until(lambda: refusal(api.create, "new") != 503)
+
+
+def test_a_broker_that_alone_has_lost_etcd_does_not_serve_by_its_old_permissions(tmp_path):
+    cluster = Cluster(tmp_path, SETTINGS | AUTHORIZER | {"super.users": "User:ANONYMOUS"})
+    lonely = cluster.brokers[2]
+    with Relay(cluster.etcd, lonely) as relay, cluster:
+        api, registry = Api(lonely), Registry(lonely)
+        wait_until(lambda: not refusal(api.create, "t"))
+        cluster.call("cluster", "move", "t", "--to", "1,2")
+        registry.register("s", avro())
+        with api.follow("t") as stream:
+            relay.is_cut = True
+            assert stream.ending() == 503
+        assert refusal(api.get, "/session") == refusal(api.produce, "t", "x") == 503
+        assert registry.refusal("GET", "/subjects") == 50001
+        relay.is_cut = False
+        wait_until(lambda: not refusal(api.produce, "t", "x"))
+        assert registry.get("/subjects") == ["s"]
+
+
+def create_with_costly_schema(api, topic):
+    Registry(api.broker).register(f"{topic}-value", json_schema(allOf=[{"items": {"minimum": -number}} for number in range(20)]))
+    return api.create(topic)
+
+
+def test_a_write_that_is_encoded_in_many_steps_is_all_or_nothing_and_lets_others_pass(api):
+    api.produce(api.create("plain"), "x")
+
+    def writes_that_pass(count):
+        topic = create_with_costly_schema(api, f"costly-{count}")
+        records = [{"value": [number] + [0] * 2_000} for number in range(count)]
+        assert problem(api.produce, topic, *records, {"value": [-1]})["detail"].startswith(f"records[{count}]: ")
+        passed = 0
+        with api.sent("POST", f"/api/v1/topics/{topic}/records", json.dumps({"records": records})) as slow:
+            while not select.select([slow.sock], [], [], 0)[0]:
+                api.produce("plain", "x")
+                passed += 1
+            assert slow.getresponse().status == 200
+        assert values(api.read(topic)) == values(records)
+        return passed
+
+    # A faster machine needs more records.
+    assert any(writes_that_pass(count) > 10 for count in (20, 100, 500))
+
+
+@pytest.mark.parametrize("work", ["encoding", "decoding"])
+def test_work_with_schemas_counts_for_the_request_quota(api, work):
+    """The quota allows 50 ms in its window, far more than the shards need for one request."""
+    if work == "encoding":
+        create_with_costly_schema(api, "t")
+    else:
+        number = Registry(api.broker).register("t-value", json_schema())
+        value = struct.pack(">bi", 0, number) + json.dumps([[1]] * 100_000).encode()
+        send(producer(api.broker, **{"compression.type": "gzip"}), api.create("t"), [{"value": value}] * 20)
+    call(api.broker, "quota", "set", "--client-id", "martlet-console", "request_percentage=0.5")
+    if work == "encoding":
+        api.produce("t", {"value": [1] * 100_000})
+    else:
+        api.get("/topics/t/records")
+    wait_until(lambda: refusal(api.get, "/schemas") == 429, 5)
 
 
 def test_a_mirror_is_paused_and_resumed_and_its_topic_is_read_only(api, make_broker):

@@ -331,6 +331,21 @@ def test_sessions_searches_and_streams_end_with_what_allowed_them(api, admin, na
         assert refusal(caller.search, name, cursor=cursor) == stream.ending() == (403 if change == "right" else 401)
 
 
+def test_a_waiting_worker_gets_no_job_after_its_user_was_deleted(api, admin, name):
+    for kind in "topic", "group":
+        grant(admin, name, "read", name, type=kind)
+    path = f"/topics/{name}/jobs"
+    with api.basic(name).sent("POST", f"/api/v1{path}", json.dumps({"group": name, "waitMs": 20_000})) as waiting:
+        wait_until(lambda: admin.items("/groups", filter=name))
+        admin.delete(f"/users/{name}")
+        admin.produce(name, "job")
+        assert waiting.getresponse().status == 401
+    jobs = admin.post(path, group=name, waitMs=20_000)["records"]
+    assert column(jobs, "value", "deliveryCount") == [("job", 1)]
+    admin.post(f"/topics/{name}/acknowledgements", accept=column(jobs, "receipt"))
+    admin.delete(f"/groups/{name}")
+
+
 def test_an_oidc_token_brings_its_groups_and_no_others(api, admin, name):
     grant(admin, None, "read", name, principal=f"Group:{name}")
     for subject in ("carol", 'a:b,"é"', "\u0301x"):

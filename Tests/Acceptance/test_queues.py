@@ -1,6 +1,8 @@
 """Share groups where they meet other features. Jobs are numbers; tests that hold single jobs take them by HTTP."""
 import asyncio
 import json
+import signal
+import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -235,6 +237,35 @@ def test_a_dead_letter_waits_for_enough_replicas(cluster):
     assert set(numbers(queue.letters())) == {1}
 
 
+@nightly
+def test_a_fetch_whose_connection_closes_before_its_response_uses_up_no_delivery(cluster):
+    queue = queues.Queue(cluster, replicas=3)
+    queue.add([0, 1])
+    acknowledge(cluster.brokers[0], accept=take(cluster.brokers[0], 1))
+    leader = cluster.brokers[Api(cluster.brokers[0]).get("/topics/jobs")["partitions"][0]["leader"] - 1]
+    followers = [broker for broker in cluster.brokers if broker is not leader]
+
+    async def fetch_and_close():
+        connection = await group_protocol.Connection.open(leader)
+        topic = (await connection.call("Metadata", 12, topics=[{"name": "jobs"}]))["topics"][0]["topicId"]
+        fetch = connection.call(
+            "ShareFetch", 1, groupId="workers", memberId="gone", maxWaitMs=1_000, maxRecords=1, topics=[{"topicId": topic, "partitions": [{}]}])
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(fetch, 0.3)
+        connection.close()
+        await connection.writer.wait_closed()
+
+    # The response waits for a write of the group's state, and that for the followers.
+    for broker in followers:
+        broker.process.send_signal(signal.SIGSTOP)
+    try:
+        asyncio.run(fetch_and_close())
+    finally:
+        for broker in followers:
+            broker.process.send_signal(signal.SIGCONT)
+    assert column(take(leader, 1), "value", "deliveryCount") == [("1", 1)]
+
+
 # Commands
 
 def test_consume_and_describe(broker, queue):
@@ -362,6 +393,79 @@ def test_only_the_receipt_of_the_present_delivery_counts(broker, queue):
     assert refusal(acknowledge, broker, accept=earlier) == 409
     acknowledge(broker, accept=present)
     assert queue.describe()["lag"] == 0
+
+
+def test_an_acknowledgement_can_be_repeated_and_an_ended_lock_affects_no_other_job(broker, queue):
+    queue.add(range(4))
+    unfinished, accepted, released, held = take(broker, 4)
+    acknowledge(broker, accept=[accepted], release=[released])
+    acknowledge(broker, accept=[accepted])
+    failure = http_api.problem(acknowledge, broker, accept=[accepted, released, held])
+    assert (failure["status"], column(failure["records"], "receipt")) == (409, [released["receipt"]])
+    broker.restart_after_kill()
+    wait_until(lambda: queue.describe()["lag"] == 2)
+    acknowledge(broker, accept=[accepted, held])
+    assert refusal(acknowledge, broker, accept=[unfinished]) == 409
+
+
+def waiting_take(broker):
+    return Api(broker).sent("POST", "/api/v1/topics/jobs/jobs", json.dumps({"group": "workers", "limit": 100, "waitMs": 20_000}))
+
+
+def add_large_jobs(broker, count):
+    """They are small in the log, so that one fetch acquires all of them."""
+    http_api.send(http_api.producer(broker, **{"compression.type": "gzip"}), "jobs", [{"value": "x" * 900_000}] * count)
+
+
+def test_a_worker_that_has_gone_uses_up_no_delivery(broker, queue):
+    with waiting_take(broker):
+        wait_until(lambda: Api(broker).items("/groups"))
+    queue.add([0])
+    assert column(take(broker, 1), "deliveryCount") == [1]
+
+
+def test_jobs_that_do_not_fit_into_a_response_use_up_no_delivery(broker, queue):
+    add_large_jobs(broker, 22)
+    assert column(take(broker, 22), "offset", "deliveryCount") == first(range(22))
+
+
+@nightly
+def test_a_response_that_breaks_off_uses_up_no_delivery(broker, queue):
+    add_large_jobs(broker, 15)
+    with waiting_take(broker) as connection:
+        connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4_096)
+        assert connection.sock.recv(12) == b"HTTP/1.1 200"
+    assert column(take(broker, 15), "deliveryCount") == [1] * 15
+
+
+@nightly
+def test_a_throttled_worker_is_refused_and_uses_up_no_delivery(broker, queue):
+    queue.call("quota", "set", "--default-client-id", "consumer_byte_rate=1000")
+    queue.add(["x" * 100_000])
+    acknowledge(broker, accept=take(broker, 1))
+    queue.add([1])
+    assert refusal(offered, broker) == 429
+    assert state(queue)["inFlight"] == 0
+
+
+@nightly
+@pytest.mark.parametrize("codec, size", [("none", 1), ("gzip", 1), ("gzip", 600_000)])
+def test_offsets_that_compaction_removed_from_a_batch_are_no_jobs(broker, queue, codec, size):
+    """The broker does not look into the largest batch."""
+    queue.set("cleanup.policy=compact", "max.compaction.lag.ms=1000", topic="jobs")
+    writer = http_api.producer(broker, **{"compression.type": codec, "linger.ms": 1_000, "batch.size": 4 << 20, "message.max.bytes": 4 << 20})
+    replaced = [{"key": "a", "value": "old", "timestamp": 1}] * 5_000
+    http_api.send(writer, "jobs", replaced + [{"key": key, "value": "x" * size, "timestamp": 1} for key in "ab"])
+    # Its time begins a new segment.
+    queue.add([0], key="last")
+    wait_until(lambda: len(http_api.consume(broker, "jobs")) == 3)
+    for offset in range(5_000, 5_003):
+        jobs = take(broker, 1)
+        assert column(jobs, "offset", "deliveryCount") == [(offset, 1)] and state(queue)["inFlight"] == 1
+        acknowledge(broker, accept=jobs)
+    assert queue.describe()["lag"] == 0 and queue.letters() == []
+    metrics = Api(broker).request("GET", "/metrics").read().decode()
+    assert ("martlet_share_deliveries_total 3\n" in metrics) == (size == 1)
 
 
 @nightly

@@ -30,8 +30,9 @@ package final class ShareConsumeRun: ShareConsumerDelegate {
     }
 
     package func shareConsumer(_ consumer: ShareConsumer, received record: ConsumedRecord, _ receipt: ShareReceipt) {
-        guard !hasEnded, output.count < limit else { return }
-        if output.append(record, receipt.partition) { unwritten.append(receipt) } else { end(.success) }
+        guard output.count < limit else { return consumer.withdraw(receipt) }
+        unwritten.append(receipt)
+        if !output.append(record, receipt.partition) { end(.success) }
     }
 
     package func shareConsumer(_ consumer: ShareConsumer, finished partition: TopicPartition) {
@@ -49,10 +50,13 @@ package final class ShareConsumeRun: ShareConsumerDelegate {
         end(.failure)
     }
 
-    /// A record that is taken and not printed would use up one of its deliveries.
+    /// With Kafka, a record that is taken and not printed would use up one of its deliveries.
     private func askForMore() { consumer.demand = Int32(min(limit - output.count, 500)) }
 
     private func end(_ code: ExitCode) {
-        if !exchange(&hasEnded, with: true) { consumer.leave { self.session.finish(code) } }
+        guard !hasEnded else { return }
+        hasEnded = true
+        for receipt in unwritten { consumer.withdraw(receipt) }
+        consumer.leave { self.session.finish(code) }
     }
 }

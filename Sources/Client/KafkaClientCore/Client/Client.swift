@@ -35,6 +35,8 @@ public final class Client {
     private var observers: [(isNeeded: () -> Bool, handler: () -> Void)] = []
     /// Where coordinators were last found.
     var coordinators: [CoordinatorKey: Int32] = [:]
+    /// Until when each broker has throttled the connection on which `SessionlessTake` fetches.
+    var shareFetchesThrottledUntil: [Int32: MonotonicTime] = [:]
     /// Called when a connection's state changes. Requests are retried regardless, so this is only for display.
     public var onConnectionChange: ((ConnectionChange) -> Void)?
     /// Called for each `refused` error. Calls fail with it, but producers and consumers keep requesting metadata.

@@ -58,6 +58,12 @@ package final class ShareConsumer {
         scheduleStep()
     }
 
+    /// Gives back a record that the application has not got. Martlet does not count that delivery; Kafka does.
+    package func withdraw(_ receipt: ShareReceipt) {
+        sessions[receipt.node]?.withdraw(receipt)
+        scheduleStep()
+    }
+
     /// Waits for the acknowledgements so far. It fails if one has failed since the last call.
     package func flush(completion: @escaping (Result<Void, ClientError>) -> Void) {
         flushCount += 1
@@ -71,7 +77,7 @@ package final class ShareConsumer {
         }
     }
 
-    /// Sends the last acknowledgements, releases all other records, and leaves the group.
+    /// Sends the last acknowledgements, releases all other records, and leaves the group. Records that still arrive are withdrawn.
     package func leave(completion: @escaping () -> Void) {
         isLeaving = true
         let left = ResultCollector<Void>(count: sessions.count + 1) { _ in completion() }

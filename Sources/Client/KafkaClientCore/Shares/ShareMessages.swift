@@ -4,31 +4,58 @@ import KafkaProtocol
 import Records
 
 /// The acknowledgements of one request. A later one replaces an earlier one of the same record.
-package struct Acknowledgements {
-    private var byOffset: [PartitionKey: [Int64: (last: Int64, type: AcknowledgeType)]] = [:]
-    private(set) var hasRenewal = false
+struct Acknowledgements {
+    fileprivate struct Batch {
+        var offsets: ClosedRange<Int64>
+        let type: AcknowledgeType
+        var isUndelivered = false
+    }
 
-    package init() {}
+    private var byOffset: [PartitionKey: [Int64: Batch]] = [:]
+    private(set) var hasRenewal = false
+    /// Only ShareAcknowledge can express a withdrawal.
+    private(set) var hasWithdrawal = false
 
     var isEmpty: Bool { byOffset.isEmpty }
     var partitions: some Sequence<PartitionKey> { byOffset.keys }
 
-    package mutating func add(_ type: AcknowledgeType, _ offsets: ClosedRange<Int64>, in key: PartitionKey) {
-        byOffset[key, default: [:]][offsets.lowerBound] = (offsets.upperBound, type)
+    mutating func add(_ type: AcknowledgeType, _ offsets: ClosedRange<Int64>, in key: PartitionKey) {
+        byOffset[key, default: [:]][offsets.lowerBound] = Batch(offsets: offsets, type: type)
         if type == .renew { hasRenewal = true }
     }
 
-    fileprivate func batches(of key: PartitionKey) -> [(first: Int64, last: Int64, types: [Int8])] {
-        byOffset[key, default: [:]].sorted { $0.key < $1.key }.reduce(into: []) { batches, next in
-            if let previous = batches.last, previous.last == next.key &- 1,
-                previous.types[0] == next.value.type.rawValue
+    /// Gives back records that no application has got. Martlet does not count their delivery. Kafka sees a release.
+    mutating func withdraw(_ offsets: ClosedRange<Int64>, in key: PartitionKey) {
+        byOffset[key, default: [:]][offsets.lowerBound] = Batch(offsets: offsets, type: .release, isUndelivered: true)
+        hasWithdrawal = true
+    }
+
+    mutating func add(_ unused: UnusedOffsets, in key: PartitionKey) {
+        for offsets in unused.gaps { add(.gap, offsets, in: key) }
+        for offsets in unused.declined { withdraw(offsets, in: key) }
+    }
+
+    fileprivate func batches(of key: PartitionKey) -> [Batch] {
+        var batches: [Batch] = []
+        for (first, next) in byOffset[key, default: [:]].sorted(by: { $0.key < $1.key }) {
+            if let previous = batches.last, previous.offsets.upperBound == first &- 1, previous.type == next.type,
+                previous.isUndelivered == next.isUndelivered
             {
-                batches[batches.count - 1].last = next.value.last
+                batches[batches.count - 1].offsets = previous.offsets.lowerBound...next.offsets.upperBound
             } else {
-                batches.append((next.key, next.value.last, [next.value.type.rawValue]))
+                batches.append(next)
             }
         }
+        return batches
     }
+}
+
+/// The offsets of a partition that a fetch has acquired, and that no application gets.
+struct UnusedOffsets {
+    /// They have no record.
+    var gaps: [ClosedRange<Int64>] = []
+    /// The first record that was not wanted, and all offsets after it.
+    var declined: [ClosedRange<Int64>] = []
 }
 
 extension ShareFetchRequest {
@@ -38,6 +65,7 @@ extension ShareFetchRequest {
     ) {
         self.init()
         (groupId, memberId, minBytes, maxBytes, shareAcquireMode) = (group, member, 1, 4 << 20, 1)
+        skipsGaps = true
         topics = Dictionary(grouping: added.union(acknowledgements.partitions), by: \.topicID).map { id, keys in
             var topic = FetchTopic()
             topic.topicId = id
@@ -46,7 +74,9 @@ extension ShareFetchRequest {
                 row.partitionIndex = key.partition
                 row.acknowledgementBatches = acknowledgements.batches(of: key).map {
                     var batch = AcknowledgementBatch()
-                    (batch.firstOffset, batch.lastOffset, batch.acknowledgeTypes) = $0
+                    batch.firstOffset = $0.offsets.lowerBound
+                    batch.lastOffset = $0.offsets.upperBound
+                    batch.acknowledgeTypes = [$0.type.rawValue]
                     return batch
                 }
                 return row
@@ -75,7 +105,10 @@ extension ShareAcknowledgeRequest {
                 var (row, batch) = (AcknowledgePartition(), AcknowledgementBatch())
                 row.partitionIndex = key.partition
                 for fields in acknowledgements.batches(of: key) {
-                    (batch.firstOffset, batch.lastOffset, batch.acknowledgeTypes) = fields
+                    batch.firstOffset = fields.offsets.lowerBound
+                    batch.lastOffset = fields.offsets.upperBound
+                    batch.acknowledgeTypes = [fields.type.rawValue]
+                    batch.isUndelivered = fields.isUndelivered
                     row.acknowledgementBatches.append(batch)
                 }
                 topic.partitions.append(row)
@@ -110,20 +143,21 @@ extension ShareFetchResponse {
 extension ShareFetchResponse.PartitionData {
     /// Visits the acquired records with their delivery counts. The batches may have others too.
     ///
-    /// - Returns: the acquired offsets without a record, which have to be acknowledged as gaps.
+    /// - Parameter visit: returns false to decline this record and those after it.
+    /// - Returns: the offsets that the caller has to acknowledge itself.
     /// - Throws: the partition's error, or that a batch is damaged. Then the locks of the other records run out.
-    func forEachRecord(of partition: TopicPartition, _ scratch: CodecScratch, _ visit: (ConsumedRecord, Int16) -> Void)
-        throws(ClientError) -> [ClosedRange<Int64>]
+    func forEachRecord(of partition: TopicPartition, _ scratch: CodecScratch, _ visit: (ConsumedRecord, Int16) -> Bool)
+        throws(ClientError) -> UnusedOffsets
     {
         guard errorCode == 0 else { throw ClientError(errorCode, errorMessage, doing: "reading \(partition)") }
         var open = acquiredRecords.filter { 0 <= $0.firstOffset && $0.lastOffset < .max }.sorted {
             $0.firstOffset < $1.firstOffset
         }[...]
-        var gaps: [ClosedRange<Int64>] = []
+        var unused = UnusedOffsets()
         func pass(to offset: Int64) {
             while let range = open.first, range.firstOffset < offset || range.firstOffset > range.lastOffset {
                 if range.firstOffset <= range.lastOffset {
-                    gaps.append(range.firstOffset...min(range.lastOffset, offset - 1))
+                    unused.gaps.append(range.firstOffset...min(range.lastOffset, offset - 1))
                 }
                 if range.lastOffset < max(offset, range.firstOffset) {
                     open.removeFirst()
@@ -148,8 +182,13 @@ extension ShareFetchResponse.PartitionData {
                     {
                         pass(to: record.offset)
                         guard let range = open.first, range.firstOffset == record.offset else { continue }
+                        guard visit(record, range.deliveryCount) else {
+                            unused.declined = open.filter { $0.firstOffset <= $0.lastOffset }.map {
+                                $0.firstOffset...$0.lastOffset
+                            }
+                            return
+                        }
                         open[open.startIndex].firstOffset += 1
-                        visit(record, range.deliveryCount)
                     }
                     pass(to: batch.header.nextOffset)
                 }
@@ -158,7 +197,7 @@ extension ShareFetchResponse.PartitionData {
             throw ClientError(
                 .malformedResponse, "\(partition) cannot be read at offset \(open.first?.firstOffset ?? -1): \(error)")
         }
-        return gaps
+        return unused
     }
 }
 

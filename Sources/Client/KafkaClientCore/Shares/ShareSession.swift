@@ -31,6 +31,13 @@ final class ShareSession {
         return true
     }
 
+    func withdraw(_ receipt: ShareReceipt) {
+        let key = PartitionKey(topicID: receipt.topicID, partition: receipt.partition.partition)
+        guard receipt.session == number, held[key]?.contains(receipt.offset) == true else { return }
+        held[key]?.remove(receipt.offset)
+        unsent.withdraw(receipt.offset...receipt.offset, in: key)
+    }
+
     func whenFlushed(_ then: @escaping () -> Void) {
         if !unsent.isEmpty {
             waiters.unsent.append(then)
@@ -49,7 +56,7 @@ final class ShareSession {
         guard onClose != nil || !wanted.isEmpty || !unsent.isEmpty else { return }
         (isBusy, sent, waiters) = (true, exchange(&unsent, with: Acknowledgements()), ([], waiters.unsent))
         // The response to a fetch may wait for records.
-        if wanted.isEmpty || sent.hasRenewal || !waiters.sent.isEmpty {
+        if wanted.isEmpty || sent.hasRenewal || sent.hasWithdrawal || !waiters.sent.isEmpty {
             acknowledge(consumer)
         } else {
             fetch(wanted, consumer)
@@ -86,7 +93,9 @@ final class ShareSession {
             let rows = response.rows
             settle(
                 Dictionary(rows.map { ($0, ($1.acknowledgeErrorCode, $1.acknowledgeErrorMessage)) }) { $1 }, consumer)
-            for (key, row) in rows where !consumer.isLeaving { deliver(row, of: key, fetchedAt, consumer) }
+            for (key, row) in rows where !consumer.isLeaving || row.errorCode == 0 {
+                deliver(row, of: key, fetchedAt, consumer)
+            }
             finish(
                 pauses: rows.contains { $1.errorCode != 0 } && rows.allSatisfy { $1.acquiredRecords.isEmpty }, consumer)
         }
@@ -101,14 +110,16 @@ final class ShareSession {
         }
         defer { consumer.delegate?.shareConsumer(consumer, finished: partition) }
         do throws(ClientError) {
-            let gaps = try row.forEachRecord(of: partition, consumer.scratch) { record, count in
+            let unused = try row.forEachRecord(of: partition, consumer.scratch) { record, count in
+                guard !consumer.isLeaving else { return false }
                 held[key, default: []].insert(record.offset)
                 let receipt = ShareReceipt(
                     partition: partition, offset: record.offset, deliveryCount: count, fetchedAt: fetchedAt,
                     topicID: key.topicID, node: node, session: number)
                 consumer.delegate?.shareConsumer(consumer, received: record, receipt)
+                return true
             }
-            for gap in gaps { unsent.add(.gap, gap, in: key) }
+            unsent.add(unused, in: key)
         } catch {
             if error.code == .broker(.topicAuthorizationFailed) { return consumer.fail(error) }
             if ErrorCode(rawValue: row.errorCode).invalidatesMetadata {

@@ -64,6 +64,7 @@ public struct KafkaShareConsumer: Sendable {
 
 extension KafkaClient {
     /// Runs `body` with a member of a share group. At the end it sends its last acknowledgements, and releases all other records.
+    /// With Martlet, those that `body` has not taken do not count as delivered.
     ///
     /// - Parameters:
     ///   - group: its settings say where it begins, how long locks last, and where dead letters go.
@@ -87,8 +88,7 @@ extension KafkaClient {
             try await body(KafkaShareConsumer(driver: driver, queue: queue))
         } cleanUp: {
             do {
-                try await driver.finish(isUrgent: true) { driver, reply in driver.consumer.leave { reply(.success(())) }
-                }
+                try await driver.finish(isUrgent: true) { driver, reply in driver.leave { reply(.success(())) } }
             } catch {
                 configuration.onWarning("closing a share consumer: \(error)")
             }

@@ -28,6 +28,12 @@ final class ShareDriver: Driver, ShareConsumerDelegate {
         if failure != nil || !queue.withLock({ $0.isEmpty }) { wake() } else { consumer.demand = limit }
     }
 
+    /// Withdraws the records that no task has taken, and leaves the group.
+    func leave(completion: @escaping () -> Void) {
+        while let (_, receipt) = queue.withLock({ $0.popFirst() }) { consumer.withdraw(receipt) }
+        consumer.leave(completion: completion)
+    }
+
     func close() {
         queue.withLock { $0.removeAll() }
         client.close()

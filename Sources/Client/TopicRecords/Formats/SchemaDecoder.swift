@@ -116,6 +116,8 @@ package final class SchemaDecoder {
 }
 
 extension ConsumedRecord {
+    package var namesSchema: Bool { framed(.value) != nil || framed(.key) != nil }
+
     /// The key or the value, if it names a schema. Id 0 does not count: that is how a number in eight bytes begins.
     @inline(__always)
     package func framed(_ part: RecordPart) -> FramedPayload? {

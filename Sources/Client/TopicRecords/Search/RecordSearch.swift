@@ -61,8 +61,9 @@ package final class RecordSearch {
     private func visit(
         _ record: ConsumedRecord, _ partition: TopicPartition, _ accept: (ConsumedRecord, TopicPartition) -> Bool
     ) -> Bool {
-        // One response of compressed batches may take seconds.
-        let readsClock = coverage.records % 32 == 31 || record.size > 4_096 && coverage.records > 0
+        // One response of compressed batches may take seconds, and a schema can make a small record costly.
+        let mayBeCostly = record.size > 4_096 || record.namesSchema
+        let readsClock = coverage.records % 32 == 31 || mayBeCostly && coverage.records > 0
         if readsClock, MonotonicTime.current() > deadline { return false }
         let undecoded = filter.undecodedCount
         let isMatch = filter.matches(record, in: partition)

@@ -1,3 +1,4 @@
+import Admin
 import Authorization
 import BrokerCore
 import Bytes
@@ -14,6 +15,9 @@ import SASL
 /// shard 0. Every shard serves Impersonate.
 package final class ConsoleManager: ShardService {
     private typealias Worker = Mailbox<ConsoleWorker.Job>
+
+    /// A Kafka connection pauses for at most this long. A user who is further over its quota gets no costly work done.
+    private static let longestThrottleMs: Int64 = 1_000
 
     private unowned let shard: ShardContext
     private let peers: Peers<ConsoleManager>
@@ -59,7 +63,9 @@ package final class ConsoleManager: ShardService {
     func receive(_ request: APIRequest, _ responder: HTTPResponder) {
         admit(request) { [self] outcome in
             do {
-                let job = ConsoleWorker.Job(request: request, responder: responder, caller: try outcome.get())
+                let caller = try outcome.get()
+                if request.endpoint.kind.usesSchemas { try checkRequestQuota(of: caller) }
+                let job = ConsoleWorker.Job(request: request, responder: responder, caller: caller)
                 try worker(ConsoleWorker.Role(request.endpoint.kind)).post(job)
             } catch {
                 var response = Problem(error).response
@@ -72,11 +78,26 @@ package final class ConsoleManager: ShardService {
         }
     }
 
-    /// Checks the login, and the right to the records of the path. A stream repeats that while it lasts.
+    /// Does `checkAccess`, and adds the present schemas if the endpoint uses them.
     func admit(_ request: APIRequest, then: @escaping (Result<Caller, Problem>) -> Void) {
+        checkAccess(of: request) { [self] outcome in
+            guard request.endpoint.kind.usesSchemas, case .success(var caller) = outcome else { return then(outcome) }
+            shard.service(SchemaManager.self).view(for: caller.requester, caller.audited) {
+                caller.registry = $0
+                then(.success(caller))
+            }
+        }
+    }
+
+    /// Checks the login, and the permission for the records of the path. A request that waits or streams repeats that.
+    func checkAccess(of request: APIRequest, then: @escaping (Result<Caller, Problem>) -> Void) {
         let phase = shard.view.context.status.phase
         guard let authenticator, phase == .running else {
             return then(.failure(Problem(.serviceUnavailable, "the broker is \(phase.name)")))
+        }
+        // The others may have deleted the user, and they trust the connections that this broker makes in a user's name.
+        guard shard.connections?.admits == true else {
+            return then(.failure(Problem(.serviceUnavailable, "this broker has lost etcd: use another one")))
         }
         authenticator.identify(request, signer) { [self] outcome in
             switch outcome {
@@ -87,6 +108,33 @@ package final class ConsoleManager: ShardService {
                     authorize(request, identity, then: then)
                 }
             }
+        }
+    }
+
+    /// Counts the time in which a worker thread has worked for users against their quotas.
+    func charge(_ times: [Principal: Interval]) {
+        for (user, time) in times { shard.environment.quotas.record(time, of: user, clientID: ClientSummary.consoleID) }
+    }
+
+    /// Completes an encoding on the threads that check produced batches. Other users get their turns between its steps.
+    func complete(
+        _ encoding: RecordEncoding, until deadline: MonotonicTime,
+        then: @escaping (Result<RecordEncoding, Problem>) -> Void
+    ) {
+        let principal = encoding.caller.login.principal
+        let user = BatchWorkers.User(principal, clientID: encoding.caller.peer.hostText)
+        let quota = shard.environment.quotas.requestQuota(of: principal, clientID: ClientSummary.consoleID)
+        let timeLeft = max(deadline - shard.loop.now, .zero)
+        // The HTTP server counts the memory of the body.
+        _ = shard.batches.workers.run({ encoding.afterNextStep() }, bytes: 0, for: user, quota: quota, within: timeLeft)
+        {
+            [self] outcome in
+            guard let outcome else {
+                let reason = "the records take too long to encode, or a quota is used up; nothing was written"
+                return then(.failure(Problem(.tooManyRequests, reason)))
+            }
+            guard case .success(let advanced) = outcome, !advanced.isComplete else { return then(outcome) }
+            complete(advanced, until: deadline, then: then)
         }
     }
 
@@ -111,19 +159,23 @@ package final class ConsoleManager: ShardService {
         else {
             return then(.failure(Problem(.serviceUnavailable, "the metadata of the cluster cannot be changed now")))
         }
-        var caller = Caller(
+        let caller = Caller(
             identity: identity, peer: request.peer, signer: signer, image: image, endpoint: endpoint,
-            authorizer: access.authorizer, isEnforced: !access.isObserving)
+            authorizer: access.authorizer, isEnforced: !access.isObserving, checkedAt: shard.loop.now)
         let topic = Resource.topic(request.http.parameters["topic"] ?? "")
         do throws(Problem) {
             if let right = request.endpoint.kind.right { try caller.require(right, topic) { audit($0, of: caller) } }
         } catch {
             return then(.failure(error))
         }
-        guard request.endpoint.kind.usesSchemas else { return then(.success(caller)) }
-        shard.service(SchemaManager.self).view(for: caller.requester, caller.audited) {
-            caller.registry = $0
-            then(.success(caller))
+        then(.success(caller))
+    }
+
+    private func checkRequestQuota(of caller: Caller) throws(Problem) {
+        let throttleMs = shard.environment.quotas.record(
+            .zero, of: caller.login.principal, clientID: ClientSummary.consoleID)
+        if throttleMs > Self.longestThrottleMs {
+            throw Problem(.tooManyRequests, "the quota request_percentage is used up")
         }
     }
 

@@ -26,6 +26,20 @@ struct SharingTests {
             #expect(rest.map { "\($0.record.text) \($0.count)" }.sorted() == ["forget 2", "new 1"])
         }
     }
+
+    @Test func recordsThatNoTaskHasTakenDoNotCountAsDelivered() async throws {
+        try await FaultyProxy.run { test, _ in
+            try await test.client.admin.alterSettings(of: .group(test.name), ["share.auto.offset.reset": "earliest"])
+            try await test.write("a", "b", "c")
+            for expected in ["a", "b", "c"] {
+                try await test.client.withShareConsumer(group: test.name, topics: [test.name]) { consumer in
+                    let delivery = try await consumer.take(1)[0]
+                    #expect(delivery.record.text == expected && delivery.count == 1)
+                    delivery.accept()
+                }
+            }
+        }
+    }
 }
 
 extension KafkaShareConsumer {

@@ -10,7 +10,9 @@ import TopicRecords
 
 /// Share groups for languages without a share consumer, and redrives.
 enum QueueEndpoints {
-    private static let maximumJobs = 100
+    private typealias FailedReceipt = (token: String, error: ClientError)
+
+    fileprivate static let maximumJobs = 100
     private static let types: [(name: String, type: AcknowledgeType)] = [
         ("renew", .renew), ("release", .release), ("reject", .reject), ("accept", .accept),
     ]
@@ -33,61 +35,45 @@ enum QueueEndpoints {
         let limit = try parameters.integer("limit", in: 1...Int32(maximumJobs)) ?? 1
         let end = try call.worker.loop.now + .milliseconds(parameters.integer("waitMs", in: 0...20_000) ?? 1_000)
         let member = SessionlessMember(client: call.client, group: group)
-        // The locks of what does not fit run out.
-        var page = RecordPage(limit: maximumJobs, bytes: 16 << 20)
-        func job(_ record: ConsumedRecord, _ key: PartitionKey, _ count: Int16) -> [UInt8] {
-            let receipt = Receipt(holder: .init(group: group, member: member.id, partition: key), offset: record.offset)
-                .token(call)
-            return query.json(record, TopicPartition(topic: topic, partition: key.partition)).dropLast()
-                + ",\"deliveryCount\":\(count),\"receipt\":\"\(receipt)\"}".utf8
+        let response = JobsResponse(to: call, query: query, group: group, member: member.id)
+        let take = SessionlessTake(by: member, for: response, limit: limit, until: end) { error in
+            call.end(isReusable: error == nil && !response.isServerError)
         }
-        let respond = call.then { (lockMs: Int32) in
-            call.respond(HTTPResponse(records: page.records, JSON(members: ["lockMs": .integer(lockMs)])))
-        }
-        findLeaders(call) {
-            member.take(
-                limit, of: topic, until: end, visit: { record, key, count in page.append(job(record, key, count)) },
-                completion: respond)
-        }
+        findLeaders(call) { take.start(topic: topic) }
     }
 
     private static func acknowledge(_ call: APICall, _ parameters: Parameters) throws {
-        var parts: [Receipt.Holder: (acknowledgements: Acknowledgements, tokens: [String])] = [:]
-        var seen: Set<String> = []
+        var byHolder: [Receipt.Holder: [Int64: (type: AcknowledgeType, token: String)]] = [:]
         for (name, type) in types {
             for token in try parameters.list(name, of: "receipts", atMost: maximumJobs, \.stringValue) ?? [] {
-                guard let receipt = Receipt(token, call), seen.insert(token).inserted else {
+                guard let receipt = Receipt(token, call), byHolder[receipt.holder]?[receipt.offset] == nil else {
                     throw Problem(.badRequest, "a receipt is not valid, or is given twice; nothing was acknowledged")
                 }
-                parts[receipt.holder, default: (Acknowledgements(), [])].acknowledgements.add(
-                    type, receipt.offset...receipt.offset, in: receipt.holder.partition)
-                parts[receipt.holder]?.tokens.append(token)
+                byHolder[receipt.holder, default: [:]][receipt.offset] = (type, token)
             }
         }
         findLeaders(call) {
-            let outcomes = ResultCollector<ClientError?>(count: parts.count) { errors in
-                let failed = zip(parts.values, errors).compactMap { part, error in
-                    error.map { (tokens: part.tokens, error: $0) }
-                }
-                guard let first = failed.first?.error else { return call.respond(.noContent) }
-                let isLost = [.broker(.invalidRecordState), .broker(.invalidRequest)].contains(first.code)
-                var problem =
-                    isLost
-                    ? Problem(.conflict, "the lock has ended: \(first)", code: .invalidRecordState) : Problem(first)
-                problem.records = .array(
-                    failed.flatMap { part in
-                        part.tokens.map {
-                            JSON(members: ["receipt": .string($0), "error": .string(part.error.message)])
-                        }
-                    })
-                call.fail(problem)
+            let failures = ResultCollector<[FailedReceipt]>(count: byHolder.count) {
+                respond(to: call, failed: Array($0.joined()))
             }
-            for (place, (holder, part)) in parts.enumerated() {
-                SessionlessMember(client: call.client, group: holder.group, id: holder.member).acknowledge(
-                    part.acknowledgements, in: holder.partition
-                ) { outcomes.put($0, at: place) }
+            for (index, (holder, jobs)) in byHolder.enumerated() {
+                let member = SessionlessMember(client: call.client, group: holder.group, id: holder.member)
+                member.acknowledge(jobs.mapValues(\.type), in: holder.partition) { errors in
+                    let failed = jobs.compactMap { offset, job in errors[offset].map { (token: job.token, error: $0) } }
+                    failures.put(failed, at: index)
+                }
             }
         }
+    }
+
+    private static func respond(to call: APICall, failed: [FailedReceipt]) {
+        guard let first = failed.first else { return call.respond(.noContent) }
+        var problem = Problem(.conflict, "the lock has ended: \(first.error)", code: .invalidRecordState)
+        // A worker does not repeat a request after 409, so any other error takes precedence.
+        if let other = failed.first(where: { !$0.error.isAboutEndedLock }) { problem = Problem(other.error) }
+        problem.records = .array(
+            failed.map { JSON(members: ["receipt": .string($0.token), "error": .string($0.error.message)]) })
+        call.fail(problem)
     }
 
     private static func findLeaders(_ call: APICall, then: @escaping () -> Void) {
@@ -144,6 +130,59 @@ enum QueueEndpoints {
             }
         }
         Redrive.open(call["group"], options, client: call.client, completion: opened)
+    }
+}
+
+/// The response to a worker that takes jobs.
+private final class JobsResponse: SessionlessReceiver {
+    private(set) var isServerError = false
+    private let call: APICall
+    private let query: RecordQuery
+    private let group: String
+    private let member: String
+    private var page = RecordPage(limit: QueueEndpoints.maximumJobs, bytes: 16 << 20)
+
+    init(to call: APICall, query: RecordQuery, group: String, member: String) {
+        self.call = call
+        self.query = query
+        self.group = group
+        self.member = member
+    }
+
+    func add(_ record: ConsumedRecord, of partition: PartitionKey, deliveryCount: Int16) -> Bool {
+        page.append(json(record, of: partition, deliveryCount: deliveryCount))
+    }
+
+    func checkWorker(completion: @escaping (Bool) -> Void) {
+        call.checkAccess { [self] problem in
+            if problem == nil, call.isAwaited { return completion(true) }
+            let refusal = problem ?? Problem(.badRequest, "the client has closed its side of the connection")
+            send(refusal.response) { _ in completion(false) }
+        }
+    }
+
+    func respond(with result: Result<Int32, ClientError>, completion: @escaping (Bool) -> Void) {
+        switch result {
+        case .failure(let error): send(Problem(error).response, completion: completion)
+        case .success(let lockMs):
+            let response = HTTPResponse(records: page.records, JSON(members: ["lockMs": .integer(lockMs)]))
+            send(response, completion: completion)
+        }
+    }
+
+    private func send(_ response: HTTPResponse, completion: @escaping (Bool) -> Void) {
+        isServerError = response.status.rawValue >= 500
+        // A client that reads slowly must not hold a second copy.
+        page = RecordPage(limit: 0, bytes: 0)
+        call.respond(response, completion: completion)
+    }
+
+    private func json(_ record: ConsumedRecord, of key: PartitionKey, deliveryCount: Int16) -> [UInt8] {
+        let receipt = Receipt(holder: .init(group: group, member: member, partition: key), offset: record.offset)
+        var text = query.json(record, TopicPartition(topic: call["topic"], partition: key.partition))
+        text.removeLast()
+        text += ",\"deliveryCount\":\(deliveryCount),\"receipt\":\"\(receipt.token(call))\"}".utf8
+        return text
     }
 }
 

@@ -7,16 +7,14 @@ import KafkaClientCore
 import MartletCollections
 import Metadata
 import Records
-import RegistryProtocol
-import RegistryService
-import SchemaRegistry
+import Runtime
 import TextFormats
 import TopicRecords
 
 enum RecordEndpoints {
     /// A page ends with the record that exceeds this.
     private static let pageBytes = 2 << 20
-    private static let maximumProduced = 10_000
+    private static let encodingTimeout = Interval.seconds(20)
 
     static var all: [Endpoint] {
         let start = ["partition", "offset", "time", "isolation"]
@@ -37,17 +35,30 @@ enum RecordEndpoints {
     private static func produce(_ call: APICall, _: Parameters) {
         let topic = call["topic"]
         withProducer(for: topic, call) { producer in
-            producer.send(all: try records(for: topic, call)) { outcomes in
-                var text = Array("{\"records\":".utf8)
-                text.appendJSON(outcomes)
-                text += "}\n".utf8
-                for case .failure(let error) in outcomes {
-                    var problem = Problem(error)
-                    problem.records = try? JSON(text)["records"]
-                    return call.fail(problem)
+            let encoding = RecordEncoding(of: call, topic: topic)
+            let deadline = call.worker.loop.now + encodingTimeout
+            let encoded = call.worker.loop.expect { (outcome: Result<RecordEncoding, Problem>) in
+                call.withCurrentAccess {
+                    let complete = try outcome.get()
+                    call.user.encoders = complete.encoders
+                    send(complete.records, by: producer, for: call)
                 }
-                call.respond(HTTPResponse(protected: .bytes(text), type: "application/json"))
             }
+            call.worker.manager { $0.complete(encoding, until: deadline, then: encoded) }
+        }
+    }
+
+    private static func send(_ records: [ProducerRecord], by producer: Producer, for call: APICall) {
+        producer.send(all: records) { outcomes in
+            var text = Array("{\"records\":".utf8)
+            text.appendJSON(outcomes)
+            text += "}\n".utf8
+            for case .failure(let error) in outcomes {
+                var problem = Problem(error)
+                problem.records = try? JSON(text)["records"]
+                return call.fail(problem)
+            }
+            call.respond(HTTPResponse(protected: .bytes(text), type: "application/json"))
         }
     }
 
@@ -78,31 +89,6 @@ enum RecordEndpoints {
         { refusal in call.worker.manager { [caller = call.caller] in $0.audit(refusal, of: caller) } }
     }
 
-    private static func records(for topic: String, _ call: APICall) throws -> [ProducerRecord] {
-        var parser = RecordParser(topic: topic, input: .json)
-        parser.adviceOnUnknownMember = ""
-        let registry = try call.caller.availableSchemas()
-        for part in [RecordPart.key, .value] where call.caller.registry?.isEmpty == false {
-            parser.encoders[part] = try call.user.encoder(for: part, of: topic, registry)
-        }
-        let partitionCount = call.client.metadata.topics[topic]?.partitions.count ?? 0
-        var place: Int?
-        do {
-            let body = try Parameters(parser.parse(call.request.http.body), known: call.request.endpoint.parameters)
-            let records = try body.list("records", of: "records", atMost: maximumProduced) { json in
-                place = (place ?? -1) + 1
-                let record = try parser.record(json: json)
-                guard let partition = record.partition, partition >= partitionCount else { return record }
-                throw Problem(.badRequest, "topic \(topic) has no partition \(partition); nothing was written")
-            }
-            return try records ?? body.missing("records")
-        } catch let error as LineError {
-            throw Problem(
-                .badRequest,
-                "\(place.map { "records[\($0)]" } ?? "the body is not JSON"): \(error); nothing was written")
-        }
-    }
-
     private static func read(_ call: APICall, _ parameters: Parameters) throws {
         let query = try RecordQuery(call, parameters)
         let order = try parameters.choice("order", RecordMerge.Order.allCases.map { ($0.rawValue, $0) }) ?? .oldest
@@ -112,7 +98,7 @@ enum RecordEndpoints {
         }
     }
 
-    /// The merge knows only the stored sizes. If the JSON turns out much larger, the page is read again with fewer records.
+    /// The merge knows only the stored sizes. If the JSON turns out much larger, or slow to make, the page is read again with fewer records.
     private static func read(
         _ selection: RecordSelection, _ order: RecordMerge.Order, limit: Int, _ query: RecordQuery, _ call: APICall
     ) {

@@ -1,17 +1,38 @@
-/// Records as JSON, up to a number and a size.
+import Runtime
+
+/// Records as JSON, up to a number, a size, and a time that it takes to make them.
 struct RecordPage {
     private(set) var records: [[UInt8]] = []
     private let limit: Int
     private var bytesLeft: Int
+    private var time = DecodingTime()
 
     init(limit: Int, bytes: Int) { (self.limit, bytesLeft) = (limit, bytes) }
 
     /// Returns false, without making the record, if the page is full.
     @discardableResult
     mutating func append(_ record: @autoclosure () -> [UInt8]) -> Bool {
-        guard records.count < limit, bytesLeft > 0 else { return false }
-        records.append(record())
+        guard records.count < limit, bytesLeft > 0, !time.isUsedUp else { return false }
+        records.append(time.measure(record))
         bytesLeft -= records[records.count - 1].count
         return true
+    }
+}
+
+/// Limits how long one request decodes records before its thread serves others. A schema can make a small record costly.
+struct DecodingTime {
+    private static let limit = Interval.milliseconds(200)
+    /// No record counts for more, so that a single pause of the thread does not shorten a page.
+    private static let limitPerRecord = Interval.milliseconds(50)
+
+    private var used = Interval.zero
+
+    var isUsedUp: Bool { used >= Self.limit }
+
+    mutating func measure<Value>(_ decodeRecord: () -> Value) -> Value {
+        let start = MonotonicTime.current()
+        let value = decodeRecord()
+        used = used + min(MonotonicTime.current() - start, Self.limitPerRecord)
+        return value
     }
 }

@@ -31,6 +31,7 @@ final class RecordStream {
     /// Offsets that the earlier readers found deleted, less those that the client was told of.
     private var deletedCount: Int64 = 0
     private var comparedBytes = 0
+    private var decodingTime = DecodingTime()
     private var awaitedSchemas: Set<SchemaIdentifier> = []
     private var awaitsSchema = false
     private var awaitsClient = false
@@ -103,13 +104,15 @@ final class RecordStream {
     private var topicDeleted: Problem { Problem(ClientError.topicDeleted(position.topic)) }
 
     private func visit(_ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {
-        guard comparedBytes < Self.bytesBetweenEvents else {
+        guard comparedBytes < Self.bytesBetweenEvents, !decodingTime.isUsedUp else {
             loop.perform(send)
             return false
         }
         comparedBytes += record.size
-        guard query.filter.matches(record, in: partition) else { return !awaitsSchema }
-        let text = query.json(record, partition)
+        let text = decodingTime.measure { [query] in
+            query.filter.matches(record, in: partition) ? query.json(record, partition) : nil
+        }
+        guard let text else { return !awaitsSchema }
         if page.records.isEmpty { loop.perform(send) }
         return !awaitsSchema && page.append(text)
     }
@@ -146,6 +149,7 @@ final class RecordStream {
             body.whenDrained { drained(()) }
         case .accepted:
             (page, deletedCount, comparedBytes) = (Self.emptyPage, deletedCount - deleted, 0)
+            decodingTime = DecodingTime()
             guard reader == nil, !awaitsSchema else { return }
             reader = RangeReader(
                 position.ranges, client: call.client, isolationLevel: query.isolationLevel, fetchBytes: 128 << 10,

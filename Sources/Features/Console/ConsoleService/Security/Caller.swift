@@ -19,6 +19,7 @@ struct Caller: Sendable {
     let endpoint: BrokerEndpoint
     let authorizer: Authorizer?
     let isEnforced: Bool
+    let checkedAt: MonotonicTime
     /// Only for the endpoints that use schemas.
     var registry: RegistryView?
 

@@ -1,16 +1,18 @@
 import BrokerCore
 import HTTPServer
 import KafkaConnections
+import Metadata
 import Runtime
 
 /// A thread that serves requests of the API, as a Kafka client of their users.
 final class ConsoleWorker {
-    /// The names of the threads. Reading has its own, with a lower priority, so that a search delays nothing else.
+    /// The names of the threads. Reading has its own, with a lower priority, so that a search or a
+    /// comparison of schemas delays no write.
     enum Role: String {
         case general = "console"
         case reading = "console-read"
 
-        init(_ kind: Endpoint.Kind) { self = [.read, .stream, .take].contains(kind) ? .reading : .general }
+        init(_ kind: Endpoint.Kind) { self = [.read, .stream, .take, .schemas].contains(kind) ? .reading : .general }
     }
 
     struct Job: Sendable {
@@ -19,6 +21,8 @@ final class ConsoleWorker {
         let caller: Caller
     }
 
+    private static let reportDelay = Interval.milliseconds(10)
+
     let loop: EventLoop
     let context: BrokerContext
     let manager: Peers<ConsoleManager>.Sender
@@ -26,6 +30,8 @@ final class ConsoleWorker {
     let sockets: SocketClientLoop
     private let connectionLimit: Int
     private var pools: [Endpoint.Kind: ClientPool] = [:]
+    /// The time by user that shard 0 has not been told of.
+    private var unreportedTimes: [Principal: Interval] = [:]
 
     static func start(
         _ role: Role, _ context: BrokerContext, connectionLimit: Int, manager: @escaping Peers<ConsoleManager>.Sender
@@ -48,6 +54,20 @@ final class ConsoleWorker {
         sockets = SocketClientLoop(loop, context)
         loop.repeat(every: .seconds(1)) { [self] in for pool in pools.values { pool.expire() } }
         loop.repeat(every: .seconds(10), loop.releaseInputBuffers)
+    }
+
+    /// Does `work` now, and counts its time against the user's quota of request time.
+    func charging(_ user: Principal, for work: () -> Void) {
+        let start = MonotonicTime.current()
+        work()
+        let time = MonotonicTime.current() - start
+        if unreportedTimes.isEmpty {
+            loop.schedule(after: Self.reportDelay) { [self] in
+                manager { [unreportedTimes] in $0.charge(unreportedTimes) }
+                unreportedTimes = [:]
+            }
+        }
+        unreportedTimes[user] = unreportedTimes[user, default: .zero] + time
     }
 
     private func serve(_ job: Job) {

@@ -4,12 +4,7 @@ import Bytes
 import KafkaClientCore
 import KafkaConnections
 import Records
-import RegistryProtocol
 import Runtime
-import SchemaClient
-import SchemaRegistry
-import TextFormats
-import TopicRecords
 
 /// A Kafka client that all brokers take for one user at one address.
 final class UserClient {
@@ -20,7 +15,8 @@ final class UserClient {
     private var producer: Producer?
     /// The topics that `producer` has sequence numbers for.
     private var writtenTopics: [String: UUID] = [:]
-    private var encoders: [RecordPart: (schema: RegisteredSchema, encoder: SchemaEncoder)] = [:]
+    /// Those of the last write.
+    var encoders: RecordEncoding.Encoders = [:]
 
     init(for caller: Caller, _ worker: ConsoleWorker) {
         let loop = UserClientLoop(for: caller, worker)
@@ -45,18 +41,6 @@ final class UserClient {
         let made = Producer(client: client, configuration: configuration)
         producer = made
         return made
-    }
-
-    /// For the latest schema of a topic's keys or values; nil if there is none.
-    func encoder(for part: RecordPart, of topic: String, _ registry: RegistryClient) throws -> SchemaEncoder? {
-        let latest: RegisteredSchema
-        do {
-            latest = try registry.schema(part.subject(ofTopic: topic), "latest")
-        } catch let failure as SchemaFailure where failure.code == .subjectNotFound {
-            return nil
-        }
-        if encoders[part]?.schema.json != latest.json { encoders[part] = (latest, try SchemaEncoder(latest, registry)) }
-        return encoders[part]?.encoder
     }
 
     func close() {

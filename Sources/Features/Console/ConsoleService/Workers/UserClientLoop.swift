@@ -42,12 +42,12 @@ final class UserClientLoop: ClientLoop {
             let token = signer.sign(
                 UserClaims(login: login, peer: peer).encoded, for: .impersonation,
                 until: wallClockMs + Self.tokenLifetimeMs)
-            let link = UserLink(token: token, handler)
+            let link = UserLink(of: login.principal, token: token, on: worker, handler: handler)
             link.base = worker.sockets.connect(
                 to: endpoint, timeout: timeout, maximumFrameSize: maximumFrameSize, handler: link)
             return link
         }
-        let link = UserLink(token: nil, handler)
+        let link = UserLink(of: login.principal, token: nil, on: worker, handler: handler)
         do {
             let (near, far) = try ConnectionHandoff.pair(peer: peer)
             var options = ConnectionOptions()
@@ -72,8 +72,15 @@ private final class UserLink: ClientLink, ClientLinkHandler {
     /// nil once the connection is the user's.
     private var token: String?
     private weak var handler: (any ClientLinkHandler)?
+    private let user: Principal
+    private let worker: ConsoleWorker
 
-    init(token: String?, _ handler: any ClientLinkHandler) { (self.token, self.handler) = (token, handler) }
+    init(of user: Principal, token: String?, on worker: ConsoleWorker, handler: any ClientLinkHandler) {
+        self.user = user
+        self.token = token
+        self.worker = worker
+        self.handler = handler
+    }
 
     func send(_ frames: [Slice]) {
         precondition(token == nil, "no request of a user is sent with the broker's rights")
@@ -97,7 +104,10 @@ private final class UserLink: ClientLink, ClientLinkHandler {
     }
 
     func linkReceived(_ frame: UnsafeMutableRawBufferPointer) {
-        guard token != nil else { return handler?.linkReceived(frame) ?? () }
+        guard token != nil else {
+            // The records of a response are decompressed, decoded and compared within this call.
+            return worker.charging(user) { handler?.linkReceived(frame) }
+        }
         var cursor = ByteCursor(UnsafeRawBufferPointer(frame))
         guard (try? ResponseHeader(from: &cursor, headerVersion: 1))?.correlationId == 0,
             (try? ImpersonateResponse(from: &cursor, version: 0))?.isAccepted == true

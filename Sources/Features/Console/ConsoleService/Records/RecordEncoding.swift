@@ -1,0 +1,118 @@
+import HTTPServer
+import KafkaClientCore
+import RegistryProtocol
+import RegistryService
+import Runtime
+import SchemaClient
+import SchemaRegistry
+import TextFormats
+import TopicRecords
+
+/// Turns the body of a write into records, by the latest schemas of their topic. It works in steps, on any thread.
+struct RecordEncoding: Sendable {
+    /// Each encoder is kept with the registry's description of its schema, so that the next write can use it again.
+    typealias Encoders = [RecordPart: (schema: JSON, encoder: SchemaEncoder)]
+
+    private static let maximumRecords = 10_000
+    /// A step ends with the record during which this time has passed.
+    private static let stepDuration = Interval.milliseconds(50)
+
+    let caller: Caller
+    private(set) var encoders: Encoders
+    private(set) var records: [ProducerRecord] = []
+    private let request: APIRequest
+    private let topic: String
+    private let partitionCount: Int
+    /// The records for later steps; nil before the first. They wait as text, since parsed JSON is many times as large.
+    private var remaining: ArraySlice<[UInt8]>?
+
+    /// The client of the call has to know the topic.
+    init(of call: APICall, topic: String) {
+        caller = call.caller
+        encoders = call.user.encoders
+        request = call.request
+        self.topic = topic
+        partitionCount = call.client.metadata.topics[topic]?.partitions.count ?? 0
+    }
+
+    var isComplete: Bool { remaining?.isEmpty == true }
+
+    /// Returns the encoding one step further, and the time of that step. It is elapsed time, since another process
+    /// converts Protobuf.
+    func afterNextStep() -> (value: Result<RecordEncoding, Problem>, time: Interval) {
+        let start = MonotonicTime.current()
+        let outcome = Result {
+            var next = self
+            if remaining == nil {
+                try next.updateEncoders()
+                try next.encodeBody()
+            } else {
+                try next.encodeRemaining()
+            }
+            return next
+        }
+        return (outcome.mapError { Problem($0) }, MonotonicTime.current() - start)
+    }
+
+    private func makeParser() -> RecordParser {
+        var parser = RecordParser(topic: topic, input: .json, encoders: encoders.mapValues(\.encoder))
+        parser.adviceOnUnknownMember = ""
+        return parser
+    }
+
+    private mutating func updateEncoders() throws {
+        let registry = try caller.availableSchemas()
+        guard caller.registry?.isEmpty == false else { return encoders.removeAll() }
+        for part in [RecordPart.key, .value] {
+            let latest: RegisteredSchema
+            do {
+                latest = try registry.schema(part.subject(ofTopic: topic), "latest")
+            } catch let failure as SchemaFailure where failure.code == .subjectNotFound {
+                encoders[part] = nil
+                continue
+            }
+            if encoders[part]?.schema != latest.json {
+                encoders[part] = (latest.json, try SchemaEncoder(latest, registry))
+            }
+        }
+    }
+
+    private mutating func encodeBody() throws {
+        let parser = makeParser()
+        let body: Parameters
+        do {
+            body = try Parameters(parser.parse(request.http.body), known: request.endpoint.parameters)
+        } catch let error as LineError {
+            throw Problem(.badRequest, "the body is not JSON: \(error); nothing was written")
+        }
+        let given: [JSON] =
+            try body.list("records", of: "records", atMost: Self.maximumRecords) { $0 } ?? body.missing("records")
+        let end = MonotonicTime.current() + Self.stepDuration
+        for json in given {
+            try append { try parser.record(json: json) }
+            if MonotonicTime.current() >= end { break }
+        }
+        remaining = ArraySlice(given.dropFirst(records.count).map(\.serialized))
+    }
+
+    private mutating func encodeRemaining() throws {
+        let parser = makeParser()
+        let end = MonotonicTime.current() + Self.stepDuration
+        while let text = remaining?.popFirst() {
+            try append { try parser.record(text) }
+            if MonotonicTime.current() >= end { break }
+        }
+    }
+
+    private mutating func append(_ encode: () throws -> ProducerRecord) throws {
+        do {
+            let record = try encode()
+            if let partition = record.partition, partition >= partitionCount {
+                throw Problem(.badRequest, "topic \(topic) has no partition \(partition); nothing was written")
+            }
+            records.append(record)
+        } catch let error as LineError {
+            throw Problem(.badRequest, "records[\(records.count)]: \(error); nothing was written")
+        }
+    }
+}
