@@ -35,6 +35,7 @@ package final class CombinedModelRun: ModelRun {
     private let hasQuietPeriods: Bool
     private let hasQueues: Bool
     private var queues: [QueueWorkload] = []
+    private var httpQueues: [HTTPQueueWorkload] = []
     private var writers: [SiteClient] = []
 
     package var trace: [String] { driver.trace }
@@ -126,6 +127,9 @@ package final class CombinedModelRun: ModelRun {
             if hasQueues {
                 queues.append(
                     try QueueWorkload(in: site, firstMachine: 220 + 2 * queues.count, driver, using: &generator))
+                let machine = 235 + 2 * httpQueues.count
+                httpQueues.append(
+                    try HTTPQueueWorkload(in: site, firstMachine: machine, driver, seed: generator.next()))
             }
             for number in 0..<3 {
                 let writer = try SiteClient(
@@ -342,6 +346,7 @@ extension CombinedModelRun {
             }
         }
         for queue in queues { try driver.eventually("queue") { try queue.compare(with: history) } }
+        for queue in httpQueues { try driver.eventually("http queue") { try queue.compare(with: history) } }
         for (site, catalog) in zip(sites, catalogs) {
             for holder in [site] + mirrors.filter({ $0.source === site }).map(\.target) {
                 try driver.eventually("catalog") { try catalog.check(in: holder, driver) }
