@@ -66,6 +66,33 @@ extension ClusterSession {
             RecordMerge(bounds.ranges, .newest, limit: count), copy: { output.text(of: $0, $1) }, completion: read)
     }
 
+    /// Says why a position was lost, and where the consumer continues.
+    func describe(_ position: LostPosition, of consumer: Consumer) -> String {
+        guard client.metadata.partition(position.partition) != nil else { return "\(position): the partition is gone" }
+        let start =
+            switch consumer.configuration.start(after: position.reason) {
+            case .earliest: "the beginning"
+            case .latest: "the end"
+            case .offset(let offset): "offset \(offset)"
+            case .timestamp, nil: "what --from says"
+            }
+        return "\(position): continuing at \(start)"
+    }
+
+    /// Warns whenever one of the topics disappears, because a consumer waits for it in silence.
+    func warnOfDeletion(of topics: Set<String>, clearing progress: ProgressLine) {
+        var reported: Set<String> = []
+        client.observeMetadata(for: self) { [weak self] in
+            guard let self else { return }
+            let missing = topics.filter(client.isMissing)
+            for topic in missing.subtracting(reported).sorted() {
+                progress.clear()
+                terminal.warn("topic \(topic) was deleted; waiting for it")
+            }
+            reported = missing
+        }
+    }
+
     /// Prints why a partition cannot be read and, if it is damaged, what to do.
     ///
     /// - Parameter goingOn: how to continue after the damage, as the second half of a sentence.

@@ -12,6 +12,7 @@ package final class ConsumeRun: ConsumerDelegate {
     private let bounds: ReadingBounds
     /// The partitions that are still being read.
     private var open: Set<TopicPartition> = []
+    private var readsAddedPartitions = false
     private var count = 0
     private var hasFailed = false
     private var hasEnded = false
@@ -30,7 +31,9 @@ package final class ConsumeRun: ConsumerDelegate {
             session: session, verb: "read", isEnabled: !session.terminal.isOutputInteractive)
     }
 
-    package func start() {
+    /// - Parameter readsAddedPartitions: whether the partitions that the topics get later are read too.
+    package func start(readsAddedPartitions: Bool) {
+        self.readsAddedPartitions = readsAddedPartitions
         consumer.delegate = self
         session.onInterrupt = { self.end(.interrupted) }
         open = Set(bounds.starts.keys)
@@ -41,7 +44,26 @@ package final class ConsumeRun: ConsumerDelegate {
                 consumer.assign(partition, from: .offset(start))
             }
         }
+        if readsAddedPartitions { consumer.assignAddedPartitions() }
+        session.warnOfDeletion(of: Set(open.map(\.topic)), clearing: progress)
         if open.isEmpty { end(.success) }
+    }
+
+    package func consumer(_ consumer: Consumer, added partition: TopicPartition) {
+        open.insert(partition)
+        progress.clear()
+        session.terminal.writeError("note: reading the new partition \(partition) too\n")
+    }
+
+    package func consumer(_ consumer: Consumer, lost position: LostPosition) {
+        progress.clear()
+        session.terminal.warn(session.describe(position, of: consumer))
+        guard position.reason == .topicReplaced, session.client.metadata.partition(position.partition) == nil else {
+            return
+        }
+        // The user has named this partition.
+        if !readsAddedPartitions { hasFailed = true }
+        close(position.partition)
     }
 
     package func consumer(_ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition) {

@@ -6,8 +6,6 @@ import KafkaClientCore
 /// Prints the records that a member of a group reads, and commits their offsets after they are printed.
 package final class GroupConsumeRun: GroupConsumerDelegate {
     private let session: ClusterSession
-    /// Where a partition continues whose committed offset is no longer in the log.
-    private let goingOn: String
     private let untilEnd: Bool
     private let limit: Int?
     private var output: RecordOutput
@@ -27,12 +25,6 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         output: RecordOutput
     ) {
         self.session = session
-        goingOn =
-            switch configuration.start {
-            case .earliest: "the beginning"
-            case .latest: "the end"
-            default: "what --from says"
-            }
         self.untilEnd = untilEnd
         self.limit = limit
         self.output = output
@@ -44,6 +36,7 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
     package func start() {
         member.delegate = self
         session.onInterrupt = { self.end(.interrupted) }
+        session.warnOfDeletion(of: Set(member.configuration.topics), clearing: progress)
         member.start()
     }
 
@@ -84,12 +77,14 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         }
     }
 
-    package func consumer(_ consumer: Consumer, lost position: Int64, of partition: TopicPartition) {
+    package func consumer(_ consumer: Consumer, lost position: LostPosition) {
         guard !hasEnded else { return }
+        // These offsets would be committed for records that nobody has printed.
+        unwritten[position.partition] = nil
+        positions[position.partition] = nil
         progress.clear()
         session.terminal.writeError(
-            "group \(member.configuration.group): offset \(position) of \(partition) is not in its log: continuing at \(goingOn)\n"
-        )
+            "group \(member.configuration.group): \(session.describe(position, of: consumer))\n")
     }
 
     package func groupConsumer(

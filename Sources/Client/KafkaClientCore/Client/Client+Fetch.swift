@@ -11,6 +11,8 @@ package struct WantedRecords {
     package let offset: Int64
     /// The epoch in which the sender knows the leader; -1 if it knows none.
     let leaderEpoch: Int32
+    /// The epoch of the record before the offset, or -1. From version 12 on, a leader whose log differs says where.
+    var lastFetchedEpoch: Int32 = -1
 
     package init(_ partition: TopicPartition, topicId: UUID, offset: Int64, leaderEpoch: Int32) {
         (self.partition, self.topicId, self.offset, self.leaderEpoch) = (partition, topicId, offset, leaderEpoch)
@@ -49,6 +51,7 @@ extension Client {
                             index: entry.partition.partition, fetchOffset: entry.offset,
                             partitionMaxBytes: partitionMaximumBytes)
                         partition.currentLeaderEpoch = entry.leaderEpoch
+                        partition.lastFetchedEpoch = entry.lastFetchedEpoch
                         request.partition(partition, into: &writer)
                     }
                     request.endTopic(into: &writer)

@@ -155,6 +155,9 @@ private final class OffsetLookup {
     private func failed(_ partition: TopicPartition, _ error: ClientError) {
         guard error.isRetriable else { return settle(partition, .failure(error)) }
         lastErrors[partition] = error
+        if error.code == .broker(.unknownLeaderEpoch), let epoch = client.metadata.partition(partition)?.leaderEpoch {
+            client.leaderDoesNotKnow(epoch: epoch, of: partition)
+        }
         client.refreshMetadata()
     }
 

@@ -33,6 +33,8 @@ public final class Client {
     private(set) var isClosed = false
     private var metadataState: MetadataState
     private var observers: [(isNeeded: () -> Bool, handler: () -> Void)] = []
+    /// How many connections for fetches have ended after they were ready. A broker may have restarted at each of them.
+    private(set) var disconnectCount = 0
     /// Where coordinators were last found.
     var coordinators: [CoordinatorKey: Int32] = [:]
     /// Called when a connection's state changes. Requests are retried regardless, so this is only for display.
@@ -129,11 +131,17 @@ extension Client {
         if let known = connections[key] { return known }
         let connection = BrokerConnection(
             endpoint: endpoint, loop: loop, configuration: configuration.connection, seed: generator.next())
-        connection.onReady = { [weak self] in self?.onConnectionChange?(.ready(endpoint)) }
+        var isReady = false
+        connection.onReady = { [weak self] in
+            isReady = true
+            self?.onConnectionChange?(.ready(endpoint))
+        }
         connection.onRequestsLost = { [weak self] in self?.onConnectionChange?(.failed(endpoint, reason: $0)) }
         connection.onRefusal = { [weak self] in self?.onRefusal?(ClientError(.refused, "\(endpoint): \($0)")) }
         // A broker that goes away often takes leaderships with it.
         connection.onDisconnect = { [weak self] _ in
+            if isReady, purpose == .fetch { self?.disconnectCount += 1 }
+            isReady = false
             guard let self, !metadata.topics.isEmpty else { return }
             refreshMetadata()
         }
@@ -154,6 +162,9 @@ extension Client {
 // MARK: - Metadata
 
 extension Client {
+    /// How long a leader may take to learn of a new epoch.
+    private static let leaderEpochTimeout = Interval.seconds(5)
+
     private struct MetadataState {
         /// The topics that this client's producers and consumers use.
         var topics: Set<String> = []
@@ -168,6 +179,8 @@ extension Client {
         var lastRefresh: MonotonicTime?
         /// Why the last refresh got no response; nil once metadata has arrived.
         var failure: ClientError?
+        /// The last epoch that a partition's leader did not know, and when it first said so.
+        var unknownEpochs: [TopicPartition: (epoch: Int32, since: MonotonicTime)] = [:]
         var backoff: Backoff
     }
 
@@ -291,6 +304,24 @@ extension Client {
         metadataState.foundTopics.formUnion(metadataState.topics.filter { metadata.topics[$0] != nil })
         pruneConnections()
         for observer in observers { observer.handler() }
+    }
+
+    /// Refreshes the metadata after a leader's response that it does not know an epoch.
+    ///
+    /// Usually the leader lags for a moment. But after a restore its epochs have gone back for good, and the client would
+    /// ignore all its metadata as stale.
+    ///
+    /// - Returns: whether that has lasted so long that the epoch counts as lost.
+    @discardableResult
+    func leaderDoesNotKnow(epoch: Int32, of partition: TopicPartition) -> Bool {
+        defer { refreshMetadata() }
+        guard let unknown = metadataState.unknownEpochs[partition], unknown.epoch == epoch else {
+            metadataState.unknownEpochs[partition] = (epoch: epoch, since: loop.now)
+            return false
+        }
+        guard loop.now - unknown.since >= Self.leaderEpochTimeout else { return false }
+        metadata.forgetLeader(of: partition, inEpoch: epoch)
+        return true
     }
 
     /// Applies a leader that a response named; refreshes the metadata if its address is unknown.

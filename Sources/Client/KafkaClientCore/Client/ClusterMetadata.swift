@@ -118,6 +118,15 @@ public struct ClusterMetadata: Sendable {
         return true
     }
 
+    /// Forgets a partition's leader if it is that of `epoch`, so that the next response may have an earlier epoch.
+    mutating func forgetLeader(of partition: TopicPartition, inEpoch epoch: Int32) {
+        guard self.partition(partition)?.leaderEpoch == epoch,
+            let index = topics[partition.topic]?.partitions.firstIndex(where: { $0.index == partition.partition })
+        else { return }
+        topics[partition.topic]?.partitions[index].leader = nil
+        topics[partition.topic]?.partitions[index].leaderEpoch = -1
+    }
+
     /// Forgets a topic, after it was deleted for instance.
     mutating func forget(topic name: String) {
         if let known = topics.removeValue(forKey: name) { names[known.id] = nil }

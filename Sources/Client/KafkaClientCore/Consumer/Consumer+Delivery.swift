@@ -58,6 +58,7 @@ extension Consumer {
     private func deliver(_ batch: RecordBatchView, of partition: TopicPartition, isAborted: Bool) throws -> Bool {
         guard let position = positions[partition]?.offset, batch.header.lastOffset >= position else { return true }
         if configuration.checksRecords, !batch.isChecksumValid { throw DamagedBatch() }
+        positions[partition]?.history.append(batch.header, readFrom: position)
         if !isAborted || configuration.deliversAborted, !batch.header.attributes.isControl {
             guard try deliverRecords(of: batch, of: partition, from: position, isAborted: isAborted) else {
                 return false

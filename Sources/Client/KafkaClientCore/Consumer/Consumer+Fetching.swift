@@ -1,12 +1,15 @@
 import Bytes
 import KafkaConnections
 import KafkaProtocol
+import Records
 import Runtime
 
 extension Consumer {
     private struct RequestedPartition {
         let wanted: WantedRecords
         let generation: Int
+        /// The batch that was read last, if the fetch begins within it to see whether the log still has it.
+        let expectedBatch: RecordBatchHeader?
 
         var partition: TopicPartition { wanted.partition }
     }
@@ -22,16 +25,23 @@ extension Consumer {
                 continue
             }
             guard !busyBrokers.contains(leader.nodeId) else { continue }
-            let wanted = WantedRecords(
-                partition, topicId: client.metadata.topics[partition.topic]?.id ?? .zero, offset: position.offset,
-                leaderEpoch: client.metadata.partition(partition)?.leaderEpoch ?? -1)
-            byLeader[leader.nodeId, default: []].append(
-                RequestedPartition(wanted: wanted, generation: position.generation))
+            byLeader[leader.nodeId, default: []].append(request(for: partition, at: position))
         }
         for (node, requested) in byLeader {
             for entry in requested { positions[entry.partition]?.phase = .fetching }
             transmit(requested, to: node)
         }
+    }
+
+    private func request(for partition: TopicPartition, at position: PartitionPosition) -> RequestedPartition {
+        let isValidated = position.validatedAtDisconnects == client.disconnectCount
+        let expectedBatch = isValidated ? nil : position.history.batch(before: position.offset)
+        var wanted = WantedRecords(
+            partition, topicId: position.history.topicID,
+            offset: expectedBatch == nil ? position.offset : position.offset - 1,
+            leaderEpoch: client.metadata.partition(partition)?.leaderEpoch ?? -1)
+        wanted.lastFetchedEpoch = position.lastFetchedEpoch
+        return RequestedPartition(wanted: wanted, generation: position.generation, expectedBatch: expectedBatch)
     }
 
     private func isReady(_ partition: TopicPartition, _ now: MonotonicTime) -> Bool {
@@ -80,28 +90,22 @@ extension Consumer {
     private func settle(_ requested: [RequestedPartition], _ fetched: Client.Fetched) {
         for entry in requested where isCurrent(entry) {
             if let partitionResponse = fetched[entry.partition] {
-                settle(entry.partition, partitionResponse)
+                handleResponse(partitionResponse, to: entry)
             } else {
                 wait(entry.partition)
             }
         }
     }
 
-    private func settle(_ partition: TopicPartition, _ partitionResponse: FetchResponseView.Partition) {
+    private func handleResponse(_ partitionResponse: FetchResponseView.Partition, to entry: RequestedPartition) {
+        let partition = entry.partition
         let error = partitionResponse.header.errorCode
         switch error {
-        case .none:
-            positions[partition]?.phase = .ready
-            positions[partition]?.backoff.reset()
-            if demand != .nothing, positions[partition]?.isPaused == false { deliver(partition, partitionResponse) }
-        case .offsetOutOfRange:
-            let offset = positions[partition]?.offset ?? -1
-            if let reset = configuration.offsetReset {
-                positions[partition]?.phase = .unpositioned(reset)
-                delegate?.consumer(self, lost: offset, of: partition)
-            } else {
-                fail(partition, ClientError(error.rawValue, doing: "reading \(partition) from offset \(offset)"))
-            }
+        case .none: handleRecords(partitionResponse, to: entry)
+        case .offsetOutOfRange: handleOutOfRange(entry)
+        case .unknownLeaderEpoch:
+            client.leaderDoesNotKnow(epoch: entry.wanted.leaderEpoch, of: partition)
+            wait(partition)
         case .corruptMessage:
             let offset = positions[partition]?.offset ?? -1
             fail(partition, ClientError(error.rawValue, doing: "reading \(partition) from offset \(offset)"))
@@ -110,6 +114,42 @@ extension Consumer {
             wait(partition)
         default:
             fail(partition, ClientError(error.rawValue, doing: "reading \(partition)"))
+        }
+    }
+
+    private func handleRecords(_ partitionResponse: FetchResponseView.Partition, to entry: RequestedPartition) {
+        let partition = entry.partition
+        guard let position = positions[partition] else { return }
+        positions[partition]?.phase = .ready
+        positions[partition]?.backoff.reset()
+        if let diverging = partitionResponse.header.divergingEpoch, entry.wanted.lastFetchedEpoch >= 0 {
+            return handleDivergence(diverging, of: entry.wanted)
+        }
+        if let expected = entry.expectedBatch {
+            guard validate(partitionResponse.records, against: expected, of: entry.wanted) else { return }
+        } else {
+            positions[partition]?.validatedAtDisconnects = client.disconnectCount
+            // A reader that waits at the end has seen no batch, and would not notice a truncation without an epoch.
+            if entry.wanted.lastFetchedEpoch < 0 {
+                position.history.restart(at: position.offset, leaderEpoch: entry.wanted.leaderEpoch)
+            }
+        }
+        if demand != .nothing, !position.isPaused { deliver(partition, partitionResponse) }
+    }
+
+    private func handleOutOfRange(_ entry: RequestedPartition) {
+        let partition = entry.partition
+        let epoch = entry.wanted.lastFetchedEpoch
+        if epoch > entry.wanted.leaderEpoch, entry.wanted.leaderEpoch >= 0 {
+            // A committed offset may be newer than the metadata, which then names a deposed leader.
+            let isEpochLost = client.leaderDoesNotKnow(epoch: epoch, of: partition)
+            if isEpochLost { losePosition(of: partition, because: .rewritten) } else { wait(partition) }
+        } else if entry.expectedBatch != nil {
+            // Retention may have deleted just what was read. The next fetch is for the position itself.
+            positions[partition]?.validatedAtDisconnects = client.disconnectCount
+            positions[partition]?.phase = .ready
+        } else {
+            losePosition(of: partition, because: .outOfRange)
         }
     }
 

@@ -13,21 +13,27 @@ public protocol ConsumerDelegate: AnyObject {
     /// this isolation level have to wait.
     func consumer(_ consumer: Consumer, reached position: Int64, end: Int64, of partition: TopicPartition)
 
-    /// The log has no record at the position, nor ends there; reading goes on where `ConsumerConfiguration.offsetReset` says.
-    func consumer(_ consumer: Consumer, lost position: Int64, of partition: TopicPartition)
+    /// A position is not valid any more. Reading goes on where the configuration says, unless the partition no longer exists.
+    func consumer(_ consumer: Consumer, lost position: LostPosition)
+
+    /// A new partition was assigned from its start: see `Consumer.assignAddedPartitions`.
+    func consumer(_ consumer: Consumer, added partition: TopicPartition)
 
     /// Reading of the partition has ended, until it is assigned again or `ConsumerConfiguration.failureBackoff` is over.
     func consumer(_ consumer: Consumer, failed partition: TopicPartition, with error: ClientError)
 }
 
 extension ConsumerDelegate {
-    public func consumer(_ consumer: Consumer, lost position: Int64, of partition: TopicPartition) {}
+    public func consumer(_ consumer: Consumer, lost position: LostPosition) {}
+    public func consumer(_ consumer: Consumer, added partition: TopicPartition) {}
 }
 
 /// Reads its assigned partitions, each from a position, and delivers the records to its delegate in order.
 ///
 /// It belongs to its client's event loop. Positions are not stored anywhere: that is what groups are for.
 public final class Consumer {
+    private static let partitionDiscoveryInterval = Interval.seconds(3)
+
     public let configuration: ConsumerConfiguration
     /// Receives the records and errors.
     public weak var delegate: (any ConsumerDelegate)?
@@ -59,6 +65,8 @@ public final class Consumer {
     let scratch = CodecScratch()
     /// Set when the delegate changed what is read while it was handed records.
     var isInterrupted = false
+    /// The topics whose added partitions are assigned, each with the id and the partition count that it had last.
+    private var followedTopics: [String: (id: UUID, partitionCount: Int32)] = [:]
     private var nextGeneration = 0
     private var isStepScheduled = false
     private var isClosed = false
@@ -66,16 +74,28 @@ public final class Consumer {
     public init(client: Client, configuration: ConsumerConfiguration = ConsumerConfiguration()) {
         self.client = client
         self.configuration = configuration
-        client.observeMetadata(for: self) { [weak self] in self?.scheduleStep() }
+        client.observeMetadata(for: self) { [weak self] in self?.metadataChanged() }
     }
 
     /// Starts to read a partition, or to read it from elsewhere.
-    public func assign(_ partition: TopicPartition, from start: StartPosition) {
-        if positions[partition] == nil { order.append(partition) }
-        nextGeneration += 1
+    ///
+    /// - Parameter leaderEpoch: the one that was stored with the offset of `start`, as in `GroupOffset`; -1 if there is none.
+    public func assign(_ partition: TopicPartition, from start: StartPosition, leaderEpoch: Int32 = -1) {
+        let earlier = positions[partition]
+        if earlier == nil { order.append(partition) }
+        let history = earlier?.history ?? ReadHistory()
+        if earlier == nil || earlier?.isLost == true {
+            history.topicID = client.metadata.topics[partition.topic]?.id ?? history.topicID
+            history.restart()
+        }
+        switch start {
+        case .offset(let offset) where leaderEpoch >= 0: history.restart(at: offset, leaderEpoch: leaderEpoch)
+        case .offset: break
+        case .earliest, .latest, .timestamp: history.restart()
+        }
         positions[partition] = PartitionPosition(
-            phase: .unpositioned(start), generation: nextGeneration,
-            backoff: client.configuration.backoff)
+            phase: .unpositioned(start), generation: makeGeneration(), backoff: client.configuration.backoff,
+            history: history, validatedAtDisconnects: earlier?.validatedAtDisconnects)
         isInterrupted = true
         client.track(topic: partition.topic)
         scheduleStep()
@@ -112,6 +132,17 @@ public final class Consumer {
         order = []
     }
 
+    func makeGeneration() -> Int {
+        nextGeneration += 1
+        return nextGeneration
+    }
+
+    private func metadataChanged() {
+        validateTopics()
+        for topic in followedTopics.keys.sorted() { assignAddedPartitions(of: topic) }
+        scheduleStep()
+    }
+
     /// Looks at the end of the tick at what can be done.
     func scheduleStep() {
         guard !isStepScheduled, !isClosed else { return }
@@ -135,6 +166,41 @@ public final class Consumer {
             }
         }
         delegate?.consumer(self, failed: partition, with: error)
+    }
+}
+
+// MARK: - Added partitions
+
+extension Consumer {
+    /// Reads the partitions that the assigned topics get from now on, from their start. It finds them within a few seconds.
+    /// To be called once, when all present partitions are assigned.
+    public func assignAddedPartitions() {
+        for (partition, position) in positions {
+            let count = max(followedTopics[partition.topic]?.partitionCount ?? 0, partition.partition &+ 1)
+            followedTopics[partition.topic] = (id: position.history.topicID, partitionCount: count)
+        }
+        scheduleDiscovery()
+    }
+
+    private func scheduleDiscovery() {
+        _ = client.loop.schedule(after: Self.partitionDiscoveryInterval) { [weak self] in
+            guard let self, !isClosed else { return }
+            client.refreshMetadata()
+            scheduleDiscovery()
+        }
+    }
+
+    private func assignAddedPartitions(of name: String) {
+        guard let topic = client.metadata.topics[name], let known = followedTopics[name] else { return }
+        // Within one topic the count never falls, although a lagging broker may say so.
+        let knownCount = known.id == topic.id ? known.partitionCount : 0
+        followedTopics[name] = (id: topic.id, partitionCount: max(knownCount, Int32(clamping: topic.partitions.count)))
+        for described in topic.partitions where described.index >= knownCount {
+            let partition = TopicPartition(topic: name, partition: described.index)
+            guard !isClosed, positions[partition] == nil else { continue }
+            assign(partition, from: .earliest)
+            delegate?.consumer(self, added: partition)
+        }
     }
 }
 

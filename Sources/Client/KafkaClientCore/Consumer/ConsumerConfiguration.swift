@@ -15,6 +15,11 @@ public struct ConsumerConfiguration: Sendable {
     public var partitionMaximumBytes: Int32 = 1 << 20
     /// Where to go on when the position is no longer (or not yet) in the log; nil makes that an error.
     public var offsetReset: StartPosition?
+    /// Whether a truncated log is read again from the offset of the truncation. Otherwise that is the error `logTruncated`.
+    public var resumesAfterTruncation = false
+    /// Whether a partition is read from its start after its topic was created again, or its log was restored. Otherwise the
+    /// first is the error UNKNOWN_TOPIC_ID, and `offsetReset` decides on the second.
+    public var rereadsReplacedLogs = false
     /// How long after an error a partition is tried again; nil is never.
     public var failureBackoff: Interval?
     /// Whether checksums are compared.
@@ -23,4 +28,14 @@ public struct ConsumerConfiguration: Sendable {
     public var maximumDecompressedBytes = 64 << 20
 
     public init() {}
+
+    /// Where to go on after a position was lost; nil if that is an error.
+    package func start(after reason: LostPosition.Reason) -> StartPosition? {
+        switch reason {
+        case .outOfRange: offsetReset
+        case .rewritten: rereadsReplacedLogs ? .earliest : offsetReset
+        case .truncated(let offset): resumesAfterTruncation ? .offset(offset) : nil
+        case .topicReplaced: rereadsReplacedLogs ? .earliest : nil
+        }
+    }
 }

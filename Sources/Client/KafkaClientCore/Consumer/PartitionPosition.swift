@@ -23,6 +23,19 @@ struct PartitionPosition {
     var offset: Int64 = -1
     var isPaused = false
     /// Distinguishes this assignment from an earlier one, whose responses may still come.
-    let generation: Int
+    var generation: Int
     var backoff: Backoff
+    let history: ReadHistory
+    /// The client's `disconnectCount` when the history was last known to fit the log; nil if it is in doubt.
+    var validatedAtDisconnects: Int?
+    /// An epoch of which the leader has no records. With it in a fetch, the leader would never respond with records.
+    var missingEpoch: Int32?
+    /// Whether the history is known not to fit the log.
+    var isLost = false
+
+    /// The epoch by which the leader validates the position; -1 for none.
+    var lastFetchedEpoch: Int32 {
+        let epoch = history.leaderEpoch(before: offset)
+        return epoch == missingEpoch ? -1 : epoch
+    }
 }

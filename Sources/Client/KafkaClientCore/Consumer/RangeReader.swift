@@ -5,10 +5,13 @@ import Runtime
 
 /// Offsets by partition.
 public typealias OffsetRanges = [TopicPartition: Range<Int64>]
+/// For each partition, the leader epoch that belongs to a stored offset: no record before that offset has a later one.
+public typealias LeaderEpochs = [TopicPartition: Int32]
 
 /// Reads the records of some ranges of offsets, once. It reads only while it is retained.
 ///
 /// It fails with UNKNOWN_TOPIC_ID if a topic is replaced by another of its name, in which the offsets would mean other records.
+/// It fails with `logTruncated` if a log has lost records before the position.
 public final class RangeReader: ConsumerDelegate {
     /// What has not been read yet, without empty ranges. Not up to date while `visit` runs.
     public private(set) var rest: OffsetRanges
@@ -21,12 +24,15 @@ public final class RangeReader: ConsumerDelegate {
     private var currentEnd: Int64?
     /// Partitions whose position was not in the log.
     private var resetting: Set<TopicPartition> = []
+    private var histories: [TopicPartition: ReadHistory] = [:]
 
     /// - Parameters:
+    ///   - leaderEpochs: for the starts of the ranges, to notice a truncation since they were found.
     ///   - fetchBytes: of one partition in a response, which has at most twice as many, or 1 MiB.
     ///   - visit: returns false to end the reading before this record.
     public init(
-        _ ranges: OffsetRanges, client: Client, isolationLevel: IsolationLevel = .readCommitted,
+        _ ranges: OffsetRanges, leaderEpochs: LeaderEpochs = [:], client: Client,
+        isolationLevel: IsolationLevel = .readCommitted,
         fetchBytes: Int32 = 1 << 20,
         visit: @escaping (ConsumedRecord, TopicPartition) -> Bool,
         completion: @escaping (Result<Void, ClientError>) -> Void
@@ -37,14 +43,20 @@ public final class RangeReader: ConsumerDelegate {
         consumer = Consumer(client: client, configuration: configuration)
         (rest, self.visit, self.completion) = (ranges.filter { !$0.value.isEmpty }, visit, completion)
         consumer.delegate = self
-        for (partition, range) in rest { consumer.assign(partition, from: .offset(range.lowerBound)) }
-        if rest.isEmpty { client.loop.atEndOfTick { [weak self] in self?.stop() } }
-        let topics = Set(rest.keys.map(\.topic)).compactMap { client.metadata.topics[$0] }.map { ($0.name, $0.id) }
-        client.observeMetadata(for: self) { [weak self, unowned client] in
-            for (name, id) in topics where client.metadata.topics[name]?.id ?? id != id {
-                self?.finish(.failure(.topicDeleted(name)))
-            }
+        for (partition, range) in rest {
+            consumer.assign(partition, from: .offset(range.lowerBound), leaderEpoch: leaderEpochs[partition] ?? -1)
         }
+        histories = consumer.positions.mapValues(\.history)
+        if rest.isEmpty { client.loop.atEndOfTick { [weak self] in self?.stop() } }
+    }
+
+    /// The epochs with which another reader continues at `rest`.
+    public var leaderEpochs: LeaderEpochs {
+        var epochs = LeaderEpochs()
+        for (partition, range) in rest {
+            epochs[partition] = histories[partition]?.leaderEpoch(before: range.lowerBound)
+        }
+        return epochs
     }
 
     /// Ends the reading with a success, unless it has ended.
@@ -67,8 +79,9 @@ public final class RangeReader: ConsumerDelegate {
         advance(partition, to: position)
     }
 
-    public func consumer(_ consumer: Consumer, lost position: Int64, of partition: TopicPartition) {
-        resetting.insert(partition)
+    public func consumer(_ consumer: Consumer, lost position: LostPosition) {
+        guard position.reason == .outOfRange else { return finish(.failure(position.error)) }
+        resetting.insert(position.partition)
     }
 
     public func consumer(_ consumer: Consumer, failed partition: TopicPartition, with error: ClientError) {
@@ -81,7 +94,7 @@ public final class RangeReader: ConsumerDelegate {
         else { return }
         guard start >= range.lowerBound else {
             let message = "\(partition) ends before offset \(range.lowerBound) now"
-            return finish(.failure(ClientError(.broker(.offsetOutOfRange), message)))
+            return finish(.failure(ClientError(.logTruncated, message)))
         }
         deletedCount &+= min(start, range.upperBound) - range.lowerBound
     }

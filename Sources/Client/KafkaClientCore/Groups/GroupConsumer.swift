@@ -33,8 +33,8 @@ public final class GroupConsumer {
     /// The partitions whose committed offsets are being fetched, with the number of their assignment.
     private var starting: [TopicPartition: Int] = [:]
     private var assignments = 0
-    /// How many partitions each topic had when the member first heard of it; 0 if it did not exist.
-    private var firstCounts: [String: Int] = [:]
+    /// Each topic as the member first heard of it; without partitions if it did not exist.
+    private var firstSeen: [String: (id: UUID, partitionCount: Int)] = [:]
     private var pendingReleases = 0
     private var isClosed = false
 
@@ -86,8 +86,12 @@ public final class GroupConsumer {
 
     private func metadataChanged() {
         guard !isClosed else { return }
-        for topic in configuration.topics where firstCounts[topic] == nil {
-            firstCounts[topic] = client.metadata.topics[topic]?.partitions.count ?? (client.isMissing(topic) ? 0 : nil)
+        for name in configuration.topics where firstSeen[name] == nil {
+            if let topic = client.metadata.topics[name] {
+                firstSeen[name] = (id: topic.id, partitionCount: topic.partitions.count)
+            } else if client.isMissing(name) {
+                firstSeen[name] = (id: .zero, partitionCount: 0)
+            }
         }
         let refusal = configuration.topics.compactMap(client.reason).first { !$0.isRetriable }
         if let refusal { fail(refusal) } else { member.metadataChanged() }
@@ -121,7 +125,7 @@ public final class GroupConsumer {
         client.committedOffsets(of: configuration.group, in: partitions(of: assignment)) { [weak self] result in
             guard let self, !isClosed, !partitions(of: assignment).isEmpty else { return }
             switch result {
-            case .success(let offsets): findEnds(of: assignment, offsets.mapValues(\.offset))
+            case .success(let offsets): findEnds(of: assignment, offsets)
             case .failure(let error) where error.isRetriable:
                 _ = client.loop.schedule(after: client.configuration.retryBackoff) { [weak self] in
                     self?.fetchOffsets(of: assignment)
@@ -131,13 +135,21 @@ public final class GroupConsumer {
         }
     }
 
-    /// "The end" is looked up once and committed, or the next owner would skip what has arrived since. All records of a partition
-    /// that is younger than the member are new to it.
-    private func findEnds(of assignment: Int, _ committed: [TopicPartition: Int64]) {
+    /// Where a partition without a committed offset begins. All records of one that is younger than the member are new to it.
+    private func start(of partition: TopicPartition) -> StartPosition? {
+        guard let start = configuration.start else { return nil }
+        if case .timestamp = start { return start }
+        guard let first = firstSeen[partition.topic] else { return start }
+        let isReplaced = client.metadata.topics[partition.topic]?.id != first.id
+        return isReplaced || partition.partition >= first.partitionCount ? .earliest : start
+    }
+
+    /// "The end" is looked up once and committed, or the next owner would skip what has arrived since.
+    private func findEnds(of assignment: Int, _ committed: [TopicPartition: GroupOffset]) {
         var wanted: [TopicPartition: StartPosition] = [:]
         for partition in partitions(of: assignment) where committed[partition] == nil && configuration.start == .latest
         {
-            wanted[partition] = partition.partition < firstCounts[partition.topic] ?? .max ? .latest : .earliest
+            wanted[partition] = start(of: partition)
         }
         guard !wanted.isEmpty else { return read(partitions(of: assignment), from: committed, ends: [:]) }
         client.listOffsets(wanted, isolationLevel: configuration.fetching.isolationLevel) { [weak self] results in
@@ -148,17 +160,21 @@ public final class GroupConsumer {
     }
 
     private func read(
-        _ partitions: [TopicPartition], from offsets: [TopicPartition: Int64], ends: [TopicPartition: Int64]
+        _ partitions: [TopicPartition], from offsets: [TopicPartition: GroupOffset], ends: [TopicPartition: Int64]
     ) {
         for partition in partitions {
             let committed = offsets[partition]
-            guard let start = (committed ?? ends[partition]).map(StartPosition.offset) ?? configuration.start else {
+            guard let start = (committed?.offset ?? ends[partition]).map(StartPosition.offset) ?? start(of: partition)
+            else {
                 return fail(
                     ClientError(
                         .broker(.offsetOutOfRange), "group \(configuration.group) has no offset of \(partition)"))
             }
-            (starting[partition], commits.owned[partition]) = (nil, committed ?? -1)
-            consumer.assign(partition, from: start)
+            starting[partition] = nil
+            consumer.assign(partition, from: start, leaderEpoch: committed?.leaderEpoch ?? -1)
+            if let history = consumer.positions[partition]?.history {
+                commits.add(partition, history: history, committed: committed?.offset)
+            }
         }
         if !ends.isEmpty { commitOrWarn(ends) {} }
         delegate?.groupConsumer(self, assigned: partitions)
@@ -170,7 +186,7 @@ public final class GroupConsumer {
         delegate?.groupConsumer(self, revoking: partitions, areLost: areLost) { [weak self] in
             self?.commitProcessed { [weak self] in
                 guard let self else { return }
-                for partition in partitions { commits.owned[partition] = nil }
+                for partition in partitions { commits.remove(partition) }
                 pendingReleases -= 1
                 if pendingReleases == 0, !isClosed { member.released() }
             }
@@ -187,8 +203,7 @@ public final class GroupConsumer {
 
     private func commitProcessed(then: @escaping () -> Void) {
         let offsets = delegate?.processedOffsets(of: self).filter { partition, offset in
-            commits.owned[partition].map { $0 != offset || !commits.isIdle } == true
-                && client.metadata.topics[partition.topic] != nil
+            commits.needsCommit(offset, of: partition) && client.metadata.topics[partition.topic] != nil
         }
         commitOrWarn(offsets ?? [:], then: then)
     }

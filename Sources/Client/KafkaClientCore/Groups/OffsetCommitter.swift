@@ -8,13 +8,23 @@ import Runtime
 /// Commits a member's offsets while it owns their partitions. One commit at a time, so that none overtakes an earlier one.
 final class OffsetCommitter {
     typealias Offsets = [TopicPartition: Int64]
+    typealias Positions = [TopicPartition: Position]
     /// Gets the error code of each partition.
     typealias Responded = (Result<[ErrorCode], ClientError>) -> Void
     /// Makes one attempt.
-    typealias Sender = (Offsets, MemberIdentity, @escaping Responded) -> Void
+    typealias Sender = (Positions, MemberIdentity, @escaping Responded) -> Void
+
+    /// An offset, with what identifies its log.
+    struct Position {
+        let offset: Int64
+        /// -1 if it is unknown.
+        let leaderEpoch: Int32
+        /// Zero if it is unknown.
+        let topicID: UUID
+    }
 
     private struct Commit {
-        let offsets: Offsets
+        let offsets: Positions
         /// The value of `losses` when it was requested.
         let losses: Int
         let deadline: MonotonicTime
@@ -22,8 +32,10 @@ final class OffsetCommitter {
         let completion: (Result<Void, ClientError>) -> Void
     }
 
-    /// The member's partitions, with the offset that it has committed last, or -1.
-    var owned: Offsets = [:]
+    /// The member's partitions.
+    private(set) var owned: [TopicPartition: ReadHistory] = [:]
+    /// What the coordinator is known to have of them.
+    private var stored: Positions = [:]
     private let client: Client
     private let member: any GroupMember
     private var queue = Deque<Commit>()
@@ -36,9 +48,34 @@ final class OffsetCommitter {
 
     var isIdle: Bool { !isCommitting && queue.isEmpty }
 
+    /// Adds a partition to the member's.
+    func add(_ partition: TopicPartition, history: ReadHistory, committed: Int64?) {
+        owned[partition] = history
+        stored[partition] = committed.map { position(at: $0, of: partition) }
+    }
+
+    func remove(_ partition: TopicPartition) {
+        owned[partition] = nil
+        stored[partition] = nil
+    }
+
+    /// Whether the partition is the member's, and the coordinator may have another offset for it.
+    func needsCommit(_ offset: Int64, of partition: TopicPartition) -> Bool {
+        guard let history = owned[partition] else { return false }
+        guard isIdle, let stored = stored[partition] else { return true }
+        return stored.offset != offset || stored.topicID != history.topicID
+    }
+
+    private func position(at offset: Int64, of partition: TopicPartition) -> Position {
+        let history = owned[partition]
+        return Position(
+            offset: offset, leaderEpoch: history?.leaderEpoch(before: offset) ?? -1, topicID: history?.topicID ?? .zero)
+    }
+
     /// Pending commits fail, also if the member gets the partitions back: another one may have read them meanwhile.
     func loseAll() {
         owned = [:]
+        stored = [:]
         losses += 1
     }
 
@@ -54,9 +91,11 @@ final class OffsetCommitter {
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         let deadline = client.loop.now + (timeout ?? client.configuration.callTimeout)
+        var positions = Positions()
+        for (partition, offset) in offsets { positions[partition] = position(at: offset, of: partition) }
         queue.append(
             Commit(
-                offsets: offsets, losses: losses, deadline: deadline, send: sender ?? client.commitOffsets,
+                offsets: positions, losses: losses, deadline: deadline, send: sender ?? client.commitOffsets,
                 completion: completion))
         startNext()
     }
@@ -68,7 +107,7 @@ final class OffsetCommitter {
             [self] result in
             let isStored = (try? result.get()) != nil
             for (partition, offset) in commit.offsets where owned[partition] != nil {
-                owned[partition] = isStored ? offset : -1
+                stored[partition] = isStored ? offset : nil
             }
             isCommitting = false
             commit.completion(result)
@@ -76,16 +115,23 @@ final class OffsetCommitter {
         }
     }
 
+    /// The offset of a deleted topic must neither hold up the others, nor be stored for a new topic with that name.
+    private func isDeleted(topic name: String, id: UUID) -> Bool {
+        guard let current = client.metadata.topics[name]?.id else { return hasUnknownTopic && client.isMissing(name) }
+        return !id.isZero && !current.isZero && id != current
+    }
+
     private func attempt(_ commit: Commit, _ responded: @escaping (Result<Void, ClientError>) -> Void) {
-        // A topic that neither the coordinator nor the metadata knows is deleted, and must not hold up the others.
-        let offsets = commit.offsets.filter { !hasUnknownTopic || !client.isMissing($0.key.topic) }
+        let offsets = commit.offsets.filter { !isDeleted(topic: $0.key.topic, id: $0.value.topicID) }
         guard !offsets.isEmpty else { return responded(.success(())) }
         let what = "committing offsets of group \(member.identity.group)"
         if let partition = commit.offsets.keys.filter({ owned[$0] == nil || commit.losses != losses }).min() {
             return responded(.failure(ClientError(.partitionsLost, "\(what): \(partition) is not this member's")))
         }
         commit.send(offsets, member.identity) { [self] result in
-            if (try? result.get())?.contains(.unknownTopicOrPartition) == true {
+            if case .success(let codes) = result,
+                codes.contains(.unknownTopicOrPartition) || codes.contains(.unknownTopicId)
+            {
                 hasUnknownTopic = true
                 client.refreshMetadata()
             }
@@ -105,13 +151,19 @@ extension Client {
     package func isMissing(_ topic: String) -> Bool { metadata.topicErrors[topic] == .unknownTopicOrPartition }
 
     fileprivate func commitOffsets(
-        _ offsets: OffsetCommitter.Offsets, as member: MemberIdentity, completion: @escaping OffsetCommitter.Responded
+        _ offsets: OffsetCommitter.Positions, as member: MemberIdentity, completion: @escaping OffsetCommitter.Responded
     ) {
-        var request = OffsetCommitRequest(offsets.mapValues { GroupOffset(offset: $0) })
+        var request = OffsetCommitRequest(
+            offsets.mapValues { GroupOffset(offset: $0.offset, leaderEpoch: $0.leaderEpoch) })
+        // With ids (version 10) the coordinator refuses the offsets of a topic whose deletion this client has not seen yet.
+        let topicIDs = Dictionary(offsets.map { ($0.key.topic, $0.value.topicID) }) { first, _ in first }
+        for index in request.topics.indices {
+            request.topics[index].topicId = topicIDs[request.topics[index].name] ?? .zero
+        }
         (request.groupId, request.memberId, request.generationIdOrMemberEpoch) = (member.group, member.id, member.epoch)
         callCoordinator(
             of: .group(member.group), request, timeout: min(configuration.requestTimeout, .seconds(10)),
-            versions: OffsetCommitRequest.byName
+            versions: topicIDs.values.contains(.zero) ? OffsetCommitRequest.byName : OffsetCommitRequest.versions
         ) {
             completion(self.commitErrors($0.map { $0.topics.flatMap(\.partitions).map(\.errorCode) }, of: member.group))
         }

@@ -82,7 +82,7 @@ extension Client {
 
     /// One attempt, for an `OffsetCommitter`.
     func commitOffsets(
-        _ offsets: [TopicPartition: Int64], as member: MemberIdentity, in transaction: ProducerTransactionState,
+        _ offsets: OffsetCommitter.Positions, as member: MemberIdentity, in transaction: ProducerTransactionState,
         completion: @escaping OffsetCommitter.Responded
     ) {
         var request = TxnOffsetCommitRequest()
@@ -94,7 +94,9 @@ extension Client {
             topic.name = name
             topic.partitions = entries.map {
                 var row = TxnOffsetCommitRequest.TxnOffsetCommitRequestPartition()
-                (row.partitionIndex, row.committedOffset) = ($0.key.partition, $0.value)
+                row.partitionIndex = $0.key.partition
+                row.committedOffset = $0.value.offset
+                row.committedLeaderEpoch = $0.value.leaderEpoch
                 return row
             }
             return topic

@@ -28,6 +28,8 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         case invalidState
         /// The group has given the partitions to another member.
         case partitionsLost
+        /// The log has lost records before a reader's position, so their offsets may be those of other records now.
+        case logTruncated
     }
 
     public let code: Code
@@ -111,7 +113,7 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         case .broker(let error): error.isRetriable || error == .staleMemberEpoch
         case .disconnected, .timedOut, .leaderUnavailable: true
         case .refused, .unsupportedVersion, .malformedResponse, .recordTooLarge, .closed, .abandoned, .invalidState,
-            .partitionsLost:
+            .partitionsLost, .logTruncated:
             false
         }
     }

@@ -10,7 +10,8 @@ final class ConsumerDriver: Driver {
     enum Source {
         case group(GroupConsumerConfiguration, commitsAutomatically: Bool)
         /// `ends` is nil for reading without an end.
-        case partitions(ConsumerConfiguration, starts: RecordQueue.Offsets, ends: RecordQueue.Offsets?)
+        case partitions(
+            ConsumerConfiguration, starts: RecordQueue.Offsets, ends: RecordQueue.Offsets?, readsAddedPartitions: Bool)
     }
 
     private struct Reading {
@@ -50,11 +51,12 @@ final class ConsumerDriver: Driver {
             (self.group, consumer, self.commitsAutomatically) = (group, group.consumer, commitsAutomatically)
             group.delegate = self
             group.start()
-        case .partitions(let configuration, let starts, let ends):
+        case .partitions(let configuration, let starts, let ends, let readsAddedPartitions):
             (group, consumer) = (nil, Consumer(client: client, configuration: configuration))
             consumer.delegate = self
             for partition in starts.keys { partitions[partition] = Reading(end: ends?[partition]) }
             move(to: starts)
+            if readsAddedPartitions { consumer.assignAddedPartitions() }
         }
         client.observeMetadata(for: self) { [weak self] in self?.checkTopics() }
     }
@@ -198,12 +200,24 @@ extension ConsumerDriver: GroupConsumerDelegate {
         finishChunk(of: partition, at: position)
     }
 
-    func consumer(_ consumer: Consumer, lost position: Int64, of partition: CorePartition) {
-        warn("offset \(position) of \(partition) is not in the log: going on at the configured offsetReset")
-        queue.withLock { $0.append(.offsetReset(TopicPartition(partition), from: position)) }
+    func consumer(_ consumer: Consumer, lost position: LostPosition) {
+        let partition = position.partition
+        if case .truncated(let end) = position.reason {
+            warn("\(position): going on at offset \(end)")
+            fetch(partition, from: queue.withLock { $0.truncate(partition, to: end) })
+            // The next response has to move the queue's position back, even if it has no records.
+            partitions[partition]?.fetched = nil
+        } else {
+            warn("\(position): going on at the configured offsetReset")
+        }
+        queue.withLock { $0.append(.offsetReset(TopicPartition(partition), from: position.offset)) }
     }
 
+    func consumer(_ consumer: Consumer, added partition: CorePartition) { partitions[partition] = Reading() }
+
     func consumer(_ consumer: Consumer, failed partition: CorePartition, with error: ClientError) {
+        // A replaced topic ends the whole consumer, not one partition.
+        checkTopics()
         let position = consumer.position(of: partition)
         if let position { finishChunk(of: partition, at: position) }
         builder = nil

@@ -56,5 +56,6 @@ public enum ConsumerEvent: Sendable {
     /// These partitions may belong to another member already, and cannot be committed.
     case lost([TopicPartition])
     /// The offset is not in the log, usually because of retention. Reading goes on at ``KafkaConsumer/Configuration/offsetReset``.
+    /// After an unclean election it goes on at the offset to which the log was truncated.
     case offsetReset(TopicPartition, from: Int64)
 }

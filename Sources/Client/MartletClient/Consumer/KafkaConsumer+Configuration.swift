@@ -6,7 +6,7 @@ extension KafkaConsumer {
     public enum Subscription: Sendable {
         /// Its share of the topics' partitions, from the group's committed offsets. It waits for topics that do not exist yet.
         case group(String, topics: [String])
-        /// All partitions that the topics have now, without a group.
+        /// All partitions of the topics, without a group. Without `untilEnd`, those that are added later are read from their start.
         ///
         /// With `untilEnd` the sequences end after what was written before the consumer started. They wait for the transactions that
         /// were open then.
@@ -79,6 +79,7 @@ extension KafkaConsumer {
                 isolation.core, offsetReset?.core, .seconds(1)
             )
             (core.minimumBytes, core.maximumBytes) = (Int32(clamping: fetchMinimumBytes), Int32(fetchBytes))
+            core.resumesAfterTruncation = offsetReset != nil
             core.partitionMaximumBytes = Int32(clamping: partitionFetchBytes)
             core.maximumWait = try fetchWait.interval("fetchWait", minimum: .zero)
             return core

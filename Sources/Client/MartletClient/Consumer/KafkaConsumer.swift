@@ -29,6 +29,18 @@ public struct KafkaConsumer: Sendable {
     private static func source(for subscription: Subscription, _ configuration: Configuration, _ admin: KafkaAdmin)
         async throws -> ConsumerDriver.Source
     {
+        func source(reading partitions: [TopicPartition], untilEnd: Bool, readsAddedPartitions: Bool) async throws
+            -> ConsumerDriver.Source
+        {
+            let fetching = try configuration.checked()
+            guard let start = configuration.start else {
+                throw KafkaError(.invalidArgument, "a consumer without a group needs a start")
+            }
+            let ends = try await admin.offsets(of: partitions, at: .latest, .readUncommitted)
+            let starts = try await admin.offsets(of: partitions, at: start, fetching.isolationLevel)
+            return .partitions(
+                fetching, starts: starts, ends: untilEnd ? ends : nil, readsAddedPartitions: readsAddedPartitions)
+        }
         switch subscription {
         case .group(let group, let topics):
             return .group(
@@ -37,15 +49,9 @@ public struct KafkaConsumer: Sendable {
         case .topics(let topics, let untilEnd):
             var partitions: [TopicPartition] = []
             for topic in topics { partitions += try await admin.partitions(of: topic).map { $0.id } }
-            return try await source(for: .partitions(partitions, untilEnd: untilEnd), configuration, admin)
+            return try await source(reading: partitions, untilEnd: untilEnd, readsAddedPartitions: !untilEnd)
         case .partitions(let partitions, let untilEnd):
-            let fetching = try configuration.checked()
-            guard let start = configuration.start else {
-                throw KafkaError(.invalidArgument, "a consumer without a group needs a start")
-            }
-            let ends = try await admin.offsets(of: partitions, at: .latest, .readUncommitted)
-            let starts = try await admin.offsets(of: partitions, at: start, fetching.isolationLevel)
-            return .partitions(fetching, starts: starts, ends: untilEnd ? ends : nil)
+            return try await source(reading: partitions, untilEnd: untilEnd, readsAddedPartitions: false)
         }
     }
 

@@ -89,6 +89,10 @@ struct RecordQueue {
         case .failure(let error): return .fail(error)
         case .chunk(let chunk):
             bytes -= chunk.size
+            // A chunk begins before the last commit if the log has become shorter. An abort must not jump over its records.
+            if let committed = partitions[chunk.partition]?.committed {
+                partitions[chunk.partition]?.committed = min(committed, chunk.position(after: 0))
+            }
             cursor = Cursor(chunk: chunk, limit: chunk.entries.count)
             return .tryAgain
         case nil where isComplete: return .end
@@ -188,6 +192,12 @@ struct RecordQueue {
             partitions[partition] = Progress(position: offset, committed: min(uncommitted ?? offset, offset))
         }
         if let current = cursor?.chunk.partition, offsets[current] != nil { cursor = nil }
+    }
+
+    /// Discards what was fetched from a log that was truncated to `end`, and returns the offset to fetch next.
+    mutating func truncate(_ partition: CorePartition, to end: Int64) -> Int64 {
+        discard([partition])
+        return min(position(of: partition) ?? end, end)
     }
 
     /// Returns where the partitions with uncommitted records have to be moved to.

@@ -107,7 +107,7 @@ extension KafkaError.Code {
             case .broker(.invalidRecordState): .lockLost
             case .broker(.topicAlreadyExists): .topicExists
             case .broker(.invalidTopicException): .invalidArgument
-            case .broker(.offsetOutOfRange): .offsetOutOfRange
+            case .broker(.offsetOutOfRange), .logTruncated: .offsetOutOfRange
             case .broker(.producerFenced), .broker(.invalidProducerEpoch), .broker(.invalidProducerIdMapping): .fenced
             case .broker: error.isRetriable ? .unavailable : .rejected
             }

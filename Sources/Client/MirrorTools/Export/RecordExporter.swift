@@ -130,7 +130,9 @@ final class RecordExporter: ConsumerDelegate {
     }
 
     func consumer(_ consumer: Consumer, failed partition: TopicPartition, with error: ClientError) {
-        guard error.code == .broker(.offsetOutOfRange) else { return export.handle(.source(error)) }
+        guard error.code == .broker(.offsetOutOfRange) || error.code == .logTruncated else {
+            return export.handle(.source(error))
+        }
         exports[partition]?.isOutOfRange = true
         export.hurry()
     }

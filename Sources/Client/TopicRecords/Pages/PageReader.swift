@@ -10,9 +10,16 @@ package struct PageReader {
     private let client: Client
     private let isolationLevel: IsolationLevel
     private let filter: RecordFilter?
+    private let leaderEpochs: LeaderEpochs
 
-    package init(client: Client, isolationLevel: IsolationLevel, filter: RecordFilter? = nil) {
-        (self.client, self.isolationLevel, self.filter) = (client, isolationLevel, filter)
+    /// - Parameter leaderEpochs: those of the `RecordSelection` that is read.
+    package init(
+        client: Client, isolationLevel: IsolationLevel, filter: RecordFilter? = nil, leaderEpochs: LeaderEpochs = [:]
+    ) {
+        self.client = client
+        self.isolationLevel = isolationLevel
+        self.filter = filter
+        self.leaderEpochs = leaderEpochs
     }
 
     /// Fails if nothing can be read for the client's `callTimeout`.
@@ -58,7 +65,9 @@ package struct PageReader {
     ) {
         var timer: ClientTimer?
         let fetchBytes: Int32 = ranges.values.allSatisfy { $0.count < 256 } ? 64 << 10 : 1 << 20
-        let reader = RangeReader(ranges, client: client, isolationLevel: isolationLevel, fetchBytes: fetchBytes) {
+        let reader = RangeReader(
+            ranges, leaderEpochs: leaderEpochs, client: client, isolationLevel: isolationLevel, fetchBytes: fetchBytes
+        ) {
             visit($0, $1)
             return true
         } completion: { result in

@@ -49,7 +49,9 @@ package final class RecordSearch {
         let first = filter.keyPartition(of: coverage.rest.topic, client)
         let preferred = coverage.rest.ranges.filter { $0.key == first }
         let ranges = preferred.isEmpty ? coverage.rest.ranges : preferred
-        reader = RangeReader(ranges, client: client, isolationLevel: isolationLevel) { [self] in
+        reader = RangeReader(
+            ranges, leaderEpochs: coverage.rest.leaderEpochs, client: client, isolationLevel: isolationLevel
+        ) { [self] in
             visit($0, $1, accept)
         } completion: { [self] result in
             completion(finish(ranges, result))

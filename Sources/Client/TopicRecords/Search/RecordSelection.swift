@@ -8,11 +8,18 @@ package struct RecordSelection: Equatable, Sendable {
     /// Tells the topic from a later one of the same name.
     package let topicID: UUID
     package var ranges: OffsetRanges
+    /// Show whether a log was truncated after the ranges were found.
+    package var leaderEpochs = LeaderEpochs()
     /// Partitions that are left out, because they have no leader.
     package let unavailable: [Int32]
 
     package init(topic: String, topicID: UUID, ranges: OffsetRanges, unavailable: [Int32]) {
         (self.topic, self.topicID, self.ranges, self.unavailable) = (topic, topicID, ranges, unavailable)
+    }
+
+    /// Takes the epochs of the present leaders, which have just been asked for the ranges.
+    package mutating func setLeaderEpochs(from metadata: ClusterMetadata) {
+        for partition in ranges.keys { leaderEpochs[partition] = metadata.partition(partition)?.leaderEpoch }
     }
 
     /// The number of offsets.
@@ -45,8 +52,9 @@ package struct RecordSelection: Equatable, Sendable {
                 narrow(bounds, at: start, isEnd: false) {
                     narrow($0, at: end, isEnd: true) {
                         let id = cluster.topics[topic]?.id ?? .zero
-                        completion(
-                            .success(RecordSelection(topic: topic, topicID: id, ranges: $0, unavailable: unavailable)))
+                        var resolved = RecordSelection(topic: topic, topicID: id, ranges: $0, unavailable: unavailable)
+                        resolved.setLeaderEpochs(from: client.metadata)
+                        completion(.success(resolved))
                     }
                 }
             }

@@ -118,6 +118,28 @@ struct ConsumingTests {
         }
     }
 
+    @Test func aConsumerOfTopicsReadsAddedPartitions() async throws {
+        try await Fixture.run { test in
+            try await test.client.withConsumer(.topics([test.name]), from: .latest) { consumer in
+                try await test.client.admin.increasePartitions(of: test.name, to: 2)
+                try await test.write("added", in: 1)
+                #expect(try await consumer.take(1) == ["added"])
+            }
+        }
+    }
+
+    @Test(arguments: KafkaConsumer.GroupProtocol.allCases)
+    func aMemberReadsAddedPartitions(groupProtocol: KafkaConsumer.GroupProtocol) async throws {
+        try await Fixture.run { test in
+            try await test.member(groupProtocol) { consumer in
+                #expect(try await consumer.nextChange() == "assigned 1")
+                try await test.client.admin.increasePartitions(of: test.name, to: 2)
+                try await test.write("added", in: 1)
+                #expect(try await consumer.take(1) == ["added"])
+            }
+        }
+    }
+
     @Test func aReplacedTopicIsNotReadFromTheOldOffset() async throws {
         try await Fixture.run { test in
             try await test.write("old")

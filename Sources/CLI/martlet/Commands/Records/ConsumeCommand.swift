@@ -165,7 +165,7 @@ struct ConsumeCommand: ParsableCommand {
             guard let last else {
                 return ConsumeRun(
                     session: session, bounds: bounds, limit: count, output: output, configuration: configuration
-                ).start()
+                ).start(readsAddedPartitions: partition.isEmpty && !isBounded)
             }
             session.writeNewest(last, in: bounds, isolationLevel: level, to: output)
         }
@@ -174,6 +174,10 @@ struct ConsumeCommand: ParsableCommand {
     private var configuration: ConsumerConfiguration {
         var configuration = ConsumerConfiguration()
         configuration.isolationLevel = isolation.level
+        // Ends that were looked up at the start would mean nothing in another log.
+        let hasFixedEnds = isBounded && group == nil
+        configuration.resumesAfterTruncation = !hasFixedEnds
+        configuration.rereadsReplacedLogs = !hasFixedEnds
         return configuration
     }
 }

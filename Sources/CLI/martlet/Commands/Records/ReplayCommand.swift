@@ -73,7 +73,9 @@ struct ReplayCommand: ParsableCommand {
         session.call({ session.admin.topics.find(selection, completion: $0) }) { partitions in
             let id = session.client.metadata.topics[source]?.id ?? .zero
             ReadingBounds.lookUp(partitions, from: from, until: end, isolationLevel: isolation.level, session) {
-                then(RecordSelection(topic: source, topicID: id, ranges: $0.ranges, unavailable: []))
+                var records = RecordSelection(topic: source, topicID: id, ranges: $0.ranges, unavailable: [])
+                records.setLeaderEpochs(from: session.client.metadata)
+                then(records)
             }
         }
     }

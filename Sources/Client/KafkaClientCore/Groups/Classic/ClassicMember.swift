@@ -167,7 +167,8 @@ final class ClassicMember: GroupMember {
         _ = client.loop.schedule(after: configuration.heartbeatInterval) { [weak self] in
             guard let self, !isClosed else { return }
             if membership.hasSession { beat() }
-            if membership.awaitsTopic { client.refreshMetadata() }
+            // Only the leader can start the rebalance for a new topic or partition.
+            if membership.isLeader { client.refreshMetadata() }
             scheduleHeartbeat()
         }
     }

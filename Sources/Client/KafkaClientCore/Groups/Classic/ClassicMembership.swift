@@ -141,9 +141,6 @@ struct ClassicMembership {
         }
     }
 
-    /// Whether a member wanted a topic that did not exist when this one divided the partitions.
-    var awaitsTopic: Bool { isLeader && partitionCounts.values.contains(0) }
-
     /// A topic has another number of partitions than when this member divided them.
     mutating func partitionCountsChanged(_ current: [String: Int]) -> [Step] {
         guard state == .stable, isLeader else { return [] }

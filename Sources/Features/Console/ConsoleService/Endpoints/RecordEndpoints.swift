@@ -128,9 +128,10 @@ enum RecordEndpoints {
             ])
             call.respond(HTTPResponse(records: page.records.compactMap(\.self), more))
         }
-        PageReader(client: call.client, isolationLevel: query.isolationLevel).read(
-            RecordMerge(selection.ranges, order, limit: limit, maximumBytes: pageBytes),
-            copy: { copied.append(query.json($0, $1)) ? copied.records.last : nil }, completion: loaded)
+        PageReader(client: call.client, isolationLevel: query.isolationLevel, leaderEpochs: selection.leaderEpochs)
+            .read(
+                RecordMerge(selection.ranges, order, limit: limit, maximumBytes: pageBytes),
+                copy: { copied.append(query.json($0, $1)) ? copied.records.last : nil }, completion: loaded)
     }
 
     private static func search(_ call: APICall, _ parameters: Parameters) throws {

@@ -118,6 +118,7 @@ final class RecordStream {
         guard let reader = reader.take() else { return }
         if case .failure(let error) = result { return end(Problem(error)) }
         position.ranges = reader.rest
+        position.leaderEpochs = reader.leaderEpochs
         deletedCount += reader.deletedCount
         guard awaitsSchema else { return }
         refresh { [self] in
@@ -148,7 +149,8 @@ final class RecordStream {
             (page, deletedCount, comparedBytes) = (Self.emptyPage, deletedCount - deleted, 0)
             guard reader == nil, !awaitsSchema else { return }
             reader = RangeReader(
-                position.ranges, client: call.client, isolationLevel: query.isolationLevel, fetchBytes: 128 << 10,
+                position.ranges, leaderEpochs: position.leaderEpochs, client: call.client,
+                isolationLevel: query.isolationLevel, fetchBytes: 128 << 10,
                 visit: visit, completion: readerEnded)
         }
     }
@@ -156,6 +158,7 @@ final class RecordStream {
     private func event(deleted: Int64) -> [UInt8] {
         var reached = position
         reached.ranges = reader?.rest ?? position.ranges
+        reached.leaderEpochs = reader?.leaderEpochs ?? position.leaderEpochs
         let gap = deleted > 0 ? "event: gap\ndata: {\"deleted\":\(deleted)}\n\n" : ""
         var text = Array("\(gap)event: records\nid: \(Base64.encode(url: reached.encoded))\ndata: [".utf8)
         text.appendList(page.records) { $0 += $1 }

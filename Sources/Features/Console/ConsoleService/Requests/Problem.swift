@@ -67,6 +67,7 @@ extension ClientError {
         case .broker(let error): error.status
         case .recordTooLarge: .contentTooLarge
         case .unsupportedVersion: .badRequest
+        case .logTruncated: .gone
         case .malformedResponse, .invalidState, .partitionsLost: .internalServerError
         case .disconnected, .refused, .timedOut, .leaderUnavailable, .closed, .abandoned: .serviceUnavailable
         }

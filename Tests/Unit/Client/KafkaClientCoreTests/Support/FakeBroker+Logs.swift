@@ -55,7 +55,8 @@ extension FakeBroker {
         let offset = log.endOffset
         var stored = batch
         stored.withUnsafeMutableBytes { bytes in
-            try? MutableRecordBatchView(bytes).assign(baseOffset: offset, partitionLeaderEpoch: 0)
+            try? MutableRecordBatchView(bytes).assign(
+                baseOffset: offset, partitionLeaderEpoch: leaders[partition]?.epoch ?? 0)
         }
         log.batches.append(stored)
         log.endOffset = offset + Int64(header.lastOffsetDelta) + 1
@@ -98,12 +99,20 @@ extension FakeBroker {
                 if request.parameters.isolationLevel == 1 { result.abortedTransactions = log?.aborted ?? [] }
                 var records: [UInt8] = []
                 if let log, code == .none {
-                    if asked.fetchOffset < log.startOffset || asked.fetchOffset > log.endOffset {
+                    let epoch = leaders[TopicPartition(topic: name, partition: asked.index)]?.epoch ?? 0
+                    if asked.currentLeaderEpoch >= 0, asked.currentLeaderEpoch != epoch {
+                        result.errorCode = asked.currentLeaderEpoch < epoch ? .fencedLeaderEpoch : .unknownLeaderEpoch
+                    } else if asked.lastFetchedEpoch > epoch {
+                        result.errorCode = .offsetOutOfRange
+                    } else if let diverging = divergence(of: asked, from: log, leaderEpoch: epoch) {
+                        result.divergingEpoch = diverging
+                    } else if asked.fetchOffset < log.startOffset || asked.fetchOffset > log.endOffset {
                         result.errorCode = .offsetOutOfRange
                     } else {
                         records = batches(of: log, from: asked.fetchOffset, limit: Int(asked.partitionMaxBytes))
                     }
                 }
+                if log == nil, code == .none { result.errorCode = .unknownTopicId }
                 if !records.isEmpty || result.errorCode != .none { isEmpty = false }
                 records.withUnsafeBytes { response.partition(result, records: $0, into: &writer) }
             }
@@ -112,6 +121,17 @@ extension FakeBroker {
         try response.end(into: &writer)
         // A broker holds back a response that has nothing to say.
         return isEmpty ? .later(.milliseconds(Int64(request.parameters.maxWaitMs))) : .now
+    }
+
+    private func divergence(of asked: FetchPartition, from log: Log, leaderEpoch: Int32) -> FetchResponsePartition
+        .EpochEndOffset?
+    {
+        let wanted = asked.lastFetchedEpoch
+        guard wanted >= 0 else { return nil }
+        let stored = headers(log).last { $0.partitionLeaderEpoch <= wanted }?.partitionLeaderEpoch
+        let epoch = wanted == leaderEpoch ? wanted : stored ?? wanted
+        let end = headers(log).first { $0.partitionLeaderEpoch > wanted }?.baseOffset ?? log.endOffset
+        return epoch < wanted || end < asked.fetchOffset ? .init(epoch: epoch, endOffset: end) : nil
     }
 
     /// Whole batches from the one with `offset` on: at least one, and no more than fit.

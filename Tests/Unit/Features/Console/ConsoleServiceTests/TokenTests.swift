@@ -30,10 +30,11 @@ import TopicRecords
 
     @Test func positionsAreReadBackAndDamagedOnesDoNotTrap() {
         let partitions = (0...1).map { TopicPartition(topic: "t", partition: $0) }
-        let selection = RecordSelection(
+        var selection = RecordSelection(
             topic: "t", topicID: UUID(high: 1, low: 2),
             ranges: [partitions[0]: 5..<Int64.max, partitions[1]: (1 << 62)..<Int64.max - 1],
             unavailable: [2])
+        selection.leaderEpochs[partitions[0]] = 7
         #expect(RecordSelection.decode(selection.encoded, topic: "t") == selection)
         var random = TestSettings.generator()
         for _ in 0..<2_000 {

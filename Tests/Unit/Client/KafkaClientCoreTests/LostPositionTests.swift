@@ -1,0 +1,142 @@
+import Bytes
+import KafkaConnections
+import KafkaProtocol
+import Records
+import Runtime
+import ScriptedLinks
+import Testing
+
+@testable import KafkaClientCore
+
+private let t0 = TopicPartition(topic: "t", partition: 0)
+
+/// A consumer of a partition that has a, b, c and d in epoch 1. Each letter is a record in a batch of its own.
+private final class Scene: ConsumerDelegate {
+    let test = TestClient()
+    let consumer: Consumer
+    var losses: [LostPosition.Reason] = []
+    var failures: [ClientError.Code] = []
+    private var letters = ""
+
+    init(goesOn: Bool = true) {
+        var configuration = ConsumerConfiguration()
+        configuration.resumesAfterTruncation = goesOn
+        configuration.rereadsReplacedLogs = goesOn
+        configuration.failureBackoff = .seconds(1)
+        consumer = Consumer(client: test.client, configuration: configuration)
+        consumer.delegate = self
+        test.broker.createTopic("t")
+        restart(inEpoch: 1, keeping: 0, appending: "abcd")
+    }
+
+    func append(_ letters: String, to partition: TopicPartition = t0) {
+        for letter in letters.utf8 {
+            var builder = BatchBuilder(BatchBuilder.Options())
+            _ = builder.append(timestamp: Int64(letter), key: nil, value: [letter])
+            test.broker.append(builder.finish().all.bytes, to: partition)
+        }
+    }
+
+    func restart(inEpoch epoch: Int32, keeping count: Int, appending letters: String) {
+        for link in test.broker.links { link.drop("restart") }
+        test.broker.leaders[t0] = (node: 1, epoch: epoch)
+        test.broker.logs[t0]?.batches.removeSubrange(count...)
+        test.broker.logs[t0]?.endOffset = Int64(count)
+        append(letters)
+    }
+
+    /// What arrives within half a minute of the scripted clock.
+    func read(from start: StartPosition? = nil, leaderEpoch: Int32 = -1) -> String {
+        if let start { consumer.assign(t0, from: start, leaderEpoch: leaderEpoch) }
+        letters = ""
+        test.loop.run(limit: .seconds(30))
+        return letters
+    }
+
+    func consumer(_ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition) {
+        letters += record.value.map { String(decoding: $0, as: UTF8.self) } ?? ""
+    }
+
+    func consumer(_ consumer: Consumer, reached position: Int64, end: Int64, of partition: TopicPartition) {}
+
+    func consumer(_ consumer: Consumer, lost position: LostPosition) { losses.append(position.reason) }
+
+    func consumer(_ consumer: Consumer, failed partition: TopicPartition, with error: ClientError) {
+        failures.append(error.code)
+    }
+}
+
+struct LostPositionTests {
+    @Test(arguments: [true, false]) func aReplacedTopicIsReadFromItsStartOrNotAtAll(goesOn: Bool) {
+        let scene = Scene(goesOn: goesOn)
+        #expect(scene.read(from: .earliest) == "abcd")
+        scene.test.broker.logs[t0] = FakeBroker.Log(id: UUID(high: 8, low: 8))
+        scene.append("uvwxyz")
+        #expect(scene.read() == (goesOn ? "uvwxyz" : ""))
+        #expect(scene.losses == (goesOn ? [.topicReplaced] : []))
+        #expect(scene.failures.first == (goesOn ? nil : .broker(.unknownTopicId)))
+    }
+
+    @Test(arguments: [StartPosition.earliest, .latest], 0...3)
+    func readingGoesOnWhereANewLeaderHasTruncated(start: StartPosition, kept: Int) {
+        let scene = Scene()
+        _ = scene.read(from: start)
+        scene.restart(inEpoch: 2, keeping: kept, appending: "uvwxyz")
+        #expect(scene.read() == "uvwxyz")
+        #expect(scene.losses == [.truncated(at: Int64(kept))])
+    }
+
+    @Test func aLeaderThatMissedAnEpochIsReadFromTheStartOfThatEpoch() {
+        let scene = Scene()
+        scene.restart(inEpoch: 2, keeping: 4, appending: "efgh")
+        #expect(scene.read(from: .earliest) == "abcdefgh")
+        scene.restart(inEpoch: 1, keeping: 4, appending: "u")
+        scene.restart(inEpoch: 3, keeping: 5, appending: "vwxyz")
+        #expect(scene.read() == "uvwxyz")
+    }
+
+    @Test(arguments: [Int32(0), 1], ["u", "uvwxyz"])
+    func aRestoreIsNoticedAlthoughItUsesEpochsAgain(epoch: Int32, later: String) {
+        let scene = Scene()
+        #expect(scene.read(from: .earliest) == "abcd")
+        scene.restart(inEpoch: epoch, keeping: 0, appending: later)
+        #expect(scene.read() == later)
+        #expect(scene.losses == [.rewritten])
+    }
+
+    @Test func aStoredEpochShowsATruncationUntilThePartitionIsAssignedAgain() {
+        let scene = Scene(goesOn: false)
+        scene.restart(inEpoch: 2, keeping: 2, appending: "wxyz")
+        #expect(scene.read(from: .offset(4), leaderEpoch: 1) == "")
+        #expect(scene.failures.first == .logTruncated)
+        #expect(scene.read(from: .offset(4)) == "yz")
+    }
+
+    @Test func electionsRetentionAndCompactionLoseNoPosition() {
+        let scene = Scene()
+        scene.restart(inEpoch: 2, keeping: 4, appending: "")
+        #expect(scene.read(from: .latest) == "")
+        scene.restart(inEpoch: 3, keeping: 4, appending: "e")
+        #expect(scene.read() == "e")
+        scene.restart(inEpoch: 4, keeping: 5, appending: "f")
+        #expect(scene.read() == "f")
+        scene.restart(inEpoch: 5, keeping: 6, appending: "g")
+        scene.test.broker.logs[t0]?.startOffset = 6
+        #expect(scene.read() == "g")
+        scene.restart(inEpoch: 6, keeping: 7, appending: "h")
+        scene.test.broker.logs[t0]?.batches.remove(at: 6)
+        #expect(scene.read() == "h")
+        #expect(scene.losses.isEmpty && scene.failures.isEmpty)
+    }
+
+    @Test func anAddedPartitionIsReadFromItsStart() throws {
+        let scene = Scene()
+        #expect(scene.read(from: .latest) == "")
+        scene.consumer.assignAddedPartitions()
+        let t1 = TopicPartition(topic: "t", partition: 1)
+        let first = try #require(scene.test.broker.logs[t0])
+        scene.test.broker.logs[t1] = FakeBroker.Log(id: first.id)
+        scene.append("xy", to: t1)
+        #expect(scene.read() == "xy")
+    }
+}
