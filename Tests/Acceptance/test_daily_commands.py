@@ -178,6 +178,14 @@ def test_filters_decode_and_plain_output_suggests_it(own):
     assert own.objects(f"replay {topic} {topic} --where n=2")[0]["records"] == 1
 
 
+def test_an_address_may_name_a_protocol_that_the_settings_have(own):
+    address = own.broker.address
+    assert martlet("topic", "list", "-b", f"PLAINTEXT://{address}").returncode == 0
+    for line in "topic list -b", "doctor -b", "mirror create m --topics t --from", "import --from":
+        refused = martlet(*line.split(), f"SSL://{address}")
+        assert refused.returncode == 2 and "security.protocol=SSL" in refused.stderr, line
+
+
 def test_changes_as_json_and_with_units(own):
     for line, expected in {
         "topic create units -c retention.ms=7d": {"result": "created", "topic": "units"},

@@ -46,10 +46,7 @@ package struct ClusterOptions: ParsableArguments {
             ("bootstrap.servers", settings["bootstrap.servers"]), ("MARTLET_BOOTSTRAP", variable),
         ]
         guard case (let source, let text?)? = addresses.first(where: { $0.1 != nil }) else { return }
-        guard let endpoints = BrokerAddress.list(text) else {
-            throw ValidationError("\(source) must be HOST:PORT, or several separated by commas")
-        }
-        bootstrap = BootstrapServers(endpoints: endpoints)
+        bootstrap = try BootstrapServers(text, from: source, settings: settings)
     }
 
     /// Returns a command line that uses the same cluster, to suggest it to the user.
@@ -66,16 +63,23 @@ package struct ClusterOptions: ParsableArguments {
 }
 
 package struct BootstrapServers: ExpressibleByArgument, Equatable {
-    package let endpoints: [BrokerAddress]
+    private let list: BootstrapList
 
-    package init(endpoints: [BrokerAddress]) { self.endpoints = endpoints }
+    package init(endpoints: [BrokerAddress]) { list = BootstrapList(addresses: endpoints) }
 
     package init(argument: String) throws(InvalidArgument) {
-        guard let endpoints = BrokerAddress.list(argument) else {
-            throw InvalidArgument("must be HOST:PORT, or several separated by commas")
-        }
-        self.endpoints = endpoints
+        do { list = try BootstrapList(argument) } catch { throw InvalidArgument(error.description) }
     }
 
-    package var argumentText: String { endpoints.map(\.description).joined(separator: ",") }
+    /// Reads addresses, and checks that the settings have the security that they name.
+    ///
+    /// - Parameter source: the option or setting that has the text, for the error.
+    package init(_ text: String, from source: String, settings: ClientSettings) throws(ValidationError) {
+        do { list = try BootstrapList(text, security: settings.security) } catch {
+            throw ValidationError("\(source) \(error)")
+        }
+    }
+
+    package var endpoints: [BrokerAddress] { list.addresses }
+    package var argumentText: String { list.description }
 }

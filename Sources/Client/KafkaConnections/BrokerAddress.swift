@@ -39,15 +39,5 @@ public struct BrokerAddress: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Reads a list with commas between; nil when it is empty or one of them is no endpoint.
-    public static func list(_ text: String) -> [BrokerAddress]? {
-        var endpoints: [BrokerAddress] = []
-        for part in text.split(separator: ",") {
-            guard let endpoint = BrokerAddress(String(part.drop { $0 == " " })) else { return nil }
-            if !endpoints.contains(endpoint) { endpoints.append(endpoint) }
-        }
-        return endpoints.isEmpty ? nil : endpoints
-    }
-
     public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 }

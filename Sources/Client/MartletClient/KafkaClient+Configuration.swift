@@ -5,6 +5,8 @@ extension KafkaClient {
     /// Where a cluster is, how to log in there, and the defaults of producers and consumers.
     public struct Configuration: Sendable {
         /// `HOST:PORT` of some brokers, separated by commas: `bootstrap.servers`.
+        ///
+        /// An address may begin with a protocol, such as `PLAINTEXT://`. One with `SSL` needs ``tls``, and one with `SASL` needs ``sasl``.
         public var bootstrapServers: String
         /// The client's name in the brokers' logs and quotas: `client.id`.
         public var clientID = "martlet-swift"
@@ -33,16 +35,19 @@ extension KafkaClient {
 
         /// Reads key and trust stores.
         func checked() throws(KafkaError) -> LoopSettings {
-            let servers = BrokerAddress.list(bootstrapServers) ?? []
-            try require(!servers.isEmpty, "bootstrapServers must be a list of HOST:PORT, not \"\(bootstrapServers)\"")
+            var properties = (tls?.properties.values ?? [:]).merging(sasl?.properties.values ?? [:]) { $1 }
+            properties["security.protocol"] = (sasl == nil ? "" : "SASL_") + (tls == nil ? "PLAINTEXT" : "SSL")
+            let security = try LinkSecurity.checked(properties)
+            let servers: [BrokerAddress]
+            do { servers = try BootstrapList(bootstrapServers, security: security).addresses } catch {
+                throw KafkaError(.invalidArgument, "bootstrapServers \"\(bootstrapServers)\" \(error)")
+            }
             if !clientID.isEmpty { try require(id: clientID, "clientID") }
             var client = ClientConfiguration(bootstrapServers: servers, clientId: clientID)
             client.requestTimeout = try requestTimeout.interval("requestTimeout")
             client.callTimeout = try callTimeout.interval("callTimeout")
-            var security = (tls?.properties.values ?? [:]).merging(sasl?.properties.values ?? [:]) { $1 }
-            security["security.protocol"] = (sasl == nil ? "" : "SASL_") + (tls == nil ? "PLAINTEXT" : "SSL")
             return LoopSettings(
-                client: client, security: try .checked(security),
+                client: client, security: security,
                 closeTimeout: try closeTimeout.interval("closeTimeout", minimum: .zero), warn: onWarning)
         }
     }

@@ -68,7 +68,14 @@ package final class VerificationPlan {
                     end: partition.verifiedOffset < 0 ? nil : partition.verifiedOffset,
                     gaps: partition.gaps.map { min($0.start, $0.end)..<$0.end })
             }
-            survey(partitions, at: request.sourceAddresses ?? mirrors.first?[.source].flatMap(BrokerAddress.list))
+            guard request.sourceAddresses == nil, let source = mirrors.first?[.source] else {
+                return survey(partitions, at: request.sourceAddresses)
+            }
+            do {
+                survey(partitions, at: try BootstrapList(source, security: request.sourceSecurity).addresses)
+            } catch {
+                session.refuse("the source \(error)", advice: "Give the source's settings by --from-config FILE.")
+            }
         }
     }
 

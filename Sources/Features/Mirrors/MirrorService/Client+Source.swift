@@ -7,10 +7,12 @@ import Runtime
 extension MirrorSettings {
     /// The source's addresses and security. Throws if the settings do not determine them.
     func links() throws(InvalidMirror) -> (addresses: [BrokerAddress], security: LinkSecurity) {
-        guard let addresses = BrokerAddress.list(source) else {
-            throw InvalidMirror("the source must be HOST:PORT, or several separated by commas")
-        }
-        do { return (addresses, try LinkSecurity(clientProperties: security)) } catch {
+        do {
+            let security = try LinkSecurity(clientProperties: security)
+            return (try BootstrapList(source, security: security).addresses, security)
+        } catch let error as BootstrapList.Invalid {
+            throw InvalidMirror("the source \(error)")
+        } catch {
             throw InvalidMirror("\(error)")
         }
     }

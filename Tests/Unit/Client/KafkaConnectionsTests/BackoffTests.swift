@@ -33,9 +33,9 @@ struct BackoffTests {
     }
 
     @Test func listsOfEndpoints() {
-        #expect(BrokerAddress.list("a:1, b:2,a:1")?.map(\.description) == ["a:1", "b:2"])
-        #expect(BrokerAddress.list("[::1]:5")?.map(\.description) == ["[::1]:5"])
-        #expect(BrokerAddress.list(",") == nil)
-        #expect(BrokerAddress.list("a:1,:2") == nil)
+        #expect((try? BootstrapList("a:1, b:2,a:1"))?.addresses.map(\.description) == ["a:1", "b:2"])
+        #expect((try? BootstrapList("[::1]:5"))?.addresses.map(\.description) == ["[::1]:5"])
+        #expect((try? BootstrapList(",")) == nil)
+        #expect((try? BootstrapList("a:1,:2")) == nil)
     }
 }

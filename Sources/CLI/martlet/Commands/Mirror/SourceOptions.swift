@@ -14,14 +14,15 @@ struct SourceOptions: ParsableArguments {
     var fromRegistry: String?
 
     private(set) var settings = ClientSettings()
+    /// The source's brokers, by the option or else by the file; nil if neither names them.
+    private(set) var addresses: [BrokerAddress]?
 
     mutating func validate() throws {
-        guard let fromConfig else { return }
-        settings = try ClientSettings(path: fromConfig)
+        if let fromConfig { settings = try ClientSettings(path: fromConfig) }
+        guard let text = from?.argumentText ?? settings["bootstrap.servers"] else { return }
+        let source = from == nil ? "bootstrap.servers" : "--from"
+        addresses = try BootstrapServers(text, from: source, settings: settings).endpoints
     }
-
-    /// The source's brokers, by the option or else by the file; nil if neither names them.
-    var addresses: [BrokerAddress]? { from?.endpoints ?? settings["bootstrap.servers"].flatMap(BrokerAddress.list) }
 
     /// The settings of a mirror that the given options stand for.
     func mirrorSettings() throws -> [String: String?] {
