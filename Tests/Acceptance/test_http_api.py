@@ -307,7 +307,8 @@ def test_records_with_schemas_are_exchanged_with_confluents_serializers(alone, p
 
 def test_nothing_is_written_if_a_record_is_malformed(api, name):
     api.create(name)
-    for record in ({}, 7, {"valueBase64": "?"}, *({"value": 1, member: -1} for member in ("partition", "timestamp", "headers", "colour"))):
+    for record in ({}, 7, {"valueBase64": "?"}, *({"value": 1, member: -1} for member in ("partition", "headers", "colour")),
+                   {"value": 1, "timestamp": -2}):
         assert "records[1]" in problem(api.produce, name, "good", record)["detail"]
     assert refusal(api.produce, name, "good", {"value": 1, "partition": 1}) == refusal(api.produce, name, *["x"] * 10_001) == 400
     assert transactions.ends([api.broker], name) == [0]

@@ -6,16 +6,26 @@ import KafkaClientCore
 import KafkaProtocol
 import PlainText
 import Runtime
+import SchemaClient
 import TopicRecords
 
 /// Reads lines from standard input and writes them as records until the input ends.
 package final class ProduceRun {
+    /// Looks for the schema registry.
+    package typealias RegistryLookup = (_ completion: @escaping (Result<RegistryClient, any Error>) -> Void) -> Void
+
+    private static let maximumNamedSchemas = 10_000
     /// How many bytes are read from the input at a time.
     private static let pieceSize = 256 << 10
 
     private let session: ClusterSession
     private let producer: Producer
-    private let parser: RecordParser
+    private var parser: RecordParser
+    /// Is called for the first line that names a schema. Other input needs no registry, and no permission to ask for one.
+    private let findRegistry: RegistryLookup
+    /// Whether a line waits for the registry, and all later ones with it.
+    private var isFindingRegistry = false
+    private var isAtEndOfFile = false
     private let isQuiet: Bool
     private var input = LineBuffer()
     private var lineNumber = 0
@@ -40,8 +50,9 @@ package final class ProduceRun {
 
     package init(
         session: ClusterSession, parser: RecordParser, configuration: ProducerConfiguration, commitEvery: Int?,
-        isQuiet: Bool
+        isQuiet: Bool, findRegistry: @escaping RegistryLookup
     ) {
+        self.findRegistry = findRegistry
         self.session = session
         self.parser = parser
         self.isQuiet = isQuiet
@@ -79,7 +90,7 @@ package final class ProduceRun {
     private var isCommitDue: Bool { transactions?.isCommitDue(after: lineNumber) ?? false }
 
     private func continueReading() {
-        guard !isReading, !hasInputEnded, !producer.isFull, !isCommitDue else { return }
+        guard !isReading, !isFindingRegistry, !hasInputEnded, !producer.isFull, !isCommitDue else { return }
         isReading = true
         do throws(BlockingPool.Refused) {
             try session.eventLoop.run(on: session.pool, job: { readPiece(ProduceRun.pieceSize) }) {
@@ -99,8 +110,9 @@ package final class ProduceRun {
             session.terminal.writeError("error: cannot read the input: \(error)\n")
             endInput()
         case .success(let bytes) where bytes.isEmpty:
+            isAtEndOfFile = true
             if let rest = input.takeRest() { send(rest) }
-            endInput()
+            if !isFindingRegistry { endInput() }
         case .success(let bytes):
             input.append(bytes)
             sendLines()
@@ -108,23 +120,43 @@ package final class ProduceRun {
     }
 
     private func sendLines() {
-        while !hasInputEnded, !isCommitDue, let line = input.next() { send(line) }
-        guard !hasInputEnded else { return }
+        while !hasInputEnded, !isFindingRegistry, !isCommitDue, let line = input.next() { send(line) }
+        guard !hasInputEnded, !isFindingRegistry else { return }
         if isCommitDue { producer.flush { self.conclude() } } else { continueReading() }
     }
 
     private func send(_ line: [UInt8]) {
-        lineNumber += 1
-        let number = lineNumber
         do throws(LineError) {
             let record = try parser.record(line)
-            producer.send(record) { [unowned self] in delivered(number, $0) }
+            lineNumber += 1
+            producer.send(record) { [unowned self, lineNumber] in delivered(lineNumber, $0) }
         } catch {
-            // After an invalid line, the next lines may be misinterpreted, so the input ends here.
-            _ = lines.lost(number)
-            session.terminal.writeError("error: line \(number): \(error)\n")
-            endInput()
+            guard error.needsRegistry else { return refuseNextLine(because: "\(error)") }
+            isFindingRegistry = true
+            findRegistry { result in
+                self.session.eventLoop.perform { self.registryFound(result, for: line, need: error) }
+            }
         }
+    }
+
+    private func registryFound(_ result: Result<RegistryClient, any Error>, for line: [UInt8], need: LineError) {
+        isFindingRegistry = false
+        guard !hasInputEnded else { return }
+        switch result {
+        case .failure(let error): refuseNextLine(because: "\(need): \(error)")
+        case .success(let registry):
+            parser.namedSchemas = NamedSchemas(registry: registry, maximumCount: Self.maximumNamedSchemas)
+            send(line)
+            if isAtEndOfFile { endInput() } else { sendLines() }
+        }
+    }
+
+    /// After an invalid line, the next lines may be misinterpreted, so the input ends here.
+    private func refuseNextLine(because reason: String) {
+        lineNumber += 1
+        _ = lines.lost(lineNumber)
+        session.terminal.writeError("error: line \(lineNumber): \(reason)\n")
+        endInput()
     }
 
     private func endInput() {

@@ -43,7 +43,12 @@ extension [UInt8] {
         member name: String, _ bytes: UnsafeRawBufferPointer?, _ decoded: DecodedPart?, _ asBase64: Bool
     ) {
         if let decoded {
-            return append(contentsOf: ",\"\(name)\":\(decoded.json),\"\(name)Schema\":\"\(decoded.schema)\"".utf8)
+            append(contentsOf: ",\"\(name)\":\(decoded.json),\"\(name)Schema\":\"\(decoded.schema)\"".utf8)
+            if let message = decoded.message {
+                append(contentsOf: ",\"\(name)Message\":".utf8)
+                appendJSON(message.utf8)
+            }
+            return
         }
         guard let bytes else { return append(contentsOf: ",\"\(name)\":null".utf8) }
         if !asBase64, String(validating: bytes, as: UTF8.self) != nil {

@@ -8,6 +8,8 @@ import TextFormats
 /// Why a line of the input is not a valid record.
 package struct LineError: Error, Equatable, CustomStringConvertible {
     package let description: String
+    /// Whether the line may be valid once the parser has `namedSchemas`.
+    package var needsRegistry = false
 }
 
 /// Parses records from lines of the input.
@@ -33,6 +35,10 @@ package struct RecordParser {
     package var adviceOnUnknownMember = " (without --json the whole line is the value)"
     /// For the parts of records that are written with a schema.
     package var encoders: [RecordPart: SchemaEncoder] = [:]
+    /// For the parts that name their schema. Without it they are refused, unless `encoders` has one.
+    package var namedSchemas: NamedSchemas?
+    /// Whether the schema that a part names takes precedence over `encoders`.
+    package var prefersNamedSchemas = false
 
     package init(
         topic: String, input: Input, key: [UInt8]? = nil, partition: Int32? = nil, ignoresPartitions: Bool = false,
@@ -69,7 +75,11 @@ package struct RecordParser {
     /// Parses a text that contains records. Keys and values without a schema keep their text.
     package func parse(_ text: [UInt8]) throws(LineError) -> JSON {
         do throws(JSONError) {
-            return try JSON(text, verbatimMembers: encoders.isEmpty ? ["key", "value"] : [])
+            guard encoders.isEmpty else { return try JSON(text) }
+            let json = try JSON(text, verbatimMembers: ["key", "value"])
+            // An encoder has to tell an object from a string with the same text.
+            let isDecoded = json.namesSchema || json["records"]?.elements?.contains(where: \.namesSchema) == true
+            return isDecoded ? try JSON(text) : json
         } catch {
             throw LineError(description: "\(error)")
         }
@@ -79,7 +89,7 @@ package struct RecordParser {
     package func record(json: JSON) throws(LineError) -> ProducerRecord {
         var record = template
         try fill(&record, from: json)
-        if !encoders.isEmpty { try encode(&record, given: json) }
+        if !encoders.isEmpty || json.namesSchema { try encode(&record, given: json) }
         return record
     }
 
@@ -90,20 +100,46 @@ package struct RecordParser {
     /// What is given as base64 is written as it is.
     private func encode(_ record: inout ProducerRecord, given json: JSON?) throws(LineError) {
         for part in [RecordPart.key, .value] where json?["\(part.rawValue)Base64"] == nil {
-            guard let encoder = encoders[part] else { continue }
+            let schema = try text(ofMember: "\(part.rawValue)Schema", in: json)
+            let message = try text(ofMember: "\(part.rawValue)Message", in: json)
+            guard let encoder = try encoder(for: part, naming: schema) else {
+                if message != nil { throw LineError(description: "its \(part) names a message, but has no schema") }
+                continue
+            }
             // Such a header, copied from another record, would contradict the id before the payload.
             record.headers.removeAll { part.header.utf8.elementsEqual($0.key) }
-            guard let bytes = part == .key ? record.key : record.value else { continue }
+            var bytes = part == .key ? record.key : record.value
             do throws(PayloadError) {
-                let encoded =
-                    if let value = json?[part.rawValue] { try encoder.encode(value, as: part) } else {
-                        try encoder.encode(text: bytes, as: part)
-                    }
-                if part == .key { record.key = encoded } else { record.value = encoded }
+                // A null that names a schema was decoded from a payload, so it is no tombstone.
+                if let value = json?[part.rawValue], value != .null || schema != nil {
+                    bytes = try encoder.encode(value, as: part, message: message)
+                } else if let text = bytes {
+                    bytes = try encoder.encode(text: text, as: part)
+                }
             } catch {
                 throw LineError(description: "\(error)")
             }
+            if part == .key { record.key = bytes } else { record.value = bytes }
         }
+    }
+
+    /// Returns nil if the part is written without a schema.
+    private func encoder(for part: RecordPart, naming schema: String?) throws(LineError) -> SchemaEncoder? {
+        guard let schema, encoders[part] == nil || prefersNamedSchemas else { return encoders[part] }
+        guard let identifier = SchemaIdentifier(description: schema) else {
+            throw LineError(description: "\"\(part)Schema\" is not like \"id 7\"")
+        }
+        guard let namedSchemas else {
+            throw LineError(
+                description: "its \(part) was decoded, and needs the schema with \(identifier)", needsRegistry: true)
+        }
+        return try namedSchemas.encoder(for: identifier, subject: part.subject(ofTopic: topic), known: encoders[part])
+    }
+
+    private func text(ofMember name: String, in json: JSON?) throws(LineError) -> String? {
+        guard let value = json?[name], value != .null else { return nil }
+        guard let text = value.stringValue else { throw LineError(description: "\"\(name)\" is not a string") }
+        return text
     }
 
     private func fill(_ record: inout ProducerRecord, from json: JSON) throws(LineError) {
@@ -129,10 +165,11 @@ package struct RecordParser {
                 // A partition from the command line takes precedence.
                 if partition == nil, !ignoresPartitions { record.partition = number }
             case ("timestamp", .number(let text)):
-                guard let number = Int64(text), number >= 0 else { throw invalid(member.name) }
+                guard let number = Int64(text), number >= -1 else { throw invalid(member.name) }
                 if timestamp == nil { record.timestamp = number }
             case ("partition", .null), ("timestamp", .null): break
-            case ("topic", _), ("offset", _), ("timestampType", _), ("keySchema", _), ("valueSchema", _): break
+            case ("topic", _), ("offset", _), ("timestampType", _): break
+            case (let name, _) where JSON.schemaMembers.contains(name): break
             case ("headers", _), ("partition", _), ("timestamp", _): throw invalid(member.name)
             default:
                 throw LineError(
@@ -170,13 +207,19 @@ package struct RecordParser {
     private func invalid(_ name: String) -> LineError {
         switch name {
         case "headers": LineError(description: "\"headers\" is not a list like [{\"key\":\"a\",\"value\":\"b\"}]")
-        case "timestamp": LineError(description: "\"timestamp\" is not a number of milliseconds since 1970")
+        case "timestamp":
+            LineError(description: "\"timestamp\" is not a number of milliseconds since 1970, or -1 for none")
         default: LineError(description: "\"\(name)\" is not a whole number of 0 or more")
         }
     }
 }
 
 extension JSON {
+    fileprivate static let schemaMembers = ["keySchema", "keyMessage", "valueSchema", "valueMessage"]
+
+    /// Whether this is a record that says how its key or value is encoded.
+    fileprivate var namesSchema: Bool { members?.contains { JSON.schemaMembers.contains($0.name) } ?? false }
+
     /// The bytes to store for this value: the content of a string, nil for null, and the text of any other value.
     fileprivate var storedBytes: [UInt8]? { self == .null ? nil : stringValue.map { Array($0.utf8) } ?? serialized }
 }

@@ -12,6 +12,8 @@ import TextFormats
 /// A key or a value that was decoded by its schema.
 package struct DecodedPart {
     package let schema: SchemaIdentifier
+    /// The full name of the Protobuf message; nil for other schemas.
+    package let message: String?
     package let json: JSON
 }
 
@@ -82,7 +84,8 @@ package final class SchemaDecoder {
                     try protobuf.decode(payload, messageIndexes: indexes, withDefaults: withDefaults)
                 default: try schema.decode(payload, messageIndexes: indexes)
                 }
-            return DecodedPart(schema: framed.identifier, json: json)
+            let message = type == .protobuf ? schema.recordName(messageIndexes: indexes) : nil
+            return DecodedPart(schema: framed.identifier, message: message, json: json)
         } catch let error as PayloadError {
             mismatchCount += 1
             mismatched.insert(framed.identifier)

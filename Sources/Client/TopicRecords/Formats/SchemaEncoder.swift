@@ -9,10 +9,11 @@ import TextFormats
 package struct SchemaEncoder {
     private let title: String
     private let schema: any ParsedSchema
-    private var messageIndexes: [Int] = []
-    private let prefix: [UInt8]
+    private let identifier: SchemaIdentifier
+    /// The indexes of the Protobuf message that was chosen for all records.
+    private var chosenMessage: [Int]?
 
-    /// - Parameter message: the name of a Protobuf message; nil for the file's first one.
+    /// - Parameter message: the name of a Protobuf message; nil for the one that a record names, or else the file's first one.
     package init(subject: String, version: String, message: String?, _ client: RegistryClient) throws {
         try self.init(client.schema(subject, version), message: message, client)
     }
@@ -20,16 +21,24 @@ package struct SchemaEncoder {
     package init(_ registered: RegisteredSchema, message: String? = nil, _ client: RegistryClient) throws {
         title = registered.title
         schema = try client.parse(registered.content, of: registered.subject, by: registered.content.type.parse)
+        identifier = .id(registered.id)
         if let message {
-            guard let indexes = (schema as? ProtobufSchema)?.messageIndexes(ofMessage: message) else {
-                throw SchemaFailure("\(title) has no Protobuf message \(message)")
-            }
-            messageIndexes = indexes
-        } else if registered.content.type == .protobuf {
-            messageIndexes = [0]
+            do { chosenMessage = try indexes(ofMessage: message) } catch { throw SchemaFailure("\(error)") }
         }
-        prefix = FramedPayload.prefix(id: registered.id, messageIndexes: messageIndexes)
     }
+
+    /// An encoder for a schema of any subject.
+    ///
+    /// - Parameter subject: chooses the context of an id.
+    init(identifier: SchemaIdentifier, subject: String, client: RegistryClient) throws {
+        let response = try client.content(identifier, subject: subject)
+        let content = try SchemaContent(response)
+        title = "the schema with \(identifier)"
+        schema = try client.parse(content, of: response["subject"]?.stringValue ?? subject, by: content.type.parse)
+        self.identifier = identifier
+    }
+
+    func writes(_ registered: RegisteredSchema) -> Bool { identifier == .id(registered.id) }
 
     /// - Parameter text: JSON, or a string without its quotes.
     package func encode(text: [UInt8], as part: RecordPart) throws(PayloadError) -> [UInt8] {
@@ -44,11 +53,28 @@ package struct SchemaEncoder {
         }
     }
 
-    func encode(_ value: JSON, as part: RecordPart) throws(PayloadError) -> [UInt8] {
+    /// - Parameter message: the Protobuf message that the record names. It means nothing to other schemas.
+    func encode(_ value: JSON, as part: RecordPart, message: String? = nil) throws(PayloadError) -> [UInt8] {
+        let indexes = try messageIndexes(forRecordNaming: message)
         do {
-            return prefix + (try schema.encode(value, messageIndexes: messageIndexes))
+            let payload = try schema.encode(value, messageIndexes: indexes)
+            return FramedPayload.prefix(identifier, messageIndexes: indexes) + payload
         } catch {
             throw PayloadError("the \(part) does not fit \(title): \(error)")
         }
+    }
+
+    private func messageIndexes(forRecordNaming message: String?) throws(PayloadError) -> [Int] {
+        guard schema is ProtobufSchema else { return [] }
+        if let chosenMessage { return chosenMessage }
+        guard let message else { return [0] }
+        return try indexes(ofMessage: message)
+    }
+
+    private func indexes(ofMessage name: String) throws(PayloadError) -> [Int] {
+        guard let indexes = (schema as? ProtobufSchema)?.messageIndexes(ofMessage: name) else {
+            throw PayloadError("\(title) has no Protobuf message \(name)")
+        }
+        return indexes
     }
 }

@@ -1,8 +1,9 @@
 import TextFormats
 
-/// `FIELD=VALUE` for JSON, as in `user.id=7`.
+/// `FIELD=VALUE` for JSON, as in `user.id=7` and `items[0].sku=A7`.
 ///
-/// A path goes through arrays, and also finds names that contain dots. The value equals a string with that content, and a number,
+/// A path goes through all elements of an array unless it has an index there. It also finds names that contain dots.
+/// The value equals a string with that content, and a number,
 /// `true`, `false` or `null` that is written so. Numbers with a fraction or an exponent are compared by value.
 package struct FieldCondition {
     private let path: [UInt8]
@@ -10,15 +11,46 @@ package struct FieldCondition {
     private let number: Double?
     private let isInteger: Bool
 
-    /// nil unless the text has a field and `=`. The syntax of other languages, as in `a != 1`, `a==1` and `$.a=1`, would find nothing.
+    /// nil unless the text has a well-formed path and `=`. The syntax of other languages, as in `a != 1`, `a==1`, `$.a=1` and
+    /// `a[*]=1`, would find nothing.
     package init?(_ text: String) {
         let parts = text.utf8.split(separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
         guard parts.count == 2, let last = parts[0].last, !" !<>~".utf8.contains(last),
-            parts[1].first != UInt8(ascii: "="), !text.hasPrefix("."), !text.hasPrefix("$.")
+            parts[1].first != UInt8(ascii: "="), !text.hasPrefix("$."), !text.hasPrefix("$["),
+            Array(parts[0]).withUnsafeBytes(Self.isWellFormed)
         else { return nil }
         (path, value) = (Array(parts[0]), Needle(bytes: Array(parts[1])))
         number = if case .number(let digits)? = try? JSON(value.bytes) { Double(digits) } else { nil }
         isInteger = !value.bytes.contains(where: ".eE".utf8.contains)
+    }
+
+    /// Whether the path consists of names with dots between them, each perhaps with indexes. It may begin with an index.
+    private static func isWellFormed(path: UnsafeRawBufferPointer) -> Bool {
+        path.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false).allSatisfy { segment in
+            let name = segment.prefix { !"[]".utf8.contains($0) }
+            var rest = UnsafeRawBufferPointer(rebasing: segment.dropFirst(name.count))
+            let beginsPathWithIndex = segment.startIndex == 0 && !rest.isEmpty
+            while let step = leadingIndex(of: rest) { rest = step.rest }
+            return rest.isEmpty && (!name.isEmpty || beginsPathWithIndex)
+        }
+    }
+
+    /// Splits `[N]` off the start of a path; nil if it does not begin so.
+    private static func leadingIndex(of path: UnsafeRawBufferPointer) -> (index: Int, rest: UnsafeRawBufferPointer)? {
+        guard path.first == UInt8(ascii: "[") else { return nil }
+        let digits = path.dropFirst().prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
+        guard path[digits.endIndex...].first == UInt8(ascii: "]"),
+            let index = Int(String(decoding: digits, as: UTF8.self)),
+            let rest = remainder(of: path, afterCount: digits.endIndex + 1)
+        else { return nil }
+        return (index, rest)
+    }
+
+    /// The steps after the first `count` bytes; nil if no step ends there.
+    private static func remainder(of path: UnsafeRawBufferPointer, afterCount count: Int) -> UnsafeRawBufferPointer? {
+        let rest = path.dropFirst(count)
+        if rest.isEmpty || rest.first == UInt8(ascii: "[") { return UnsafeRawBufferPointer(rebasing: rest) }
+        return rest.first == UInt8(ascii: ".") ? UnsafeRawBufferPointer(rebasing: rest.dropFirst()) : nil
     }
 
     /// False if the text cannot meet the condition. Much faster than `isMet`.
@@ -34,6 +66,11 @@ package struct FieldCondition {
             return path.isEmpty && equals(json.text(at: index), token.kind)
         }
         var child = index + 1
+        if token.kind == .array, let step = Self.leadingIndex(of: path) {
+            guard step.index < token.count else { return false }
+            for _ in 0..<step.index { child = Int(json.tokens[child].next) }
+            return isMet(at: child, of: json, path: step.rest)
+        }
         while child < token.next {
             let rest = token.kind == .array ? path : remainder(of: path, after: json.text(at: child))
             if token.kind == .object { child += 1 }
@@ -46,9 +83,8 @@ package struct FieldCondition {
     private func remainder(of path: UnsafeRawBufferPointer, after name: UnsafeRawBufferPointer)
         -> UnsafeRawBufferPointer?
     {
-        guard !path.isEmpty, path.starts(with: name), path.count == name.count || path[name.count] == UInt8(ascii: ".")
-        else { return nil }
-        return UnsafeRawBufferPointer(rebasing: path.dropFirst(name.count + 1))
+        guard !name.isEmpty, path.starts(with: name) else { return nil }
+        return Self.remainder(of: path, afterCount: name.count)
     }
 
     private func equals(_ text: UnsafeRawBufferPointer, _ kind: JSONToken.Kind) -> Bool {

@@ -19,6 +19,17 @@ public enum SchemaIdentifier: Hashable, Sendable, CustomStringConvertible {
     case id(Int32)
     case guid(UUID)
 
+    /// Reads what `description` writes; nil for any other text.
+    package init?(description text: String) {
+        if text.hasPrefix("id "), let id = Int32(text.dropFirst(3)) {
+            self = .id(id)
+        } else if text.hasPrefix("GUID "), let guid = UUID(hyphenated: String(text.dropFirst(5))) {
+            self = .guid(guid)
+        } else {
+            return nil
+        }
+    }
+
     public var description: String {
         switch self {
         case .id(let id): "id \(id)"
@@ -83,9 +94,19 @@ public struct FramedPayload {
     ///
     /// - Parameter messageIndexes: empty unless the schema is Protobuf.
     public static func prefix(id: Int32, messageIndexes: [Int]) -> [UInt8] {
+        prefix(.id(id), messageIndexes: messageIndexes)
+    }
+
+    package static func prefix(_ identifier: SchemaIdentifier, messageIndexes: [Int]) -> [UInt8] {
         var writer = ByteWriter()
-        writer.write(Int8(0))
-        writer.write(id)
+        switch identifier {
+        case .id(let id):
+            writer.write(Int8(0))
+            writer.write(id)
+        case .guid(let guid):
+            writer.write(Int8(1))
+            writer.write(guid)
+        }
         if !messageIndexes.isEmpty {
             let listed = messageIndexes == firstMessage ? [] : messageIndexes
             for number in [listed.count] + listed { writer.writeVarint(Int32(clamping: number)) }

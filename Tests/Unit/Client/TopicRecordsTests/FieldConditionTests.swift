@@ -3,7 +3,10 @@ import Testing
 @testable import TopicRecords
 
 @Suite struct FieldConditionTests {
-    @Test(arguments: ["a", "=1", "a!=1", "a>=1", "a==1", "a = 1", ".a=1", "$.a=1"])
+    @Test(arguments: [
+        "a", "=1", "a!=1", "a>=1", "a==1", "a = 1", ".a=1", "$.a=1", "$[0]=1", "a.=1", "a..b=1", "a[=1", "a]=1",
+        "a[]=1", "a[*]=1", "a[-1]=1", "a[0]b=1", "a.[0]=1", "a['b']=1", "a[99999999999999999999]=1",
+    ])
     func refuses(condition: String) { #expect(FieldCondition(condition) == nil) }
 
     @Test(arguments: [
@@ -14,6 +17,11 @@ import Testing
         ("a=", #"{"a": ""}"#, true), ("a=x=y", #"{"a": "x=y"}"#, true), ("a=é", #"{"\u0061": "\u00e9"}"#, true),
         ("a.b=x", #"{"a": [{"b": "y"}, {"b": ["x"]}]}"#, true), ("a.b=x", #"{"a.b": "x"}"#, true),
         ("b=x", #"{"a": {"b": "x"}}"#, false), ("ab=x", #"{"a": {"": "x"}}"#, false), ("a=x", #"{"a": "x""#, false),
+        ("a[1].b=x", #"{"a": [{"b": ["y"]}, {"b": "x"}]}"#, true),
+        ("a[0].b=x", #"{"a": [{"b": "y"}, {"b": "x"}]}"#, false),
+        ("a[1]=x", #"{"a": ["x"], "x": "x"}"#, false), ("a[0]=x", #"{"a": "x"}"#, false),
+        ("a[0]=x", #"{"a[0]": "x"}"#, true),
+        ("[1][0]=x", #"[[], ["x"]]"#, true), ("a.b[1]=x", #"{"a": [{"b": []}, {"b": [0, "x"]}]}"#, true),
     ])
     func compares(condition: String, json: String, isMet: Bool) throws {
         let condition = try #require(FieldCondition(condition))

@@ -16,7 +16,7 @@ struct FilterOptions: ParsableArguments {
     var header: [String]
     @Option(
         name: .customLong("where"), valueName: "FIELD=VALUE",
-        help: "Only records whose value, as JSON, has this field: user.id=7.")
+        help: "Only records whose value, as JSON, has this field: user.id=7, items[0].sku=A7.")
     var fields: [FieldArgument]
 
     var isEmpty: Bool { header.isEmpty && !comparesContents }
@@ -39,7 +39,8 @@ struct FieldArgument: ExpressibleByArgument {
 
     init(argument: String) throws(InvalidArgument) {
         guard let condition = FieldCondition(argument) else {
-            throw InvalidArgument("must be FIELD=VALUE, as in user.id=7; there are no other operators")
+            throw InvalidArgument(
+                "must be FIELD=VALUE, as in user.id=7 or items[0].sku=A7; there are no other operators")
         }
         (self.condition, argumentText) = (condition, argument)
     }

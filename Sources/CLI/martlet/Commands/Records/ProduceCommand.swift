@@ -22,7 +22,8 @@ struct ProduceCommand: ParsableCommand {
                 response.
                 A JSON line is an object with "value", and optionally "key", "partition", "timestamp" and "headers", \
                 as printed by 'martlet consume --json'. Bytes that are not text are given as "valueBase64" and \
-                "keyBase64". A value that is not a string is written as its JSON text.
+                "keyBase64". A value that is not a string is written as its JSON text. What 'martlet consume \
+                --decode' has marked with "valueSchema" or "keySchema" is encoded with its schema again.
                 With --transactional-id all input is one transaction: it is committed when the input ends, and aborted \
                 after an error or Ctrl-C. The input also ends when a program that writes to the pipe fails. Status 3 \
                 means that no broker confirmed the commit, so that it may or may not have happened.
@@ -60,7 +61,9 @@ struct ProduceCommand: ParsableCommand {
     var schema: VersionArgument?
     @Option(valueName: "SUBJECT[@VERSION]", help: "The same for keys; mostly TOPIC-key.")
     var keySchema: VersionArgument?
-    @Option(valueName: "NAME", help: "The message of a Protobuf --schema. (default: its first)")
+    @Option(
+        valueName: "NAME",
+        help: "The message of a Protobuf --schema. (default: the one that a line names, or the first)")
     var message: String?
     @Option(
         name: .customLong("header", short: "H"), valueName: "KEY=VALUE", help: "A header of every record.")
@@ -136,7 +139,8 @@ struct ProduceCommand: ParsableCommand {
         try ClusterSession.run(connection, createsTopics: true) { session in
             ProduceRun(
                 session: session, parser: parser, configuration: producerConfiguration,
-                commitEvery: transaction.commitEvery, isQuiet: quiet
+                commitEvery: transaction.commitEvery, isQuiet: quiet,
+                findRegistry: { registry.findClient(connection, in: session, completion: $0) }
             ).start()
         }
     }

@@ -16,6 +16,17 @@ struct RegistryOptions: ParsableArguments {
         try client(at: url(of: locate(connection), connection), connection)
     }
 
+    /// Like `client(_:)`, for a session that is already running.
+    func findClient(
+        _ connection: ClusterOptions, in session: ClusterSession,
+        completion: @escaping (Result<RegistryClient, any Error>) -> Void
+    ) {
+        if let url = configuredURL(connection) { return completion(Result { try client(at: url, connection) }) }
+        session.admin.cluster.findRegistry(preferring: connection.bootstrap.endpoints) { location in
+            completion(Result { try client(at: url(of: location.get(), connection), connection) })
+        }
+    }
+
     /// A decoder with which records are compared; nil if no registry is known.
     func filterDecoder(_ connection: ClusterOptions) throws -> SchemaDecoder? {
         switch try locate(connection) {
@@ -34,9 +45,12 @@ struct RegistryOptions: ParsableArguments {
             access: try RegistryAccess(to: url, connection.settings))
     }
 
+    private func configuredURL(_ connection: ClusterOptions) -> String? {
+        registry ?? connection.settings["schema.registry.url"].map { String($0.prefix { $0 != "," }) }
+    }
+
     private func locate(_ connection: ClusterOptions) throws -> RegistryLocation {
-        let configured = connection.settings["schema.registry.url"].map { String($0.prefix { $0 != "," }) }
-        if let url = registry ?? configured { return .found(url: url) }
+        if let url = configuredURL(connection) { return .found(url: url) }
         var location = RegistryLocation.unknown
         try ClusterSession.run(connection) { session in
             let preferred = connection.bootstrap.endpoints

@@ -17,6 +17,7 @@ enum RecordEndpoints {
     /// A page ends with the record that exceeds this.
     private static let pageBytes = 2 << 20
     private static let maximumProduced = 10_000
+    private static let maximumNamedSchemas = 16
 
     static var all: [Endpoint] {
         let start = ["partition", "offset", "time", "isolation"]
@@ -82,6 +83,8 @@ enum RecordEndpoints {
         var parser = RecordParser(topic: topic, input: .json)
         parser.adviceOnUnknownMember = ""
         let registry = try call.caller.availableSchemas()
+        parser.namedSchemas = NamedSchemas(registry: registry, maximumCount: maximumNamedSchemas)
+        parser.prefersNamedSchemas = true
         for part in [RecordPart.key, .value] where call.caller.registry?.isEmpty == false {
             parser.encoders[part] = try call.user.encoder(for: part, of: topic, registry)
         }

@@ -45,7 +45,9 @@ struct RecordQuery {
         filter = try RecordFilter(
             key: key ?? parameters.text("key").map { Array($0.utf8) }, text: parameters.text("text"),
             headers: parameters.list("header", of: "strings like NAME=VALUE", atMost: 16, \.stringValue) ?? [],
-            fields: parameters.list("where", of: "strings like user.id=7, with no other operator", atMost: 16) {
+            fields: parameters.list(
+                "where", of: "strings like user.id=7 or items[0].sku=A7, with no other operator", atMost: 16
+            ) {
                 $0.stringValue.flatMap(FieldCondition.init)
             } ?? [],
             offsets: positions.map { Dictionary(grouping: $0, by: \.partition).mapValues { Set($0.map(\.offset)) } },

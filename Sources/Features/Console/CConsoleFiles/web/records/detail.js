@@ -90,6 +90,7 @@ function partView(record, part, readBytes) {
   choose(views[0][1]);
   return h("section.section", { "aria-label": title },
     h("div.toolbar", h("h2", title), schema ? badge(`Schema ${schema}`, "info") : muted(format.bytes(bytesOf(record).length)),
+      record[`${part}Message`] && muted(record[`${part}Message`]),
       switcher, copyButton(`Copy ${part}${text == null ? " as base64" : ""}`, () => text ?? record[`${part}Base64`])),
     body);
 }
