@@ -181,7 +181,7 @@ def test_filters_decode_and_plain_output_suggests_it(own):
 def test_an_address_may_name_a_protocol_that_the_settings_have(own):
     address = own.broker.address
     assert martlet("topic", "list", "-b", f"PLAINTEXT://{address}").returncode == 0
-    for line in "topic list -b", "doctor -b", "mirror create m --topics t --from", "import --from":
+    for line in "topic list -b", "doctor -b", "mirror create t --from", "import --from":
         refused = martlet(*line.split(), f"SSL://{address}")
         assert refused.returncode == 2 and "security.protocol=SSL" in refused.stderr, line
 

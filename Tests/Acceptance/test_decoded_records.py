@@ -18,7 +18,7 @@ SAMPLES = {
     "versions": [(avro(n="int"), b"\x02"), (avro(n="int", m=("int", 0)), b"\x02\x04")],
     "null": [({"schema": '["null", "string"]'}, payload) for payload in (b"\x00", b"\x02\x04{}")],
     "messages": [(TWO_MESSAGES, indexes + b"\x0a\x01x") for indexes in (b"\x00", b"\x02\x02")],
-    "json": [(json_schema(type=["object", "string"]), payload) for payload in (b'{"value":[1.50]}', b'"{}"')],
+    "json": [(json_schema(type=["object", "string"]), payload) for payload in (b'{"value":[1.5]}', b'"{}"')],
 }
 
 

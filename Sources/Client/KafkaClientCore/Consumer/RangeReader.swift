@@ -94,7 +94,7 @@ public final class RangeReader: ConsumerDelegate {
         else { return }
         guard start >= range.lowerBound else {
             let message = "\(partition) ends before offset \(range.lowerBound) now"
-            return finish(.failure(ClientError(.logTruncated, message)))
+            return finish(.failure(ClientError(.broker(.offsetOutOfRange), message)))
         }
         deletedCount &+= min(start, range.upperBound) - range.lowerBound
     }

@@ -8,17 +8,25 @@ import TextFormats
 /// The named schema is used if the topic's subject has it, or if there is no such subject. Otherwise the record comes from
 /// another topic or registry, and gets the subject's latest version.
 package final class NamedSchemas {
-    private struct Key: Hashable {
+    /// The encoders that were found. Work that continues on another thread takes them along.
+    package struct Cache: Sendable {
+        fileprivate var encoders: [Key: SchemaEncoder] = [:]
+
+        package init() {}
+    }
+
+    fileprivate struct Key: Hashable {
         let subject: String
         let identifier: SchemaIdentifier
     }
 
     private let registry: RegistryClient
     private let maximumCount: Int
-    private var encoders: [Key: SchemaEncoder] = [:]
+    package private(set) var cache: Cache
 
     /// - Parameter maximumCount: how many different schemas the records may name. Each has to be parsed.
-    package init(registry: RegistryClient, maximumCount: Int) {
+    package init(registry: RegistryClient, maximumCount: Int, cache: Cache = Cache()) {
+        self.cache = cache
         self.registry = registry
         self.maximumCount = maximumCount
     }
@@ -30,13 +38,13 @@ package final class NamedSchemas {
         -> SchemaEncoder
     {
         let key = Key(subject: subject, identifier: identifier)
-        if let encoder = encoders[key] { return encoder }
-        guard encoders.count < maximumCount else {
+        if let encoder = cache.encoders[key] { return encoder }
+        guard cache.encoders.count < maximumCount else {
             throw LineError(description: "the records name more than \(maximumCount) schemas")
         }
         do {
             let encoder = try load(key, known: known)
-            encoders[key] = encoder
+            cache.encoders[key] = encoder
             return encoder
         } catch {
             throw LineError(description: "its schema with \(identifier) cannot be loaded: \(error)")

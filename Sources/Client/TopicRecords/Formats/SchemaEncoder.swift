@@ -6,7 +6,7 @@ import SchemaRegistry
 import TextFormats
 
 /// Turns JSON that a person wrote into a key or a value, as a serializer with the same schema would write it.
-package struct SchemaEncoder {
+package struct SchemaEncoder: Sendable {
     private let title: String
     private let schema: any ParsedSchema
     private let identifier: SchemaIdentifier

@@ -1,4 +1,5 @@
 import Bytes
+import Foundation
 import KafkaProtocol
 import MartletClient
 import MartletTesting
@@ -36,6 +37,34 @@ struct BadDayTests {
                 await expectError(.lockLost) { try await consumer.commit() }
                 let again = try await consumer.take(1)[0].record
                 #expect(again.withUnsafeValue { $0.map(Array.init) } == Array("b".utf8))
+            }
+        }
+    }
+
+    @Test func aConsumerGoesBackToWhereTheLogWasTruncated() async throws {
+        let broker = try TestBroker()
+        defer { broker.stop() }
+        let backup = broker.directory + "-backup"
+        try await Fixture.run(broker.clientConfiguration) { test in
+            try await test.write("kept")
+            broker.stop(keepingData: true)
+            try FileManager.default.copyItem(atPath: broker.directory, toPath: backup)
+            try broker.start()
+            try await test.write("lost", "lost")
+            try await test.client.withConsumer(.topics([test.name])) { consumer in
+                _ = try await consumer.take(3)
+                try await consumer.pause([test[0]])
+                broker.stop(keepingData: true)
+                try FileManager.default.removeItem(atPath: broker.directory)
+                try FileManager.default.moveItem(atPath: backup, toPath: broker.directory)
+                // The second start begins an epoch after that of the lost records, as an unclean election does.
+                try broker.start()
+                broker.stop(keepingData: true)
+                try broker.start()
+                try await test.write("x", "y", "z")
+                try await consumer.resume([test[0]])
+                #expect(try await consumer.nextChange() == "reset 3")
+                #expect(try await consumer.take(3) == ["x", "y", "z"])
             }
         }
     }
