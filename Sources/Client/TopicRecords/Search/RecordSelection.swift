@@ -9,6 +9,8 @@ package struct RecordSelection: Equatable, Sendable {
     /// Tells the topic from a later one of the same name.
     package let topicID: UUID
     package var ranges: OffsetRanges
+    /// Show whether a log was truncated after the ranges were found.
+    package var leaderEpochs = LeaderEpochs()
     /// Partitions that are left out, because they have no leader.
     package let unavailable: [Int32]
     /// Offsets that are left out because of an open transaction, from its first record to the high watermark.
@@ -18,6 +20,11 @@ package struct RecordSelection: Equatable, Sendable {
 
     package init(topic: String, topicID: UUID, ranges: OffsetRanges, unavailable: [Int32]) {
         (self.topic, self.topicID, self.ranges, self.unavailable) = (topic, topicID, ranges, unavailable)
+    }
+
+    /// Takes the epochs of the present leaders, which have just been asked for the ranges.
+    package mutating func setLeaderEpochs(from metadata: ClusterMetadata) {
+        for partition in ranges.keys { leaderEpochs[partition] = metadata.partition(partition)?.leaderEpoch }
     }
 
     /// The number of offsets.
@@ -54,6 +61,7 @@ package struct RecordSelection: Equatable, Sendable {
                             let id = cluster.topics[topic]?.id ?? .zero
                             var result = RecordSelection(
                                 topic: topic, topicID: id, ranges: ranges, unavailable: unavailable)
+                            result.setLeaderEpochs(from: client.metadata)
                             result.findHeldBack(stable: bounds, highWatermarks: highWatermarks)
                             completion(.success(result))
                         }

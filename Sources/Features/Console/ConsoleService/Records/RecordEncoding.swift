@@ -14,12 +14,14 @@ struct RecordEncoding: Sendable {
     typealias Encoders = [RecordPart: (schema: JSON, encoder: SchemaEncoder)]
 
     private static let maximumRecords = 10_000
+    private static let maximumNamedSchemas = 16
     /// A step ends with the record during which this time has passed.
     private static let stepDuration = Interval.milliseconds(50)
 
     let caller: Caller
     private(set) var encoders: Encoders
     private(set) var records: [ProducerRecord] = []
+    private var namedSchemas = NamedSchemas.Cache()
     private let request: APIRequest
     private let topic: String
     private let partitionCount: Int
@@ -43,20 +45,30 @@ struct RecordEncoding: Sendable {
         let start = MonotonicTime.current()
         let outcome = Result {
             var next = self
-            if remaining == nil {
-                try next.updateEncoders()
-                try next.encodeBody()
-            } else {
-                try next.encodeRemaining()
-            }
+            try next.takeStep()
             return next
         }
         return (outcome.mapError { Problem($0) }, MonotonicTime.current() - start)
     }
 
-    private func makeParser() -> RecordParser {
+    private mutating func takeStep() throws {
+        let isFirst = remaining == nil
+        if isFirst { try updateEncoders() }
+        let parser = try makeParser()
+        if isFirst {
+            try encodeBody(with: parser)
+        } else {
+            try encodeRemaining(with: parser)
+        }
+        if let cache = parser.namedSchemas?.cache { namedSchemas = cache }
+    }
+
+    private func makeParser() throws -> RecordParser {
         var parser = RecordParser(topic: topic, input: .json, encoders: encoders.mapValues(\.encoder))
         parser.adviceOnUnknownMember = ""
+        parser.namedSchemas = NamedSchemas(
+            registry: try caller.availableSchemas(), maximumCount: Self.maximumNamedSchemas, cache: namedSchemas)
+        parser.prefersNamedSchemas = true
         return parser
     }
 
@@ -77,8 +89,7 @@ struct RecordEncoding: Sendable {
         }
     }
 
-    private mutating func encodeBody() throws {
-        let parser = makeParser()
+    private mutating func encodeBody(with parser: RecordParser) throws {
         let body: Parameters
         do {
             body = try Parameters(parser.parse(request.http.body), known: request.endpoint.parameters)
@@ -95,8 +106,7 @@ struct RecordEncoding: Sendable {
         remaining = ArraySlice(given.dropFirst(records.count).map(\.serialized))
     }
 
-    private mutating func encodeRemaining() throws {
-        let parser = makeParser()
+    private mutating func encodeRemaining(with parser: RecordParser) throws {
         let end = MonotonicTime.current() + Self.stepDuration
         while let text = remaining?.popFirst() {
             try append { try parser.record(text) }
