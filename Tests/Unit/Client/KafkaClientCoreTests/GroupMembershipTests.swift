@@ -211,9 +211,9 @@ final class OffsetCommitterTests {
         committer = OffsetCommitter(
             client: test.client,
             member: ClassicMember(client: test.client, configuration: .init(group: "g", topics: ["t"])))
-        committer.owned = [t0: -1]
+        committer.add(t0, history: ReadHistory(), committed: nil)
         for offset: Int64 in [5, 9] {
-            committer.commit([t0: offset], by: { self.requests.append(($0[self.t0], $2)) }) {
+            committer.commit([t0: offset], by: { self.requests.append(($0[self.t0]?.offset, $2)) }) {
                 if case .failure(let error) = $0 { self.errors.append(error.code) } else { self.errors.append(nil) }
             }
         }
@@ -226,17 +226,19 @@ final class OffsetCommitterTests {
 
     @Test func noCommitOvertakesOneThatIsRetried() {
         for code in [ErrorCode.coordinatorLoadInProgress, .none, .none] { respond(code) }
-        #expect(requests.map(\.offset) == [5, 5, 9] && errors == [nil, nil] && committer.owned == [t0: 9])
+        #expect(requests.map(\.offset) == [5, 5, 9] && errors == [nil, nil] && !committer.needsCommit(9, of: t0))
     }
 
     @Test func whatFailedDoesNotCountAsCommitted() {
         for code in [ErrorCode.none, .offsetMetadataTooLarge] { respond(code) }
-        #expect(errors == [nil, .broker(.offsetMetadataTooLarge)] && committer.owned == [t0: -1] && committer.isIdle)
+        #expect(
+            errors == [nil, .broker(.offsetMetadataTooLarge)]
+                && [5, 9].allSatisfy { committer.needsCommit($0, of: t0) } && committer.isIdle)
     }
 
     @Test func aPartitionThatCameBackDoesNotGetOldOffsets() {
         committer.loseAll()
-        committer.owned = [t0: 20]
+        committer.add(t0, history: ReadHistory(), committed: 20)
         respond(.coordinatorLoadInProgress)
         #expect(requests.count == 1 && errors == [.partitionsLost, .partitionsLost])
     }
