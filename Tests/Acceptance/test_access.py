@@ -7,15 +7,19 @@ import pytest
 import brokers
 import clients
 import hostile
+import http_api
+import sasl
 import secured
 import transactions
 from authorization import rule_filter
+from clusters import Cluster
 from hostile import Peer
 from secured import AUTHORIZER, Secured
-from transaction_protocol import Request, errors
+from transaction_protocol import Request, coordinator, errors
 
 pytestmark = pytest.mark.martlet
 TOPIC_AUTHORIZATION_FAILED = 29
+GROUP_AUTHORIZATION_FAILED = 30
 
 
 @pytest.fixture
@@ -88,6 +92,63 @@ def test_a_waiting_fetch_gets_no_record_that_was_written_after_its_right_was_rev
     call(broker, "acl revoke ANONYMOUS reader orders.eu")
     call(broker, "produce orders.eu", stdin="secret\n")
     assert errors(fetch.read_response(reader)) == {TOPIC_AUTHORIZATION_FAILED}
+
+
+@pytest.mark.parametrize("revoked, expected", [("orders.eu", {TOPIC_AUTHORIZATION_FAILED}), ("--group workers", set())], ids=["topic", "group"])
+def test_a_waiting_share_fetch_acquires_nothing_after_a_permission_was_revoked(broker, revoked, expected):
+    call(broker, "acl grant ANONYMOUS reader orders.eu --group workers")
+    call(broker, "config set --group workers share.auto.offset.reset=earliest")
+    worker = Peer(broker)
+    coordinator(worker, "workers", kind=0)
+    topic = Request("Metadata", 12, topics=[{"name": "orders.eu"}]).done(worker)["topics"][0]["topicId"]
+    member = {"groupId": "workers", "memberId": "A" * 21 + "Q"}
+    Request("ShareGroupHeartbeat", 1, **member, subscribedTopicNames=["orders.eu"]).done(worker)
+    fetch = Request("ShareFetch", 1, **member, maxWaitMs=600_000, maxRecords=1, topics=[{"topicId": topic, "partitions": [{}]}])
+    worker.send(fetch.frame)
+    call(broker, f"acl revoke ANONYMOUS reader {revoked}")
+    call(broker, "produce orders.eu", stdin="secret\n")
+    response = fetch.read_response(worker)
+    assert errors(response) == expected and "secret" not in str(response)
+    assert json.loads(call(broker, "group describe workers --json"))["partitions"][0]["share"]["waiting"] == 1
+
+
+@pytest.mark.nightly
+def test_a_waiting_fetch_of_a_follower_gets_no_record_after_its_permission_was_revoked(tmp_path):
+    def fetch(wait_ms):
+        return Request(
+            "Fetch", 11, replicaId=2, maxWaitMs=wait_ms, minBytes=1, maxBytes=1_000,
+            topics=[{"topic": "orders", "partitions": [{"partitionMaxBytes": 1_000}]}])
+
+    with Cluster(tmp_path, AUTHORIZER | {"allow.everyone.if.no.acl.found": "true"}) as cluster:
+        cluster.call("acl", "grant", "ANONYMOUS", "admin", "--cluster")
+        leader = cluster.brokers[0]
+        assignments = [{"partitionIndex": 0, "brokerIds": [1, 2]}]
+        topic = {"name": "orders", "numPartitions": -1, "replicationFactor": -1, "assignments": assignments}
+        Request("CreateTopics", 4, topics=[topic]).done(Peer(leader))
+        follower = Peer(leader)
+        clients.wait_until(lambda: not fetch(0).errors(follower))
+        waiting = fetch(600_000)
+        follower.send(waiting.frame)
+        cluster.call("acl", "deny", "ANONYMOUS", "cluster-action", "--cluster")
+        clients.wait_until(lambda: fetch(0).errors(Peer(leader)))
+        http_api.send(http_api.producer(leader, acks=1), "orders", [{"value": "secret"}])
+        assert errors(waiting.read_response(follower)) == {TOPIC_AUTHORIZATION_FAILED}
+
+
+def test_a_waiting_join_is_refused_after_its_permission_was_revoked(broker):
+    call(broker, "acl grant ANONYMOUS reader --group billing")
+    first = Peer(broker)
+    second = Peer(broker)
+    coordinator(first, "billing", kind=0)
+    join = Request(
+        "JoinGroup", 3, groupId="billing", sessionTimeoutMs=600_000, rebalanceTimeoutMs=600_000, protocolType="test", protocols=[{"name": "test"}])
+    member = join.done(first)["memberId"]
+    second.send(join.frame)
+    call(broker, "acl revoke ANONYMOUS reader --group billing")
+    broker.port = broker.ports["SASL_PLAINTEXT"]
+    admin = sasl.Peer(broker).scram("admin", broker.client()["sasl.password"], "SCRAM-SHA-512")
+    assert not errors(admin.call("LeaveGroup", 1, groupId="billing", memberId=member))
+    assert errors(join.read_response(second)) == {GROUP_AUTHORIZATION_FAILED}
 
 
 def test_suggestions_are_the_fewest_rules_and_no_wider_than_what_was_done(broker):

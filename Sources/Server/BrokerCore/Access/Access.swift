@@ -26,6 +26,8 @@ package final class Access {
     private(set) lazy var host = peer.hostText
     private lazy var requester = makeRequester()
     private var (readable, writable) = (GrantedTopics(), GrantedTopics())
+    /// The generation of the rules that last allowed a fetch as a follower.
+    private var replicationGeneration = -1
     /// The first rules that allowed parts of a request, for the audit of its changes.
     private var grounds: (request: UInt64, rulings: [Ruling]) = (0, [])
 
@@ -48,6 +50,7 @@ package final class Access {
         guard !isImpersonating else { return }
         self.login = login
         (requester, readable, writable) = (makeRequester(), GrantedTopics(), GrantedTopics())
+        replicationGeneration = -1
         if let mechanism = login.mechanism {
             manager.audit.count(
                 .loggedIn(mechanism: login.isByDelegationToken ? "delegation token" : mechanism),
@@ -120,6 +123,14 @@ package final class Access {
     func mayRead(_ topic: TopicEntry) -> Bool {
         topic.id == readable.last && readable.generation == manager.generation
             || may(.read, topic, in: .fetch, &readable)
+    }
+
+    /// Whether the client may still fetch as a follower. It is asked for each partition, so the rules are consulted once per change.
+    func mayReplicate() -> Bool {
+        if replicationGeneration == manager.generation { return true }
+        guard sees(.clusterAction, .cluster) else { return false }
+        replicationGeneration = manager.generation
+        return true
     }
 
     @inline(never)

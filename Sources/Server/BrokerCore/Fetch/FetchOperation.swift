@@ -106,7 +106,7 @@ final class FetchOperation: ParkedFetch {
     private func begin(_ read: inout PartitionRead, bytesBefore: Int) -> LaterRead? {
         let budget = max(request.limits.maximumBytes - bytesBefore, 0)
         let wanted = read.interest.target.wanted
-        if session.identity.isRestricted, !isOfFollower, !mayRead(read.interest.target.key) {
+        if session.identity.isRestricted, !mayRead(read.interest.target.key) {
             read.fetched = FetchedPartition(index: wanted.index, unread: .topicAuthorizationFailed)
             return nil
         }
@@ -157,6 +157,7 @@ final class FetchOperation: ParkedFetch {
 
     private func mayRead(_ key: FetchKey) -> Bool {
         let access = session.identity.access
+        if isOfFollower { return access.mayReplicate() }
         if let entry = entry(of: key) { return access.mayRead(entry) }
         return key.isByID || access.may(.read, .topic(key.name.text), in: .fetch)
     }

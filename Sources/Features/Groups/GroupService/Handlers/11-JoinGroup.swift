@@ -15,7 +15,7 @@ enum JoinGroupHandler {
             JoinGroupRequest.self, maximumElements: RequestLimits.settings,
             maximumBytes: RequestLimits.groupBytes(context.topics))
         context.respond(
-            via: manager, group: body.groupId, .joinGroup(body, context.client), needs: .read,
+            via: manager, group: body.groupId, .joinGroup(body, context.client), needs: .read, waitsForMembers: true,
             response: { if case .joinGroup(let response) = $0 { response } else { nil } },
             failed: { JoinGroupResponse.refusal($0, context.version) })
     }

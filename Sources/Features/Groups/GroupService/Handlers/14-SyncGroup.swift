@@ -14,7 +14,7 @@ enum SyncGroupHandler {
             SyncGroupRequest.self, maximumElements: RequestLimits.settings,
             maximumBytes: RequestLimits.groupBytes(context.topics))
         context.respond(
-            via: manager, group: body.groupId, .syncGroup(body, context.client), needs: .read,
+            via: manager, group: body.groupId, .syncGroup(body, context.client), needs: .read, waitsForMembers: true,
             response: { if case .syncGroup(let response) = $0 { response } else { nil } },
             failed: { SyncGroupResponse.refusal($0) })
     }

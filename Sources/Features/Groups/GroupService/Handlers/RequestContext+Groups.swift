@@ -22,15 +22,20 @@ extension RequestContext {
     /// Submits a command to a group's coordinator, and responds with its result.
     ///
     /// - Parameters:
+    ///   - waitsForMembers: whether the reply may take as long as a rebalance. The permission is then checked again before it is sent.
     ///   - response: makes the response from the coordinator's reply; nil if that is the reply to another command.
     ///   - failed: makes the response if the client lacks the right, or there is no coordinator.
     func respond<Response: KafkaResponse>(
         via manager: GroupManager, group: String, _ command: GroupOperation, needs operation: AclOperation,
-        response: @escaping (GroupReply) -> Response?, failed: @escaping (ErrorCode) -> Response
+        waitsForMembers: Bool = false, response: @escaping (GroupReply) -> Response?,
+        failed: @escaping (ErrorCode) -> Response
     ) {
         guard may(operation, .group(group)) else { return self.respond(failed(.groupAuthorizationFailed)) }
         let respond: (Response) -> Void = respondLater()
-        manager.call(group, command) { respond($0.settled(response, failed)) }
+        manager.call(group, command) { outcome in
+            if waitsForMembers, !sees(operation, .group(group)) { return respond(failed(.groupAuthorizationFailed)) }
+            respond(outcome.settled(response, failed))
+        }
     }
 
     /// Submits a command to the coordinator of each of several groups, and responds when all have finished.

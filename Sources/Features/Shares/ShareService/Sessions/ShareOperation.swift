@@ -162,6 +162,7 @@ final class ShareOperation {
 
     private func askShard(_ place: Int) {
         guard place < shards.count, var order else { return finishRound() }
+        guard checkPermissionsAgain() else { return finishFetch() }
         order.partitions = shards[place].keys
         manager.peers.call(shards[place].index, { [order] in $0.host.fetch(order, then: $1) }) {
             [self] (results: [SharedRecords]) in
@@ -171,6 +172,22 @@ final class ShareOperation {
             if !results.isEmpty { endWait() }
             if hasAcquired { finishFetch() } else { askShard(place + 1) }
         }
+    }
+
+    /// Returns false if a permission was revoked while the fetch waited. A topic's partitions then get their error. The refusal of the
+    /// group is left to the next request: an error of the whole response would hide the outcome of this one's acknowledgements.
+    private func checkPermissionsAgain() -> Bool {
+        guard context.sees(.read, .group(session.member.group.text)) else { return false }
+        var revoked: Set<UUID> = []
+        for (id, wasReadable) in readable where wasReadable {
+            guard let topic = context.topics[id], !context.sees(.read, .topic(topic.name)) else { continue }
+            revoked.insert(id)
+        }
+        guard !revoked.isEmpty else { return true }
+        for key in shards.flatMap(\.keys) where revoked.contains(key.topicID) {
+            self[key].records.error = .topicAuthorizationFailed
+        }
+        return false
     }
 
     private func finishRound() {
