@@ -44,6 +44,7 @@ STORIES = {
     "dead letters cannot be written": ("DeadLettersBlocked", {PENDING: "3x30", DEAD: "7x30"}, 20, {"consumergroup": "billing"}),
     "dead letters are written all the time": ("DeadLettersBlocked", {PENDING: "3x30", DEAD: "7+50x30"}, 20, None),
     "a job is given up": ("JobsFail", {DEAD: "7x10 8x20"}, 15, {"consumergroup": "billing"}),
+    "a log loses jobs": ("ShareGroupRewound", {"martlet_sharegroup_rewound_records_total": "0x10 50x20"}, 15, {}),
     "retention takes jobs": ("JobsDeleted", {"martlet_share_deleted_records_total": "0x10 90x20"}, 15, {}),
     # 400 GB of 1,000, and 2 GB less each minute: 200 minutes.
     "a disk is full in three hours": (

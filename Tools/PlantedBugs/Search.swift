@@ -103,6 +103,7 @@ extension PlantedBug {
             .staleEndTxnAccepted, .abortForgottenAfterRestart:
             [.transactions]
         case .markersBeforeDecisionIsStored: [.crashPoints]
+        case .sharePositionOutlivesLog, .resetForgetsAddedPartitions: [.combined]
         case .compactionOvertakesRoll, .returningReplicaKeepsLog, .mirrorKeepsEligibleReplicas, .slowMirrorDoesNotProbe,
             .shareStartChosenAgain, .shareDeliversAbortedRecords, .acceptAcknowledgedBeforeStored,
             .acquiredRecordsNotStored, .archivingRecordsNotStored, .failedDeadLetterTakenForWritten:

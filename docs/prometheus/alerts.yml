@@ -152,6 +152,11 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations: {summary: 'records were deleted before a share group had finished them'}
+      - alert: ShareGroupRewound
+        expr: 'increase(martlet_sharegroup_rewound_records_total[15m]) > 0'
+        for: 1m
+        labels: {severity: ticket}
+        annotations: {summary: 'a log has lost records that a share group had reached'}
       - alert: TransactionHoldsPartition
         expr: 'martlet_last_stable_offset_held_seconds > 300'
         for: 1m

@@ -89,6 +89,8 @@ public enum PlantedBug: CaseIterable, Sendable {
     case markersBeforeDecisionIsStored
     // Share groups
     case shareStartChosenAgain
+    case sharePositionOutlivesLog
+    case resetForgetsAddedPartitions
     case shareDeliversAbortedRecords
     case acceptAcknowledgedBeforeStored
     case acquiredRecordsNotStored

@@ -22,6 +22,8 @@ package struct ShareProgress: Equatable, Sendable {
         package let dead: Int64
         /// Why dead letters cannot be written.
         package let problem: String?
+        /// By how many offsets the group went back since its last reset, because the log had lost records.
+        package var rewound: Int64 = 0
 
         package var inFlight: Int64 { locks.sum { $0.offsets.upperBound &- $0.offsets.lowerBound &+ 1 } }
     }
@@ -50,7 +52,7 @@ extension ShareProgress: JSONRepresentable {
             "waiting": .nullable(waiting), "inFlight": .nullable(details?.inFlight),
             "retrying": .nullable(details?.retrying), "dead": .nullable(details?.dead),
             "pendingDeadLetters": .nullable(details?.dying), "problem": .nullable(details?.problem),
-            "locks": .array(locks),
+            "rewound": .nullable(details?.rewound), "locks": .array(locks),
         ])
     }
 }
@@ -145,7 +147,7 @@ extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGro
                             .init(member: $0.memberId, offsets: $0.firstOffset...max($0.firstOffset, $0.lastOffset))
                         },
                         retrying: $0.retryCount, dying: $0.archivingCount, dead: $0.deadCount,
-                        problem: $0.deadLetterProblem)
+                        problem: $0.deadLetterProblem, rewound: $0.rewoundCount)
                 }
                 found[TopicPartition(topic: topic.topicName, partition: row.partitionIndex)] = ShareProgress(
                     start: row.startOffset, lag: row.lag < 0 ? nil : row.lag, details: details)

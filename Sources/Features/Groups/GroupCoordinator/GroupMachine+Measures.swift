@@ -55,7 +55,7 @@ extension GroupMachine {
     public func measure(_ name: Name) -> MeasuredGroup? {
         guard let group = store.groups[name] else { return nil }
         var measured = MeasuredGroup(name: name, members: group.memberCount, partitions: [])
-        for (key, state) in store.shares.groups[name] ?? [:] {
+        for (key, state) in ShareStateManager(store: store, group: name).statesWithAddedPartitions {
             guard let topic = store.image.topics[key.topic] else { continue }
             measured.partitions.append(
                 .init(topic: Name(topic.name), partition: key.partition, committed: state.startOffset))

@@ -13,6 +13,7 @@ extension InFlightRecords {
     public init(_ value: SharePartitionValue, now: Int64, wall: Int64) throws(DecodeError) {
         guard value.nextOffset >= 0 else { throw .invalidLength }
         (nextOffset, deadCount) = (value.nextOffset, value.deadCount)
+        rewoundCount = value.rewoundCount
         let elapsed = max(wall &- value.writeTimestamp, 0)
         ranges = try value.ranges.withUnsafeBufferPointer { bytes throws(DecodeError) in
             var (cursor, end, ranges) = (ByteCursor(UnsafeRawBufferPointer(bytes)), Int64(0), [InFlightRange]())
@@ -57,6 +58,7 @@ extension InFlightRecords {
         }
         (value.ranges, value.writeTimestamp) = (writer.bytes, wall)
         (value.startOffset, value.nextOffset, value.deadCount) = (startOffset, nextOffset, deadCount)
+        value.rewoundCount = rewoundCount
         (value.unfinishedCount, value.retryCount, value.archivingCount) = (
             count { _ in true }, count { $0.isWaitingForRetry }, count { $0.isArchiving }
         )

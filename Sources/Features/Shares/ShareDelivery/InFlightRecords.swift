@@ -42,6 +42,8 @@ public struct InFlightRecords: Equatable, Sendable {
     public internal(set) var nextOffset: Int64
     /// How many records were ever rejected or delivered too often, without those that wait for their dead letters.
     public internal(set) var deadCount: Int64 = 0
+    /// By how many offsets `rewind(to:)` has ever lowered `nextOffset`.
+    public internal(set) var rewoundCount: Int64 = 0
     /// Rises with each change that has to be stored. An acquisition is none: a restart forgets it.
     public internal(set) var revision = 0
 
@@ -98,6 +100,16 @@ public struct InFlightRecords: Equatable, Sendable {
         for range in ranges {
             if case .acquired(_, ...now) = range.state { update(range.offsets) { Self.released($0, now: now, rules) } }
         }
+    }
+
+    /// Forgets all deliveries from `offset` on, because the log has lost those records. Others that get their offsets must not
+    /// inherit a delivery count, a pause or a pending dead letter. An offset that is not below `nextOffset` changes nothing.
+    public mutating func rewind(to offset: Int64) {
+        guard (0..<nextOffset).contains(offset) else { return }
+        ranges = ranges.compactMap { $0.clamped(to: 0..<offset) }
+        rewoundCount &+= nextOffset - offset
+        nextOffset = offset
+        revision += 1
     }
 
     /// Finishes records whose dead letters are durable, or that need none.

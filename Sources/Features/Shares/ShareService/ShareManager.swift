@@ -12,6 +12,9 @@ import Runtime
 
 /// The parts of one shard that serve share groups: for its connections, and as the leader of partitions.
 package final class ShareManager: ShardService {
+    /// Spreads the loading of idle states over time, since a restart gives every partition a new leader epoch.
+    private static let comparisonsPerRound = 1_000
+
     let peers: Peers<ShareManager>
     let groups: GroupManager
     let host: ShareHost
@@ -27,7 +30,7 @@ package final class ShareManager: ShardService {
         host = ShareHost(ShareEnvironment(shard, peers))
         sessions = ShareSessions(counts, host.environment)
         shard.environment.closeObservers.append { [sessions] in sessions.connectionClosed($0) }
-        shard.loop.repeat(every: .seconds(10)) { [unowned self] in resumeDeadLetters() }
+        shard.loop.repeat(every: .seconds(10)) { [unowned self] in resumeIdleStates() }
     }
 
     package var apis: [ServedApi] {
@@ -79,20 +82,47 @@ package final class ShareManager: ShardService {
         }
     }
 
+    /// Resets or deletes states, and notifies the leaders that had claimed them. Otherwise a fetch that waits at the old position
+    /// would sleep through a reset to an earlier one. A leader that misses the notification learns of the change by its next write.
+    func changeOffsets(of group: String, by command: ShareStateCommand, then: @escaping (ControllerError?) -> Void) {
+        call(group, command) { [router = environment.router] outcome in
+            switch outcome {
+            case .failure(let error): then(error)
+            case .success(let replaced):
+                for partition in replaced.keys {
+                    let key = PartitionKey(topicID: partition.topic, partition: partition.partition)
+                    router.send(.checkClaim, Name(group), key) { _ in }
+                }
+                then(nil)
+            }
+        }
+    }
+
     private var storedStates: [(key: Name, value: ShareStates)] {
         groups.groups.running.values.flatMap { $0.machine?.shares ?? [:] }
     }
 
     private func report() -> ShareReport { ShareReport(storedStates, sessions: sessions.count, environment) }
 
-    /// A new leader loads a state only for a fetch, which a group without members does not send.
-    private func resumeDeadLetters() {
+    /// A new leader loads a state only for a fetch, which a group without members does not send. But its dead letters have to be
+    /// written, and its position has to be compared with the new leader's log, or the metrics of the lag could stay wrong.
+    private func resumeIdleStates() {
+        var comparisons = 0
         for (group, states) in storedStates {
-            for (partition, state) in states where state.archivingCount > 0 {
-                environment.router.send(
-                    .resume, group, PartitionKey(topicID: partition.topic, partition: partition.partition)
-                ) { _ in }
+            for (partition, state) in states {
+                let key = PartitionKey(topicID: partition.topic, partition: partition.partition)
+                if state.archivingCount == 0 {
+                    guard comparisons < Self.comparisonsPerRound, hasNewLeader(key, since: state) else { continue }
+                    comparisons += 1
+                }
+                environment.router.send(.resume, group, key) { _ in }
             }
         }
+    }
+
+    private func hasNewLeader(_ key: PartitionKey, since state: SharePartitionValue) -> Bool {
+        guard let current = environment.topics[key.topicID]?.route(key.partition)?.state else { return false }
+        let lastEpoch = max(state.leaderEpoch, state.effectiveLogHistory.leaderEpoch)
+        return current.leader != .none && current.leaderEpoch.rawValue > lastEpoch
     }
 }

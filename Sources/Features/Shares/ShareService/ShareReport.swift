@@ -20,13 +20,13 @@ struct ShareReport: Sendable {
 
     fileprivate let counts: ShareCounts
     fileprivate let sessions: Int
-    fileprivate let groups: [(name: Name, retry: Int64, archiving: Int64, dead: Int64)]
+    fileprivate let groups: [(name: Name, retry: Int64, archiving: Int64, dead: Int64, rewound: Int64)]
 
     init(_ states: [(key: Name, value: ShareStates)], sessions: Int, _ environment: ShareEnvironment) {
         (counts, self.sessions) = (environment.counts, sessions)
         groups = states.map { name, states in
             func sum(_ part: (SharePartitionValue) -> Int64) -> Int64 { states.values.reduce(0) { $0 &+ part($1) } }
-            return (name, sum(\.retryCount), sum(\.archivingCount), sum(\.deadCount))
+            return (name, sum(\.retryCount), sum(\.archivingCount), sum(\.deadCount), sum(\.rewoundCount))
         }
     }
 }
@@ -58,5 +58,9 @@ extension [ShareReport] {
         writer.begin(
             "martlet_sharegroup_dead_records_total", .counter, "Records that were rejected or delivered too often.")
         for group in groups { writer.sample(group.dead, [Dimension("consumergroup", group.name.text)]) }
+        writer.begin(
+            "martlet_sharegroup_rewound_records_total", .counter,
+            "Offsets by which a share group went back because a log had lost records.")
+        for group in groups { writer.sample(group.rewound, [Dimension("consumergroup", group.name.text)]) }
     }
 }

@@ -15,10 +15,15 @@ enum ShareStateOperationKind: Int8 {
     case createAndClaim
     case write
     // At the leader of the partition.
+    /// Gets the loaded state and the log's bounds, and compares the log with the history of the state in the payload.
     case describe
-    /// Loads the state, so that its dead letters are written.
+    /// Loads the state, so that it is compared with the log and its dead letters are written.
     case resume
     case appendDeadLetters
+    /// Gets the state in the payload back, with the history of the log below its position.
+    case addLogHistory
+    /// The stored state was replaced or deleted, so a loaded one may be outdated.
+    case checkClaim
 
     var isForCoordinator: Bool { rawValue <= Self.write.rawValue }
 }

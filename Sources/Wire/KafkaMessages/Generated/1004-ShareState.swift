@@ -87,6 +87,7 @@ public struct ShareStateResponse: KafkaResponse {
         public var highWatermark: Int64 = 0
         public var holders: [Holder] = []
         public var deadLetterProblem: String?
+        public var divergingOffset: Int64 = -1
         public init() {}
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -96,7 +97,13 @@ public struct ShareStateResponse: KafkaResponse {
             highWatermark = try cursor.int64()
             holders = try cursor.array(compact: true, version: version)
             deadLetterProblem = try cursor.nullableString(compact: true)
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 0: divergingOffset = try field.int64()
+                default: return false
+                }
+                return true
+            }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -106,7 +113,13 @@ public struct ShareStateResponse: KafkaResponse {
             writer.write(highWatermark)
             try writer.writeArray(holders, compact: true, version: version)
             try writer.write(deadLetterProblem, compact: true)
-            writer.writeUnsignedVarint(0)
+            let hasDivergingOffset = divergingOffset != -1
+            writer.writeTagCount(hasDivergingOffset)
+            if hasDivergingOffset {
+                let start = writer.beginTaggedField(0)
+                writer.write(divergingOffset)
+                writer.insertSize(at: start)
+            }
         }
 
         package static func minimumSize(version: Int16) -> Int { 22 }

@@ -220,6 +220,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
         public var deadCount: Int64 = 0
         public var deadLetterProblem: String?
         public var holders: [Holder] = []
+        public var rewoundCount: Int64 = 0
         public init() {}
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -228,7 +229,13 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             deadCount = try cursor.int64()
             deadLetterProblem = try cursor.nullableString(compact: true)
             holders = try cursor.array(compact: true, version: version)
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 10000: rewoundCount = try field.int64()
+                default: return false
+                }
+                return true
+            }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -237,7 +244,13 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             writer.write(deadCount)
             try writer.write(deadLetterProblem, compact: true)
             try writer.writeArray(holders, compact: true, version: version)
-            writer.writeUnsignedVarint(0)
+            let hasRewoundCount = rewoundCount != 0
+            writer.writeTagCount(hasRewoundCount)
+            if hasRewoundCount {
+                let start = writer.beginTaggedField(10000)
+                writer.write(rewoundCount)
+                writer.insertSize(at: start)
+            }
         }
 
         package static func minimumSize(version: Int16) -> Int { 27 }

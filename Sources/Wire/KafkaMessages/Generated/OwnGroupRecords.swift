@@ -93,6 +93,9 @@ public struct SharePartitionValue: KafkaMessage {
     public var archivingCount: Int64 = 0
     public var deadCount: Int64 = 0
     public var ranges: [UInt8] = []
+    public var logHistory: LogHistory?
+    public var rewoundCount: Int64 = 0
+    public var topicName = ""
     public init() {}
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -109,7 +112,15 @@ public struct SharePartitionValue: KafkaMessage {
         archivingCount = try cursor.int64()
         deadCount = try cursor.int64()
         ranges = try cursor.bytes(compact: true)
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 0: logHistory = try field.nullableStructure(version: version)
+            case 1: rewoundCount = try field.int64()
+            case 2: topicName = try field.string(compact: true)
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -126,6 +137,67 @@ public struct SharePartitionValue: KafkaMessage {
         writer.write(archivingCount)
         writer.write(deadCount)
         try writer.write(ranges, compact: true)
-        writer.writeUnsignedVarint(0)
+        let hasLogHistory = logHistory != nil
+        let hasRewoundCount = rewoundCount != 0
+        let hasTopicName = !topicName.isEmpty
+        writer.writeTagCount(hasLogHistory, hasRewoundCount, hasTopicName)
+        if hasLogHistory {
+            let start = writer.beginTaggedField(0)
+            try writer.writeNullable(logHistory, version: version)
+            writer.insertSize(at: start)
+        }
+        if hasRewoundCount {
+            let start = writer.beginTaggedField(1)
+            writer.write(rewoundCount)
+            writer.insertSize(at: start)
+        }
+        if hasTopicName {
+            let start = writer.beginTaggedField(2)
+            try writer.write(topicName, compact: true)
+            writer.insertSize(at: start)
+        }
+    }
+
+    public struct LogHistory: KafkaStructure {
+        public var leaderEpoch: Int32 = 0
+        public var endOffset: Int64 = 0
+        public var epochs: [EpochEnd] = []
+        public init() {}
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            leaderEpoch = try cursor.int32()
+            endOffset = try cursor.int64()
+            epochs = try cursor.array(compact: true, version: version)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(leaderEpoch)
+            writer.write(endOffset)
+            try writer.writeArray(epochs, compact: true, version: version)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 14 }
+    }
+
+    public struct EpochEnd: KafkaStructure {
+        public var epoch: Int32 = 0
+        public var endOffset: Int64 = 0
+        public init() {}
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            epoch = try cursor.int32()
+            endOffset = try cursor.int64()
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(epoch)
+            writer.write(endOffset)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 13 }
     }
 }

@@ -25,6 +25,10 @@ extension GroupReport {
                     "\(row.partition)@\(Set([lock.offsets.lowerBound, lock.offsets.upperBound]).sorted().map(String.init).joined(separator: "-"))"
                 )
             }
+            if let rewound = details?.rewound, rewound > 0 {
+                problems +=
+                    "  \(row.partition): the log has lost records, so the group went back by \(counted(rewound, "offset"))\n"
+            }
             if let details, details.dying > 0 {
                 problems +=
                     "  \(row.partition): \(counted(details.dying, "dead letter")) not written yet\(details.problem.map { ": \($0.printable)" } ?? "")\n"

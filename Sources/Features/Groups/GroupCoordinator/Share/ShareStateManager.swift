@@ -11,11 +11,26 @@ public enum ShareStateCommand: Sendable {
     case claim(TopicIDPartition, SharePartitionValue, createsGroup: Bool)
     /// Fails with FENCED_STATE_EPOCH unless the value has the newest claim.
     case write(TopicIDPartition, SharePartitionValue)
-    /// Gets all states.
+    /// Gets all states, with those that added partitions will begin with.
     case read
-    /// Forgets all deliveries of these partitions, and starts at these offsets; a negative one deletes the state.
-    case alter([TopicIDPartition: Int64])
+    /// Forgets all deliveries of these partitions. Gets the states that were replaced.
+    case alter([ShareReset])
+    /// Gets the states that were deleted.
     case delete(topics: Set<UUID>)
+}
+
+/// A new position of a share group in one partition.
+public struct ShareReset: Sendable {
+    public let partition: TopicIDPartition
+    /// The next record to deliver. A negative offset deletes the state.
+    public let offset: Int64
+    /// What the partition's leader has said of the records below the offset, if anything.
+    public var logHistory: ShareLogHistory?
+
+    public init(partition: TopicIDPartition, offset: Int64) {
+        self.partition = partition
+        self.offset = offset
+    }
 }
 
 /// Stores the delivery states that the leaders of a share group's partitions compute, as `OffsetManager` stores offsets.
@@ -24,6 +39,9 @@ struct ShareStateManager {
     let group: Name
 
     private var states: ShareStates { store.shares.groups[group] ?? [:] }
+
+    /// The stored states, and those that added partitions will begin with. The lag counts both.
+    var statesWithAddedPartitions: ShareStates { states.merging(statesOfAddedPartitions(in: topics)) { $1 } }
 
     func handle(_ command: ShareStateCommand, _ effects: inout Effects<GroupMachine>) -> Result<
         ShareStates, MemberRefusal
@@ -34,18 +52,17 @@ struct ShareStateManager {
                 try open(creating: createsGroup, &effects)
                 return [partition: try claim(partition, first, &effects)]
             case .write(let partition, let value): try write(partition, value, &effects)
-            case .read: return states
-            case .alter([:]) where store.groups[group] == nil: break
-            case .alter(let offsets):
+            case .read: return statesWithAddedPartitions
+            case .alter(let resets) where resets.isEmpty && store.groups[group] == nil: break
+            case .alter(let resets):
                 try open(creating: true, mustBeEmpty: true, &effects)
-                for (partition, offset) in offsets {
-                    store.write(
-                        .sharePartition(group, partition, offset < 0 ? nil : state(of: partition, at: offset)), &effects
-                    )
-                }
+                return alter(resets, &effects)
             case .delete(let topics):
                 try open(creating: false, mustBeEmpty: true, &effects)
+                for topic in topics { deletePredecessors(of: topic, &effects) }
+                let deleted = states.filter { topics.contains($0.key.topic) }
                 store.deleteShares(of: group, &effects, where: topics.contains)
+                return deleted
             }
             return [:]
         }
@@ -65,26 +82,47 @@ struct ShareStateManager {
     )
         throws(MemberRefusal) -> SharePartitionValue
     {
-        guard let partitions = store.image.topics[partition.topic]?.partitions,
-            partitions.indices.contains(Int(partition.partition))
-        else { throw MemberRefusal(.unknownTopicOrPartition, "") }
-        // A former leader would do no harm, but it would keep the present one from working.
-        guard first.leaderEpoch >= partitions[Int(partition.partition)].leaderEpoch.rawValue else {
+        guard let leaderEpoch = leaderEpoch(of: partition) else { throw MemberRefusal(.unknownTopicOrPartition, "") }
+        var value = states[partition] ?? firstState(of: partition, proposed: first)
+        if PlantedBug.shareStartChosenAgain.isOn, value.unfinishedCount == 0 {
+            value = firstState(of: partition, proposed: first)
+        }
+        // A former leader would keep the present one from working, and would store the history of its own shorter log.
+        // This broker's metadata may be as old as that leader's, so the state's epoch counts too.
+        let history = value.effectiveLogHistory
+        guard first.leaderEpoch >= max(leaderEpoch.rawValue, history.leaderEpoch) else {
             throw MemberRefusal(.fencedLeaderEpoch, "")
         }
-        var value = states[partition] ?? state(of: partition, at: wasAddedLater(partition) ? 0 : first.startOffset)
-        if PlantedBug.shareStartChosenAgain.isOn, value.unfinishedCount == 0 {
-            value = state(of: partition, at: first.startOffset)
-        }
-        (value.claim, value.sequence, value.leaderEpoch) = (effects.makeID(), 0, first.leaderEpoch)
-        store.write(.sharePartition(group, partition, value), &effects)
+        value.logHistory = history
+        value.claim = effects.makeID()
+        value.sequence = 0
+        value.leaderEpoch = first.leaderEpoch
+        if states[partition] == nil { deletePredecessors(of: partition.topic, &effects) }
+        set(partition, to: value, &effects)
         return value
     }
 
-    /// All records of a partition that was added while the group read the topic are new to the group.
-    private func wasAddedLater(_ partition: TopicIDPartition) -> Bool {
-        states[TopicIDPartition(topic: partition.topic, partition: 0)].map { $0.partitionCount <= partition.partition }
-            ?? false
+    /// Returns the states that were replaced.
+    private func alter(_ resets: [ShareReset], _ effects: inout Effects<GroupMachine>) -> ShareStates {
+        var replaced = ShareStates()
+        for (topic, resets) in Dictionary(grouping: resets, by: \.partition.topic) {
+            var originalCount = originalPartitionCount(of: topic)
+            var added = statesOfAddedPartitions(in: [topic])
+            if PlantedBug.resetForgetsAddedPartitions.isOn {
+                originalCount = partitionCount(of: topic)
+                added = [:]
+            }
+            deletePredecessors(of: topic, &effects)
+            for reset in resets {
+                replaced[reset.partition] = states[reset.partition]
+                added[reset.partition] = nil
+                let value = state(after: reset, originalPartitionCount: originalCount)
+                set(reset.partition, to: value, &effects)
+            }
+            // The resets may have deleted the last state which showed that the other partitions were added.
+            for (partition, value) in added { set(partition, to: value, &effects) }
+        }
+        return replaced
     }
 
     private func write(
@@ -94,13 +132,98 @@ struct ShareStateManager {
             throw MemberRefusal(.fencedStateEpoch, "")
         }
         // A write that was overtaken is part of the one that has overtaken it.
-        if value.sequence > stored.sequence { store.write(.sharePartition(group, partition, value), &effects) }
+        if value.sequence > stored.sequence { set(partition, to: value, &effects) }
     }
 
-    private func state(of partition: TopicIDPartition, at offset: Int64) -> SharePartitionValue {
-        var value = SharePartitionValue()
-        (value.startOffset, value.nextOffset) = (offset, offset)
-        value.partitionCount = Int32(clamping: store.image.topics[partition.topic]?.partitions.count ?? .max)
+    /// Stores a state with the name of its topic; nil deletes it.
+    private func set(
+        _ partition: TopicIDPartition, to value: SharePartitionValue?, _ effects: inout Effects<GroupMachine>
+    ) {
+        var value = value
+        if let name = store.image.topics[partition.topic]?.name { value?.topicName = name }
+        store.write(.sharePartition(group, partition, value), &effects)
+    }
+
+    // MARK: Start positions
+
+    private func state(after reset: ShareReset, originalPartitionCount: Int32) -> SharePartitionValue? {
+        guard reset.offset >= 0 else { return nil }
+        let epoch = leaderEpoch(of: reset.partition) ?? .unknown
+        let history = reset.logHistory ?? ShareLogHistory(endOffset: reset.offset, leaderEpoch: epoch)
+        var value = SharePartitionValue(startingAt: reset.offset, logHistory: history)
+        value.partitionCount = originalPartitionCount
         return value
+    }
+
+    /// The leader proposes a start by `share.auto.offset.reset`. That does not apply to an added partition.
+    private func firstState(of partition: TopicIDPartition, proposed: SharePartitionValue) -> SharePartitionValue {
+        let originalCount = originalPartitionCount(of: partition.topic)
+        guard partition.partition < originalCount else { return stateOfAddedPartition(originalCount: originalCount) }
+        var value = SharePartitionValue(startingAt: proposed.startOffset, logHistory: proposed.logHistory)
+        value.partitionCount = originalCount
+        return value
+    }
+
+    /// All records of a partition that was added while the group read the topic are new to the group.
+    private func stateOfAddedPartition(originalCount: Int32) -> SharePartitionValue {
+        var value = SharePartitionValue(startingAt: 0)
+        value.partitionCount = originalCount
+        return value
+    }
+
+    /// The first states of the added partitions that have no stored state yet.
+    private func statesOfAddedPartitions(in topics: Set<UUID>) -> ShareStates {
+        var added = ShareStates()
+        for topic in topics {
+            let originalCount = originalPartitionCount(of: topic)
+            for index in stride(from: max(originalCount, 0), to: partitionCount(of: topic), by: 1) {
+                let partition = TopicIDPartition(topic: topic, partition: index)
+                if states[partition] == nil { added[partition] = stateOfAddedPartition(originalCount: originalCount) }
+            }
+        }
+        return added
+    }
+
+    /// How many partitions a topic had when the group began to read it. Each new state inherits that number from the others.
+    /// It is 0 for a topic that was made anew, so all of its partitions count as added.
+    private func originalPartitionCount(of topic: UUID) -> Int32 {
+        if let state = anyState(of: topic) { return state.partitionCount }
+        // This shard may not know a new topic yet.
+        guard store.image.topics[topic] != nil else { return .max }
+        return predecessors(of: topic).isEmpty ? partitionCount(of: topic) : 0
+    }
+
+    private func anyState(of topic: UUID) -> SharePartitionValue? {
+        let states = states
+        for index in 0..<partitionCount(of: topic) {
+            if let state = states[TopicIDPartition(topic: topic, partition: index)] { return state }
+        }
+        return nil
+    }
+
+    /// The keys of the states that deleted topics of the same name have left. They count until the topic has a state of its own.
+    private func predecessors(of topic: UUID) -> [TopicIDPartition] {
+        guard anyState(of: topic) == nil, let name = store.image.topics[topic]?.name else { return [] }
+        return states.filter { $0.value.topicName == name }.map(\.key)
+    }
+
+    private func deletePredecessors(of topic: UUID, _ effects: inout Effects<GroupMachine>) {
+        for partition in predecessors(of: topic) { set(partition, to: nil, &effects) }
+    }
+
+    /// The topics in which the group has a state, or that were made anew in place of such a topic.
+    private var topics: Set<UUID> {
+        Set(states.compactMap { (store.image.topics[$0.key.topic] ?? store.image.topics[$0.value.topicName])?.id })
+    }
+
+    private func partitionCount(of topic: UUID) -> Int32 {
+        Int32(clamping: store.image.topics[topic]?.partitions.count ?? 0)
+    }
+
+    /// The partition's epoch in this broker's metadata; nil if there is no such partition.
+    private func leaderEpoch(of partition: TopicIDPartition) -> LeaderEpoch? {
+        let partitions = store.image.topics[partition.topic]?.partitions ?? []
+        let index = Int(partition.partition)
+        return partitions.indices.contains(index) ? partitions[index].leaderEpoch : nil
     }
 }

@@ -8,6 +8,9 @@ public typealias ShareStates = [TopicIDPartition: SharePartitionValue]
 
 /// The stored states of all share groups. Changes can be reverted until they are committed.
 struct ShareTable {
+    /// A group remembers the names of so many deleted topics: those that were deleted last.
+    static let maximumDeletedTopics = 100
+
     private(set) var groups: [Name: ShareStates] = [:]
     private var journal = UndoJournal<(group: Name, partition: TopicIDPartition, previous: SharePartitionValue?)>()
 
@@ -41,11 +44,43 @@ extension GroupStore {
         }
     }
 
-    /// Deletes the states of deleted topics.
+    /// Deletes the states of deleted topics, and keeps only each topic's name, for `offsets.retention.minutes`. Without the name the
+    /// group would start at the end of a topic that is made anew, and skip its first jobs.
     func deleteOrphanedShares(_ effects: inout Effects<GroupMachine>) {
-        for group in shares.groups.keys {
+        let now = effects.now.wall
+        for (group, states) in shares.groups {
             effects.separate()
-            deleteShares(of: group, &effects) { image.topics[$0] == nil }
+            let orphans = states.filter { image.topics[$0.key.topic] == nil }
+            let newestFirst = orphans.sorted {
+                ($0.value.topicDeletionTime ?? now) > ($1.value.topicDeletionTime ?? now)
+            }
+            var keptNames: Set<String> = []
+            for (partition, state) in newestFirst {
+                let isNewName = !state.topicName.isEmpty && !keptNames.contains(state.topicName)
+                let isExpired = now - (state.topicDeletionTime ?? now) >= rules.offsetRetention
+                guard isNewName, !isExpired, keptNames.count < ShareTable.maximumDeletedTopics else {
+                    write(.sharePartition(group, partition, nil), &effects)
+                    continue
+                }
+                keptNames.insert(state.topicName)
+                if state.topicDeletionTime == nil {
+                    write(.sharePartition(group, partition, state.afterTopicDeletion(at: now)), &effects)
+                }
+            }
         }
     }
+}
+
+extension SharePartitionValue {
+    /// The state that keeps a deleted topic's name. `time` is in milliseconds since 1970.
+    fileprivate func afterTopicDeletion(at time: Int64) -> SharePartitionValue {
+        var kept = SharePartitionValue(startingAt: startOffset)
+        kept.topicName = topicName
+        kept.partitionCount = partitionCount
+        kept.writeTimestamp = time
+        return kept
+    }
+
+    /// The time given to `afterTopicDeletion`. Other states get a timestamp only from a leader, which has claimed them first.
+    fileprivate var topicDeletionTime: Int64? { claim == .zero && writeTimestamp > 0 ? writeTimestamp : nil }
 }

@@ -83,7 +83,10 @@ struct DescribeShareGroupOffsetsHandler {
                     rows.put(Row(denial) { ($0.partitionIndex, $0.startOffset) = (index, -1) }, at: place)
                     continue
                 }
-                router.send(.describe, Name(group), PartitionKey(topicID: topic.topicId, partition: index)) {
+                let key = PartitionKey(topicID: topic.topicId, partition: index)
+                let position = SharePartitionValue(
+                    startingAt: stored.nextOffset, logHistory: stored.effectiveLogHistory)
+                router.send(.describe, Name(group), key, position.payload) {
                     rows.put(row(index, stored, $0), at: place)
                 }
             }
@@ -97,9 +100,11 @@ struct DescribeShareGroupOffsetsHandler {
         var row = Row(nil) {
             ($0.partitionIndex, $0.startOffset, $0.leaderEpoch) = (index, state.startOffset, stored.leaderEpoch)
         }
-        if state.startOffset < leader.logStartOffset, live == nil,
-            var records = try? InFlightRecords(state, now: 0, wall: 0)
-        {
+        // If the leader has not loaded the state yet, the row shows what the leader will make of it.
+        let isOutdated = leader.divergingOffset >= 0 || state.startOffset < leader.logStartOffset
+        if live == nil, isOutdated, var records = try? InFlightRecords(state, now: 0, wall: 0) {
+            if leader.divergingOffset >= 0 { records.rewind(to: leader.divergingOffset) }
+            row.startOffset = records.startOffset
             records.skip(0..<max(leader.logStartOffset, 0))
             records.store(in: &state, now: 0, wall: 0)
         }
@@ -109,6 +114,7 @@ struct DescribeShareGroupOffsetsHandler {
         (details.retryCount, details.archivingCount, details.deadCount) = (
             state.retryCount, state.archivingCount, state.deadCount
         )
+        details.rewoundCount = state.rewoundCount
         details.deadLetterProblem = live == nil ? nil : leader.deadLetterProblem
         details.holders = (live == nil ? [] : leader.holders).map {
             var holder = Response.Holder()

@@ -7,8 +7,9 @@ import KafkaMessages
 import KafkaProtocol
 import Metadata
 import Partitions
+import Runtime
 
-/// AlterShareGroupOffsets, version 0. As in Kafka it creates the group, and does not compare the offsets with the log.
+/// AlterShareGroupOffsets, version 0. As in Kafka it creates the group, and accepts offsets outside of the log.
 enum AlterShareGroupOffsetsHandler {
     private typealias Response = AlterShareGroupOffsetsResponse
 
@@ -32,22 +33,35 @@ enum AlterShareGroupOffsetsHandler {
             }
             response.responses.append(row)
         }
-        context.respond(response, after: .alter(offsets), of: body.groupId, manager)
+        let respond: (Response) -> Void = context.respondLater()
+        let resets = ResultCollector<ShareReset>(count: offsets.count) { [response] resets in
+            manager.changeOffsets(of: body.groupId, by: .alter(resets)) { error in
+                respond(error == nil ? response : Response(error))
+            }
+        }
+        context.forEachInSlices(Array(offsets)) { index, entry in
+            let reset = ShareReset(partition: entry.key, offset: entry.value)
+            addLogHistory(to: reset, of: Name(body.groupId), via: manager.environment.router) {
+                resets.put($0, at: index)
+            }
+        }
+    }
+
+    /// Asks the leader which records the offset refers to, since the log may lose them before a worker comes. Without a response the
+    /// reset goes ahead as it is.
+    private static func addLogHistory(
+        to reset: ShareReset, of group: Name, via router: ShareRouter, then: @escaping (ShareReset) -> Void
+    ) {
+        guard reset.offset > 0 else { return then(reset) }
+        let key = PartitionKey(topicID: reset.partition.topic, partition: reset.partition.partition)
+        router.send(.addLogHistory, group, key, SharePartitionValue(startingAt: reset.offset).payload) { result in
+            var reset = reset
+            reset.logHistory = result.state?.logHistory
+            then(reset)
+        }
     }
 }
 
 extension ControllerError {
     static let noSuchPartition = ControllerError(.unknownTopicOrPartition, "The topic or the partition does not exist.")
-}
-
-extension RequestContext {
-    /// Sends the response if the command succeeds, and else one with only the error.
-    func respond<Response: KafkaResponse & Outcome>(
-        _ response: Response, after command: ShareStateCommand, of group: String, _ manager: ShareManager
-    ) {
-        let respond: (Response) -> Void = respondLater()
-        manager.call(group, command) {
-            if case .failure(let error) = $0 { respond(Response(error)) } else { respond(response) }
-        }
-    }
 }

@@ -21,7 +21,10 @@ enum DeleteShareGroupOffsetsHandler {
                 ($0.topicName, $0.topicId) = (topic.topicName, id ?? .zero)
             }
         }
-        context.respond(
-            response, after: .delete(topics: Set(response.responses.map(\.topicId))), of: body.groupId, manager)
+        let respond: (DeleteShareGroupOffsetsResponse) -> Void = context.respondLater()
+        let topics = Set(response.responses.map(\.topicId))
+        manager.changeOffsets(of: body.groupId, by: .delete(topics: topics)) { [response] error in
+            respond(error == nil ? response : DeleteShareGroupOffsetsResponse(error))
+        }
     }
 }

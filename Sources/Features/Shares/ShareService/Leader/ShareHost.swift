@@ -1,5 +1,6 @@
 import BrokerCore
 import Bytes
+import Coordination
 import KafkaMessages
 import KafkaProtocol
 import LogStorage
@@ -80,12 +81,23 @@ final class ShareHost {
             case .failure(let refused): then(ShareStateResult(refused.error))
             case .success(let hosted) where kind == .appendDeadLetters:
                 environment.append(deadLetters: operation.payload, to: hosted) { then(ShareStateResult($0)) }
+            case .success(let hosted) where kind == .addLogHistory:
+                guard var state = SharePartitionValue(stored: operation.payload) else {
+                    return then(ShareStateResult(.invalidRequest))
+                }
+                state.logHistory = ShareLogHistory(of: ReplicaLeaderLog(hosted), below: state.nextOffset)
+                then(ShareStateResult(.none, state))
+            case .success(let hosted) where kind == .checkClaim:
+                existing(Name(operation.groupId), hosted.key)?.state.checkClaim()
+                then(ShareStateResult(.none))
             case .success(let hosted):
                 if kind == .resume { open(Name(operation.groupId), hosted)?.state.load(createsGroup: false) }
                 var result = existing(Name(operation.groupId), hosted.key)?.description ?? ShareStateResult()
                 (result.logStartOffset, result.highWatermark) = (
                     hosted.log.logStartOffset, hosted.replica.highWatermark
                 )
+                let history = SharePartitionValue(stored: operation.payload)?.logHistory
+                result.divergingOffset = history?.divergingOffset(in: ReplicaLeaderLog(hosted)) ?? -1
                 then(result)
             }
         }

@@ -81,9 +81,12 @@ final class SharePartition: PartitionSubscriber {
     }
 
     /// Calls `then` with true when the records may be sent; else takes the acquisition back.
-    func confirm(_ acquisition: Acquisition, then: @escaping (Bool) -> Void) {
+    ///
+    /// The claim may have ended in two ways. Another replica may lead. Or the group was reset, which only its members prevent,
+    /// and a worker without a session is none.
+    func confirm(_ acquisition: Acquisition, for member: ShareMember, then: @escaping (Bool) -> Void) {
         let replicas = environment.topics[hosted.topicID]?.route(hosted.id.partition)?.state.replicas
-        if replicas?.count != 1 { state.checkClaim() }
+        if replicas?.count != 1 || member.session == nil { state.checkClaim() }
         state.whenClaimIsChecked { [self] error in
             if error != .none {
                 records?.withdraw(acquisition, now: now)

@@ -167,7 +167,7 @@ final class ShareRead {
         }
         let confirmed = ResultCollector<SharedRecords>(count: found.count) { [failed, then] in then($0 + failed) }
         for (place, (partition, acquisition, batches)) in found.enumerated() {
-            partition.confirm(acquisition) {
+            partition.confirm(acquisition, for: order.member) {
                 confirmed.put(
                     SharedRecords(
                         key: partition.hosted.key, acquisition: $0 ? acquisition : nil, batches: $0 ? batches : []),

@@ -41,13 +41,16 @@ struct ShareStateWriter {
     let partition: SharePartition
 
     private var environment: ShareEnvironment { partition.environment }
+    private var log: ReplicaLeaderLog { ReplicaLeaderLog(partition.hosted) }
 
     var isIdle: Bool { !partition.storage.isHeld && partition.storage.stored >= partition.storage.needed.changes }
 
     var snapshot: SharePartitionValue? {
+        guard let records = partition.records else { return nil }
         var value = partition.storage.value
-        return partition.records?.store(in: &value, now: partition.now, wall: environment.loop.wallClockMs) == nil
-            ? nil : value
+        records.store(in: &value, now: partition.now, wall: environment.loop.wallClockMs)
+        value.logHistory = ShareLogHistory(of: log, below: records.nextOffset)
+        return value
     }
 
     // MARK: Loading
@@ -58,10 +61,9 @@ struct ShareStateWriter {
             return
         }
         findFirstOffset { offset in
-            var first = SharePartitionValue()
-            (partition.storage.firstOffset, first.startOffset, first.leaderEpoch) = (
-                offset, offset, partition.hosted.replica.leaderEpoch.rawValue
-            )
+            partition.storage.firstOffset = offset
+            var first = SharePartitionValue(startingAt: offset, logHistory: ShareLogHistory(of: log, below: offset))
+            first.leaderEpoch = log.leaderEpoch.rawValue
             environment.router.send(
                 createsGroup ? .createAndClaim : .claim, partition.group, partition.hosted.key, first.payload
             ) { result in
@@ -94,17 +96,32 @@ struct ShareStateWriter {
 
     private func adopt(_ result: ShareStateResult) -> Bool {
         guard var value = result.state,
-            let records = try? InFlightRecords(value, now: partition.now, wall: environment.loop.wallClockMs)
+            var records = try? InFlightRecords(value, now: partition.now, wall: environment.loop.wallClockMs)
         else {
             if result.error == .none {
                 warn("a stored state of a share group cannot be read: reset the group's offsets", .corruptMessage)
+            } else if result.error == .fencedLeaderEpoch {
+                warn("the state of a share group belongs to a newer leader: it gets no records here", result.error)
             }
             return false
         }
+        rewindIfLogHasDiverged(&records, from: value.effectiveLogHistory)
         value.ranges = []
         (partition.records, partition.storage.value, partition.storage.isHeld) = (records, value, false)
         partition.settle()
         return true
+    }
+
+    /// One check for each claim is enough. A leader never truncates committed records, and a new leader epoch closes the partition.
+    private func rewindIfLogHasDiverged(_ records: inout InFlightRecords, from history: ShareLogHistory) {
+        guard let offset = history.divergingOffset(in: log) else { return }
+        environment.log.logger.warning(
+            "the log has lost records that a share group had reached: the group goes back to deliver the new ones",
+            metadata: [
+                "group": "\(partition.group)", "partition": "\(partition.hosted.id)",
+                "from": .init(records.nextOffset), "to": .init(offset),
+            ])
+        records.rewind(to: offset)
     }
 
     // MARK: Writing
@@ -118,6 +135,7 @@ struct ShareStateWriter {
 
     /// Only a write shows that no other leader has claimed the state: the coordinator may be deposed too.
     func checkClaim() {
+        guard partition.records != nil else { return }
         requestWrite()
         partition.storage.needed.claim = partition.storage.needed.changes
     }

@@ -51,6 +51,20 @@ private struct Queue {
 }
 
 struct InFlightRecordsTests {
+    @Test func newRecordsInheritNothingFromLostOnes() throws {
+        var queue = Queue()
+        queue.fetch()
+        queue.acknowledge(.accept, [0..<10, 30..<50])
+        queue.acknowledge(.reject, [10..<30])
+        queue.acknowledge(.release, [50..<100])
+        queue.records.rewind(to: 20)
+        try queue.restart()
+        #expect(queue.records.rewoundCount == 80)
+        #expect(queue.fetch() == [20..<100])
+        #expect(queue.records.ranges.map(\.deliveries) == [1, 1])
+        #expect(queue.records.ranges.filter(\.isArchiving).map(\.offsets) == [10..<20])
+    }
+
     /// As Apache Kafka 4.3.1 delivers a batch of 100 that is always released.
     @Test(arguments: [
         [100, 100], [100, 100, 1], [100, 100, 50, 1], [100, 100, 100, 50, 1],

@@ -23,6 +23,7 @@ export function queue({ group, partitions, members }) {
   return [
     stats(Object.fromEntries(Object.entries(COUNTS).map(([label, name]) => [label, format.number(total(name))]))),
     problem && notice("warn", `${format.count(total("pendingDeadLetters"), "dead letter")} cannot be written: ${problem}`),
+    total("rewound") > 0 && notice("warn", `A log has lost records, so the group went back by ${format.count(total("rewound"), "offset")}.`),
     h("div", button("Redrive dead letters", () => redrive(group))),
     locks.length > 0 && section("In flight", shortTable("locks", LOCKS, locks)),
   ];
