@@ -30,6 +30,7 @@ package final class CombinedModelRun: ModelRun {
     private var catalogs: [Catalog]
     private var generator: SeededGenerator
     private var life = 0
+    private var positions: SharePositionWorkload?
     /// Each run has its own mixture, so that what is frequent does not hide what needs peace.
     private let operations: [Operation]
     private let hasQuietPeriods: Bool
@@ -81,6 +82,7 @@ package final class CombinedModelRun: ModelRun {
         driver.note("life \(life) begins")
         do {
             if life == 1 { try begin() }
+            try positions?.changePositions()
             history.change { $0.isPaused = false }
             if generator.chance(sites[1].isCluster ? 0.3 : 0.8) {
                 try sites[1].isCluster ? sites[1].shrink() : sites[1].grow()
@@ -88,6 +90,7 @@ package final class CombinedModelRun: ModelRun {
             for _ in 0..<Int.random(in: 2...10, using: &generator) {
                 try perform(operations[Int.random(in: operations.indices, using: &generator)])
                 try passSome()
+                try positions?.work()
                 if generator.chance(0.25) { try repair() }
             }
             try passQuietly()
@@ -137,10 +140,12 @@ package final class CombinedModelRun: ModelRun {
                 writers.append(writer)
             }
         }
+        if hasQueues { positions = try SharePositionWorkload(in: sites[0], driver, seed: generator.next()) }
         for (source, target) in mirrors {
             let settings: [MirrorSettings.Key: String?] = [
                 .source: source.brokers.map { "10.0.0.\($0):9092" }.joined(separator: ","), .topics: "*",
                 .rules: generator.chance(0.5) ? "all" : "covering", .schemaContext: ".\(source.name)",
+                .excludedTopics: SharePositionWorkload.topic,
                 .followsDeletions: "\(generator.chance(0.5))",
             ]
             let texts = Dictionary(uniqueKeysWithValues: settings.map { ($0.key.rawValue, $0.value) })
@@ -331,6 +336,7 @@ extension CombinedModelRun {
 extension CombinedModelRun {
     private func compare() throws {
         driver.note("comparing")
+        try positions?.compare()
         for site in sites {
             for partition in site.partitions {
                 try driver.eventually("reading") { try compare(partition, in: site) }

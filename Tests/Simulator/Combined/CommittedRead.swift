@@ -143,18 +143,23 @@ private struct Page: Sendable {
             if header.attributes.isControl {
                 if EndTransactionMarker(controlBatch: batch)?.outcome == .abort { aborted.removeAll(where: isBegun) }
             } else if !header.attributes.isTransactional || !aborted.contains(where: isBegun) {
-                try take(batch)
+                records += try CommittedRead.rows(of: batch)
             }
         }
     }
+}
 
-    private mutating func take(_ batch: RecordBatchView) throws {
+extension CommittedRead {
+    /// The records of an uncompressed batch.
+    static func rows(of batch: RecordBatchView) throws -> [Row] {
+        var rows: [Row] = []
         var iterator = RecordIterator(batch.storedRecords, count: batch.header.recordCount)
         while let record = try iterator.next() {
             let offset = batch.header.offset(of: record)
             guard let text = Array(record.headers).first?.value, let number = Int(String(decoding: text, as: UTF8.self))
             else { throw ModelFailure("nobody wrote the record at \(offset)") }
-            records.append((offset, number))
+            rows.append((offset, number))
         }
+        return rows
     }
 }

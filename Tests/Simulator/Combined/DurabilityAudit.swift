@@ -5,6 +5,7 @@ import Replication
 
 /// Checks that every replica which the metadata would let lead has synced all records that any replica has committed. Unlike
 /// `ReplicaAudit` it allows logs that do not start at 0, have gaps, or belong to a topic that was made anew.
+/// It leaves out the one topic that allows unclean elections.
 struct DurabilityAudit: Sendable {
     private var committed: [PartitionKey: Int64] = [:]
     private var synced: [PartitionKey: [NodeID: Int64]] = [:]
@@ -23,7 +24,7 @@ struct DurabilityAudit: Sendable {
 
     mutating func check(_ image: ClusterImage) throws {
         hasChanges = false
-        for topic in image.topics.all {
+        for topic in image.topics.all where topic.name != SharePositionWorkload.topic {
             for (index, state) in topic.partitions.enumerated() {
                 let key = PartitionKey(topicID: topic.id, partition: Int32(index))
                 for node in state.inSyncReplicas + state.eligibleLeaderReplicas {
