@@ -104,6 +104,7 @@ extension PlantedBug {
             [.transactions]
         case .followerAppendsAfterRevert: [.combined]
         case .markersBeforeDecisionIsStored: [.crashPoints]
+        case .sharePositionOutlivesLog, .resetForgetsAddedPartitions: [.combined]
         case .compactionOvertakesRoll, .returningReplicaKeepsLog, .mirrorKeepsEligibleReplicas, .slowMirrorDoesNotProbe,
             .shareStartChosenAgain, .shareDeliversAbortedRecords, .acceptAcknowledgedBeforeStored,
             .acquiredRecordsNotStored, .archivingRecordsNotStored, .failedDeadLetterTakenForWritten:
