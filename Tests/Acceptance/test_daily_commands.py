@@ -137,6 +137,14 @@ def test_replay(cli):
     assert "left to replay: --partition 0 --from 0" in cli.run(f"replay {source} small{target} --execute", status=1).stderr
 
 
+def test_a_failed_replay_says_exactly_what_is_left(cli):
+    source, target = cli.topic(*({"partition": 0, "key": "k", "value": value} for value in ("a", "b", str(7**2000), "c"))), cli.topic()
+    cli.run(f"config set --topic {target} max.message.bytes=300")
+    done = cli.run(f"replay {source} {target} --execute", status=1)
+    assert "replayed 2 of" in done.stdout and "left to replay: --partition 0 --from 2" in done.stderr
+    assert cli.words(f"consume {target} --until-end") == ["a", "b"]
+
+
 def test_get_and_replay_leave_out_aborted_records(own):
     topic = own.topic({"key": "ann", "value": "committed"})
     producer = Producer({"bootstrap.servers": own.broker.address, "transactional.id": topic})

@@ -58,27 +58,39 @@ package final class ReplayRun {
             progress.clear()
             return completion(outcome)
         }
-        guard let target else { return search.step(accept: preview, completion: finishStep) }
+        guard let target else {
+            return search.step(accept: preview) { [self] result in
+                switch result {
+                case .success(let coverage): add(coverage, rest: coverage.rest.ranges)
+                case .failure(let error): fail(error)
+                }
+                step()
+            }
+        }
         search.replayStep(to: target.topic, by: target.producer) { [self] result in
-            outcome.matches += (try? result.get().count) ?? 0
-            finishStep(result.map(\.coverage))
+            switch result {
+            case .success(let replayed):
+                outcome.matches += replayed.count
+                add(replayed.coverage, rest: replayed.rest)
+                if let error = replayed.failure { fail(error) }
+            case .failure(let error): fail(error)
+            }
+            step()
         }
     }
 
-    private func finishStep(_ result: Result<RecordSearch.Coverage, ClientError>) {
-        switch result {
-        case .success(let coverage):
-            outcome.scanned += coverage.records
-            outcome.deleted &+= coverage.deleted
-            outcome.undecoded += coverage.undecoded
-            outcome.rest = coverage.rest.ranges
-            progress.count(outcome.scanned)
-        case .failure(let error):
-            progress.clear()
-            session.report(error)
-            if outcome.status == .success { outcome.status = .failure }
-        }
-        step()
+    private func add(_ coverage: RecordSearch.Coverage, rest: OffsetRanges) {
+        outcome.scanned += coverage.records
+        outcome.deleted &+= coverage.deleted
+        outcome.undecoded += coverage.undecoded
+        outcome.rest = rest
+        progress.count(outcome.scanned)
+    }
+
+    private func fail(_ error: ClientError) {
+        progress.clear()
+        session.report(error)
+        if outcome.status == .success { outcome.status = .failure }
     }
 
     private func preview(_ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {

@@ -4,35 +4,48 @@ import KafkaClientCore
 import Records
 
 extension RecordSearch {
+    /// What one step of a replay has done.
+    package struct ReplayStep {
+        package let coverage: Coverage
+        /// The records that were acknowledged.
+        package fileprivate(set) var count = 0
+        /// Why the first record that was not acknowledged has failed. The replay cannot go on then.
+        package fileprivate(set) var failure: ClientError?
+        /// What is left to replay. After a failure each partition begins at its first record that was not acknowledged.
+        package fileprivate(set) var rest: OffsetRanges
+    }
+
     /// For the producer of a replay: a large record may fit into a topic only compressed. Every client reads gzip.
     package static let replayCompression = Compression.gzip
     private static let maximumReplayBytes = 2 << 20
 
     /// Takes a step, and then writes its matches to a topic: with the same keys, values and headers, and with the present time,
-    /// so that retention does not delete them at once. If the step fails nothing is written.
-    ///
-    /// - Parameter completion: gets the number of records when all are acknowledged. After an error some may be written.
-    package func replayStep(
-        to topic: String, by producer: Producer, completion: @escaping AdminCompletion<(count: Int, coverage: Coverage)>
-    ) {
-        var (records, origins, bytes) = ([ProducerRecord](), [(partition: Int32, offset: Int64)](), 0)
+    /// so that retention does not delete them at once. If the search fails nothing is written.
+    package func replayStep(to topic: String, by producer: Producer, completion: @escaping AdminCompletion<ReplayStep>)
+    {
+        var records: [ProducerRecord] = []
+        var origins: [(partition: TopicPartition, offset: Int64)] = []
+        var bytes = 0
         let searched = orFail(completion) { (coverage: Coverage) in
             producer.send(all: records) { outcomes in
-                for case (.failure(let error), let origin) in zip(outcomes, origins) {
-                    let written = outcomes.count { (try? $0.get()) != nil }
+                var step = ReplayStep(coverage: coverage, rest: coverage.rest.ranges)
+                step.count = outcomes.count { (try? $0.get()) != nil }
+                for case (.failure(let error), let origin) in zip(outcomes, origins).reversed() {
+                    let range = step.rest[origin.partition] ?? coverage.scanned[origin.partition]
+                    step.rest[origin.partition] = origin.offset..<max(range?.upperBound ?? 0, origin.offset)
                     let message =
-                        "copying offset \(origin.offset) of partition \(origin.partition): \(error); "
-                        + "\(written) of the last \(outcomes.count) records were written"
-                    return completion(.failure(ClientError(error.code, message, isInDoubt: error.isInDoubt)))
+                        "copying offset \(origin.offset) of partition \(origin.partition.partition): \(error); "
+                        + "\(step.count) of the last \(outcomes.count) records were written"
+                    step.failure = ClientError(error.code, message, isInDoubt: error.isInDoubt)
                 }
-                completion(.success((outcomes.count, coverage)))
+                completion(.success(step))
             }
         }
         step(
             accept: { record, partition in
                 guard bytes < Self.maximumReplayBytes else { return false }
                 bytes += record.size + 200 * (1 + record.headers.count)
-                origins.append((partition.partition, record.offset))
+                origins.append((partition, record.offset))
                 let headers = record.headers.map { RecordHeader(key: Array($0.key), value: $0.value.map(Array.init)) }
                 records.append(
                     ProducerRecord(

@@ -161,7 +161,9 @@ enum RecordEndpoints {
                     call.respond(HTTPResponse(records: sample.records, more.merging(query.progress(step.coverage))))
                 }
                 guard isDryRun else {
-                    return query.search(selection).replayStep(to: target, by: producer, completion: respond)
+                    return query.search(selection).replayStep(to: target, by: producer) { result in
+                        respond(result.flatMap { $0.failure.map(Result.failure) ?? .success(($0.count, $0.coverage)) })
+                    }
                 }
                 query.search(selection).step { record, partition in
                     count += 1
