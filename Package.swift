@@ -284,7 +284,7 @@ let featuresTargets: [Target] = [
             "MartletMetrics", "Metadata", "Partitions", "Records", "Replication", "Runtime", "ShareDelivery",
             "TextFormats",
         ]),
-    tests("Features/Shares/ShareDelivery", ["Bytes", "KafkaMessages", "KafkaProtocol"]),
+    tests("Features/Shares/ShareDelivery", ["Bytes", "KafkaMessages", "KafkaProtocol", "Records"]),
     library(
         "Features/Transactions/TransactionCoordinator",
         [

@@ -157,6 +157,30 @@ def state(admin):
 # Rights
 
 
+@nightly
+def test_a_redrive_leaves_what_its_user_may_not_send(shared, api, admin, name):
+    letters = admin.create(f"dlq.{name}", **{"errors.deadletterqueue.group.enable": "true"})
+    shared.call(
+        "config", "set", "--group", name, "share.auto.offset.reset=earliest", f"errors.deadletterqueue.topic.name={letters}",
+        client=shared.client("SASL_PLAINTEXT") | {"sasl.mechanism": sasl.SHA256, "sasl.password": PASSWORD})
+    jobs = admin.post(f"/topics/{name}/jobs", group=name, limit=2, waitMs=20000)["records"]
+    admin.post(f"/topics/{name}/acknowledgements", reject=column(jobs, "receipt"))
+    wait_until(lambda: len(admin.read(letters)) == 2)
+    grant(admin, name, "read", letters)
+    grant(admin, name, "all", name, type="group")
+    grant(admin, name, "describe", f"{name}.redrive", type="group")
+    route = f"/groups/{name}/redrive"
+    assert "needs READ" in api.basic(name).post(route, dryRun=True)["warnings"][0]
+    assert refusal(api.basic(name).post, route) == 403
+    grant(admin, name, "read", f"{name}.redrive", type="group")
+    for missing in ("describe", "read", "write"):
+        for is_dry in (True, False):
+            step = api.basic(name).post(route, dryRun=is_dry)
+            assert (step["count"], len(step["refused"]), step["gone"]) == (0, 2, [])
+        grant(admin, name, missing, name)
+    assert api.basic(name).post(route)["count"] == 2
+
+
 def test_no_operation_is_served_without_a_valid_login(api, admin):
     before = state(admin)
     for caller in (api, api.basic("admin", "wrong"), api.bearer("session.AAAA"), api.bearer(sasl.Key("ES256").token(sub="admin"))):

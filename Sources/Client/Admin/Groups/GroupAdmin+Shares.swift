@@ -60,8 +60,7 @@ extension GroupAdmin {
     package func progress(
         ofShareGroup group: String, completion: @escaping AdminCompletion<[TopicPartition: ShareProgress]>
     ) {
-        var request = DescribeShareGroupOffsetsRequest([group])
-        request.includeDetails = true
+        let request = DescribeShareGroupOffsetsRequest([group], includesDetails: true)
         client.sendToCoordinator(
             of: .group(group), request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) }
         ) { result in
@@ -124,8 +123,9 @@ extension GroupAdmin {
 }
 
 extension DescribeShareGroupOffsetsRequest {
-    init(_ names: [String]) {
+    init(_ names: [String], includesDetails: Bool) {
         self.init()
+        includeDetails = includesDetails
         groups = names.map {
             var row = DescribeShareGroupOffsetsRequestGroup()
             (row.groupId, row.topics) = ($0, nil)

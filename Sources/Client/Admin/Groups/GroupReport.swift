@@ -116,6 +116,9 @@ extension GroupAdmin {
     /// Gathers what the report about a group is computed from.
     package func report(on group: String, completion: @escaping AdminCompletion<GroupReport>) {
         let described = orFail(completion) { (description: GroupDescription) in
+            guard description.protocolType != GroupLock.protocolType else {
+                return measure(description, [:]) { completion(.success($0)) }
+            }
             guard description.kind != .share else {
                 let found = orFail(completion) { (shares: [TopicPartition: ShareProgress]) in
                     measure(description, shares.mapValues { GroupOffset(offset: $0.start) }, shares) {

@@ -23,7 +23,7 @@ private typealias TopicOffsets = OffsetFetchResponse.OffsetFetchResponseTopics
 
 extension GroupSummary {
     fileprivate init(_ group: ListedGroup, _ offsets: [TopicOffsets], _ logs: Logs) {
-        var lag: Int64? = offsets.isEmpty ? nil : 0
+        var lag: Int64? = offsets.isEmpty || group.protocolType == GroupLock.protocolType ? nil : 0
         for topic in offsets {
             let extents = logs[topic.name]
             for row in topic.partitions where row.committedOffset >= 0 {
@@ -107,12 +107,15 @@ extension GroupAdmin {
             rows: { $0.groups.map { ($0.groupId, $0.topics) } }, visit, completion)
     }
 
-    private func fetchShares(
-        of groups: [ListedGroup], visit: @escaping (Int, [TopicPartition: ShareProgress]) -> Void,
+    /// Requests the progress of the share groups among `groups`. `visit` gets the index of each.
+    package func fetchShares(
+        of groups: [ListedGroup], includesDetails: Bool = false,
+        visit: @escaping (Int, [TopicPartition: ShareProgress]) -> Void,
         completion: @escaping ([ClientError]) -> Void
     ) {
         ask(
-            about: groups, areShared: true, { DescribeShareGroupOffsetsRequest($0) }, versions: 0...1,
+            about: groups, areShared: true, { DescribeShareGroupOffsetsRequest($0, includesDetails: includesDetails) },
+            versions: 0...1,
             rows: { $0.groups.map { ($0.groupId, $0.progress) } }, visit, completion)
     }
 

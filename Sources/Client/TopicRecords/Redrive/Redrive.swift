@@ -6,152 +6,238 @@ import KafkaProtocol
 import Records
 import TextFormats
 
-/// Writes the records behind a share group's dead letters to their topics again, in steps. After each step it stores how far it is, so that
-/// an interrupted redrive repeats at most that step.
+/// Writes the records behind a share group's dead letters to their topics again, in steps.
+///
+/// The offsets of the group `GROUP.redrive` say which letters were sent (see `RedriveProgress`). Each step locks that group and
+/// reads them anew, so runs at the same time do not send a letter twice.
 package final class Redrive {
     package struct Options {
-        package var filter = RedriveFilter()
+        /// Chooses among the letters. It does not see their originals.
+        package var filter = RecordFilter()
         /// A record that was sent back so often stays dead.
         package var maximumRedrives = 3
-        /// Whether letters count that earlier redrives have passed.
-        package var startsOver = false
+        /// Whether letters that earlier runs have sent are sent again.
+        package var includesSent = false
+        /// A crash makes the next run repeat at most so many.
+        package var lettersPerStep = 1_000
 
         package init() {}
     }
 
-    /// Counts of letters.
-    package struct Tally: JSONRepresentable {
+    /// What has become of the chosen letters. Records are named like `topic-0@17`. All that were not sent stay for later runs.
+    package struct Tally: JSONRepresentable, Sendable {
         package var sent = 0
         /// They were sent back too often.
         package var looping = 0
-        /// The records, as `topic-0@17`, that have no copy and are not in their topics, or whose topics the group does not read.
+        /// They have no copy and are not in their topics, or the group does not read their topics.
         package var gone: [String] = []
+        /// They cannot be read or written for a reason that lasts, such as their size or the user's permissions.
+        package var refused: [(record: String, reason: String)] = []
+        /// Why the run cannot go on. If it is in doubt, records may have been written that the progress does not name.
+        package var failure: ClientError?
 
         package init() {}
 
+        package mutating func add(_ step: Tally) {
+            sent += step.sent
+            looping += step.looping
+            gone += step.gone
+            refused += step.refused
+            failure = step.failure ?? failure
+        }
+
         package var json: JSON {
-            JSON(members: ["count": .integer(sent), "looping": .integer(looping), "gone": .strings(gone)])
+            let refusals = refused.map { JSON(members: ["record": .string($0.record), "reason": .string($0.reason)]) }
+            return JSON(members: [
+                "count": .integer(sent), "looping": .integer(looping), "gone": .strings(gone),
+                "refused": .array(refusals),
+            ])
         }
     }
 
-    /// The letters that are left. Those that arrive later are not among them, so a redrive ends even if all its records die again.
-    package var rest: RecordSelection
-    private let client: Client
-    private let group: String
-    /// What the group reads. A forged letter must not direct a record anywhere else.
-    private let topics: Set<String>
-    private let options: Options
-    private let progress: RedriveProgress
+    struct ShareGroup {
+        let name: String
+        let deadLetterTopic: String
+        let copiesRecords: Bool
+        /// What it reads, as far as the user may see that. A forged letter must not direct a record anywhere else.
+        let topics: Set<String>
+
+        var progressGroup: String { redriveProgressGroup(of: name) }
+    }
+
+    /// What is left to read. Letters that arrive later are not in it, so a redrive ends even if all its records die again.
+    ///
+    /// It begins at the start of each log, since only a record itself shows whether its offset was given out again.
+    package private(set) var rest: RecordSelection
+    let client: Client
+    let group: ShareGroup
+    let options: Options
+    /// The offsets of the dead-letter topic when the redrive was opened.
+    let logs: OffsetRanges
+    /// The progress after the last step. Only a dry run continues from it.
+    private var offsets: [TopicPartition: GroupOffset]
 
     private init(
-        _ rest: RecordSelection, _ client: Client, _ group: String, _ topics: Set<String>, _ options: Options,
-        _ progress: RedriveProgress
+        group: ShareGroup, letters: RecordSelection, offsets: [TopicPartition: GroupOffset], options: Options,
+        client: Client
     ) {
-        (self.rest, self.client, self.group, self.topics, self.options, self.progress) = (
-            rest, client, group, topics, options, progress
-        )
+        self.group = group
+        self.offsets = offsets
+        self.options = options
+        self.client = client
+        logs = letters.ranges
+        rest = letters
+        rest.ranges = letters.ranges.filter { !$0.value.isEmpty }
     }
 
     /// For a producer that takes whatever the topic has taken before.
     package static var producing: ProducerConfiguration {
         var configuration = ProducerConfiguration()
-        (configuration.compression, configuration.maximumRequestSize) = (RecordSearch.replayCompression, 64 << 20)
+        configuration.compression = RecordSearch.replayCompression
+        configuration.maximumRequestSize = 64 << 20
         return configuration
     }
 
     /// Fails with INVALID_CONFIG if the group has no dead-letter topic.
     package static func open(
-        _ group: String, _ options: Options, client: Client, completion: @escaping AdminCompletion<Redrive>
+        _ name: String, _ options: Options, client: Client, completion: @escaping AdminCompletion<Redrive>
     ) {
-        let selected = orFail(completion) { (all: RecordSelection) in
-            if let partition = all.unavailable.first {
-                return completion(.failure(ClientError(.leaderUnavailable, "\(all.topic)-\(partition) has no leader")))
-            }
-            let loaded = orFail(completion) { (progress: RedriveProgress) in
-                var rest = all
-                for (partition, range) in all.ranges {
-                    let open =
-                        options.startsOver
-                        ? range : range.clamped(to: progress.start(of: partition, options.filter)..<Int64.max)
-                    rest.ranges[partition] = open.isEmpty ? nil : open
+        let described = orFail(completion) { (group: ShareGroup) in
+            let selected = orFail(completion) { (letters: RecordSelection) in
+                if let partition = letters.unavailable.first {
+                    let message = "\(letters.topic)-\(partition) has no leader"
+                    return completion(.failure(ClientError(.leaderUnavailable, message)))
                 }
-                client.admin.groups.progress(ofShareGroup: group) {
-                    completion($0.map { Redrive(rest, client, group, Set($0.keys.map(\.topic)), options, progress) })
+                client.committedOffsets(of: group.progressGroup) { result in
+                    completion(
+                        result.map {
+                            Redrive(group: group, letters: letters, offsets: $0, options: options, client: client)
+                        })
                 }
-            }
-            RedriveProgress.load(of: group, client, completion: loaded)
-        }
-        let key = "errors.deadletterqueue.topic.name"
-        let configured = orFail(completion) { (settings: [DescribedSetting]) in
-            guard let topic = settings.first(where: { $0.name == key })?.value?.trimmed, !topic.isEmpty else {
-                return completion(
-                    .failure(
-                        ClientError(
-                            .broker(.invalidConfig), "group \(group) has no dead-letter topic: \(key) is not set")))
             }
             RecordSelection.resolve(
-                PartitionSelection(topic: topic, partitions: nil), isolationLevel: .readUncommitted, client: client,
-                completion: selected)
+                PartitionSelection(topic: group.deadLetterTopic, partitions: nil), isolationLevel: .readUncommitted,
+                client: client, completion: selected)
         }
-        client.admin.settings.describe(of: [.group(group)]) { configured($0[0]) }
+        describe(name, client: client, completion: described)
+    }
+
+    private static func describe(_ name: String, client: Client, completion: @escaping AdminCompletion<ShareGroup>) {
+        let configured = orFail(completion) { (settings: [DescribedSetting]) in
+            func setting(_ key: String) -> String { settings.first { $0.name == key }?.value?.trimmed ?? "" }
+            let topicKey = "errors.deadletterqueue.topic.name"
+            let topic = setting(topicKey)
+            guard !topic.isEmpty else {
+                let message = "group \(name) has no dead-letter topic: \(topicKey) is not set"
+                return completion(.failure(ClientError(.broker(.invalidConfig), message)))
+            }
+            let copiesRecords = setting("errors.deadletterqueue.copy.record.enable").lowercased() == "true"
+            client.admin.groups.progress(ofShareGroup: name) { result in
+                completion(
+                    result.map {
+                        ShareGroup(
+                            name: name, deadLetterTopic: topic, copiesRecords: copiesRecords,
+                            topics: Set($0.keys.map(\.topic)))
+                    })
+            }
+        }
+        client.admin.settings.describe(of: [.group(name)]) { configured($0[0]) }
+    }
+
+    /// Continues with the `rest` of an earlier instance.
+    ///
+    /// - Throws: UNKNOWN_TOPIC_ID if the dead-letter topic is another one now.
+    package func resume(at earlier: RecordSelection) throws(ClientError) {
+        guard earlier.topicID == rest.topicID else { throw .topicDeleted(rest.topic) }
+        for (partition, log) in logs {
+            let range = earlier.ranges[partition]?.clamped(to: log)
+            rest.ranges[partition] = range?.isEmpty == false ? range : nil
+        }
+    }
+
+    /// What the user has to confirm if stored progress is ignored; nil if none is.
+    package var repetitionWarning: String? {
+        guard logs.contains(where: { RedriveProgress(stored: offsets[$0.key], log: $0.value).isUntrusted }) else {
+            return nil
+        }
+        return """
+            the stored progress is of an earlier build or damaged, so letters that were sent before are sent again; to leave \
+            out those before its offsets: martlet group reset-offsets \(group.progressGroup) --all-topics --to-current --execute
+            """
+    }
+
+    /// What a dry run has to say beside its counts.
+    package func findWarnings(completion: @escaping AdminCompletion<[String]>) {
+        let checked = orFail(completion) { [self] (mayCommit: Bool) in
+            let denial = mayCommit ? nil : "this user cannot send them: that needs READ on group \(group.progressGroup)"
+            completion(.success([repetitionWarning, denial].compactMap { $0 }))
+        }
+        RefusalForecast.mayCommit(to: group.progressGroup, client: client, completion: checked)
     }
 
     /// The other groups with a position in the group's topics, as far as the user may see them. They get the records too.
     package func findOtherReaders(completion: @escaping AdminCompletion<[String]>) {
-        let summarized = orFail(completion) { [topics] (groups: PartialList<GroupSummary>) in
+        let summarized = orFail(completion) { [topics = group.topics] (groups: PartialList<GroupSummary>) in
             completion(
                 groups.problems.first.map(Result.failure)
                     ?? .success(groups.items.filter { !topics.isDisjoint(with: $0.topics) }.map(\.group.name)))
         }
         client.admin.groups.list(
             completion: orFail(completion) { [self] in
-                client.admin.groups.summarize($0.filter { $0.name != group }, completion: summarized)
+                client.admin.groups.summarize($0.filter { $0.name != group.name }, completion: summarized)
             })
     }
 
+    /// Handles the next letters. After a failure `rest` is unchanged.
+    ///
     /// - Parameter producer: nil for a dry run, which writes and stores nothing.
-    package func step(by producer: Producer?, completion: @escaping AdminCompletion<Tally>) {
-        var (letters, bytes) = ([DeadLetter](), 0)
-        let earlier = options.startsOver ? [:] : progress.filters
-        let searched = orFail(completion) { [self] (coverage: RecordSearch.Coverage) in
-            let completed = orFail(completion) { [self] in send($0, coverage, by: producer, completion) }
-            OriginalReader(letters, of: topics, client, completion: completed).start()
+    package func step(by producer: Producer?, completion: @escaping (Tally) -> Void) {
+        guard let producer else {
+            return run(RedriveStep(of: self, mode: .dryRun, offsets: offsets), completion: completion)
         }
-        RecordSearch(rest, options.filter.compiled, isolationLevel: .readUncommitted, client: client).step(
-            accept: { [group] record, partition in
-                guard bytes < 1 << 20 else { return false }
-                let wasSent =
-                    earlier[partition]?.contains { record.offset < $0.end && $0.filter.matches(record, in: partition) }
-                    ?? false
-                guard !wasSent, let letter = DeadLetter(record, of: group) else { return true }
-                // The size of an original is not known yet.
-                bytes += letter.record == nil ? 10 << 10 : record.size + 100 * record.headers.count
-                letters.append(letter)
-                return true
-            }, completion: searched)
+        GroupLock.acquire(group.progressGroup, client: client) { [self] result in
+            switch result {
+            case .failure(let error):
+                var tally = Tally()
+                tally.failure = error
+                completion(tally)
+            case .success(let lock):
+                run(RedriveStep(of: self, mode: .execute(producer, lock), offsets: lock.offsets)) { tally in
+                    lock.release { completion(tally) }
+                }
+            }
+        }
     }
 
-    private func send(
-        _ letters: [DeadLetter], _ coverage: RecordSearch.Coverage, by producer: Producer?,
-        _ completion: @escaping AdminCompletion<Tally>
-    ) {
-        var (tally, records) = (Tally(), [ProducerRecord]())
-        for letter in letters {
-            if let record = letter.record, topics.contains(record.topic) {
-                if letter.redrives < options.maximumRedrives { records.append(record) } else { tally.looping += 1 }
-            } else {
-                tally.gone.append("\(letter.source)@\(letter.offset)")
+    private func run(_ step: RedriveStep, completion: @escaping (Tally) -> Void) {
+        step.run { [self] result in
+            var tally = Tally()
+            for letter in step.letters { tally.count(letter) }
+            switch result {
+            case .failure(let error): tally.fail(with: error)
+            case .success(let unread):
+                offsets = step.offsets
+                if tally.failure == nil { rest = unread }
             }
+            completion(tally)
         }
-        (tally.sent, rest) = (records.count, coverage.rest)
-        guard let producer else { return completion(.success(tally)) }
-        progress.advance(coverage.scanned, options.filter) { write in
-            producer.send(all: records) { outcomes in
-                for case .failure(let error) in outcomes { return completion(.failure(error)) }
-                write()
-            }
-        } completion: {
-            completion($0.map { tally })
+    }
+}
+
+extension Redrive.Tally {
+    fileprivate mutating func count(_ letter: DeadLetter) {
+        switch letter.state {
+        case .sent: sent += 1
+        case .looping: looping += 1
+        case .gone: gone.append(letter.name)
+        case .failed(let error) where error.isRetriable || error.isInDoubt: fail(with: error)
+        case .failed(let error): refused.append((letter.name, error.message))
+        case .needsOriginal, .ready: break
         }
+    }
+
+    /// An error that is in doubt is never replaced by one that is not.
+    fileprivate mutating func fail(with error: ClientError) {
+        if failure == nil || error.isInDoubt { failure = error }
     }
 }

@@ -60,7 +60,8 @@ extension GroupMachine {
             measured.partitions.append(
                 .init(topic: Name(topic.name), partition: key.partition, committed: state.startOffset))
         }
-        if group.kind == .share { return measured }
+        // A redrive's offset stays at the first unsent letter, however many behind it were sent, so it gives no lag.
+        if group.kind == .share || store.rules.redriveGroups.contains(name) { return measured }
         let committed = store.offsets.groups[name] ?? [:]
         for (topic, partitions) in committed {
             for (partition, offset) in partitions {

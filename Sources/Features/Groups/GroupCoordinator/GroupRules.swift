@@ -96,6 +96,14 @@ public struct GroupRules: Sendable {
         overrides[group]?[kind] ?? defaults[kind] ?? Overridable()
     }
 
+    /// The longest metadata of an offset. A redrive lists the sent letters there, and gets all that the protocol allows.
+    func maximumMetadataBytes(of group: Name) -> Int {
+        redriveGroups.contains(group) ? Int(Int16.max) : maximumMetadataBytes
+    }
+
+    /// In milliseconds. A redrive joins its group for each step, as a lock, so there is no other member to wait for.
+    func initialRebalanceDelay(of group: Name) -> Int64 { redriveGroups.contains(group) ? 0 : initialRebalanceDelay }
+
     func maximumSize(of kind: GroupKind) -> Int { maximumSizes[kind] ?? .max }
 
     private static func list(_ text: String) -> [String] { text.split(separator: ",").map { String($0).trimmed } }

@@ -5,8 +5,34 @@ import Records
 
 /// Builds one batch of dead letters (KIP-1191). It may decompress, so it is for a worker thread.
 public struct DeadLetters: Sendable {
-    /// A larger record is not copied, since brokers could not send it to each other.
+    /// Sizes of a batch, in bytes.
+    public struct Limits: Sendable {
+        /// Only a batch of one letter is larger.
+        let batch: Int
+        /// A letter that would be larger with its copy gets none. Otherwise it would be refused for ever, and block the others.
+        let copy: Int
+
+        /// - Parameters:
+        ///   - maxMessageBytes: of the dead-letter topic. A single letter may exceed it.
+        ///   - segmentBytes: of the dead-letter topic, whose log takes no larger batch.
+        ///   - requestBytes: the largest request that the topic's leader takes from this broker. Half is left to other operations.
+        public init(copiesRecords: Bool, maxMessageBytes: Int, segmentBytes: Int, requestBytes: Int) {
+            let largest = min(segmentBytes, requestBytes / 2, DeadLetters.largestCopy)
+            batch = min(maxMessageBytes, largest, 512 << 10)
+            copy = copiesRecords ? largest : 0
+        }
+    }
+
+    /// What a letter takes from its record.
+    private struct Content {
+        var key: [UInt8]?
+        var value: [UInt8]?
+        var headers: [RecordHeader]
+    }
+
     private static let largestCopy = 32 << 20
+    /// An upper bound for the bytes that a batch of one letter has beside the copy and the names of the group and the topic.
+    private static let overhead = 400
 
     private let group: Name
     private let source: TopicPartition
@@ -27,23 +53,22 @@ public struct DeadLetters: Sendable {
     public var firstOffset: Int64 { letters[0].offset }
 
     /// - Parameters:
-    ///   - originals: batches from `firstOffset` on, whose records are copied. Without any, no letter has a copy.
+    ///   - originals: batches from `firstOffset` on. Without any, no letter has a copy.
     ///   - end: no letter is made for this offset or a later one, except the first.
-    ///   - sizeLimit: in bytes; only a batch of one letter is larger.
     /// - Returns: the batch, and the offsets for which it has letters, of which there is at least one.
-    public func batch(copying originals: [UInt8], below end: Int64, sizeLimit: Int, timestamp: Int64) -> (
+    public func batch(from originals: [UInt8], below end: Int64, limits: Limits, timestamp: Int64) -> (
         bytes: [UInt8], offsets: [Int64]
     ) {
-        let (copies, copiedEnd) =
-            originals.isEmpty ? ([:], end) : originals.withUnsafeBytes { self.copies(in: $0, sizeLimit: sizeLimit) }
+        let (contents, readEnd) =
+            originals.isEmpty ? ([:], end) : originals.withUnsafeBytes { self.contents(in: $0, limits: limits) }
         var options = BatchBuilder.Options()
-        options.sizeLimit = sizeLimit
+        options.sizeLimit = limits.batch
         var builder = BatchBuilder(options)
         var offsets: [Int64] = []
-        for (offset, range) in letters where offsets.isEmpty || offset < min(end, copiedEnd) {
-            let copy = copies[offset]
-            let headers = (copy?.headers ?? [RecordHeader(.topicID, topicID)]) + headers(of: offset, in: range)
-            guard builder.append(timestamp: timestamp, key: copy?.key, value: copy?.value, headers: headers) else {
+        for (offset, range) in letters where offsets.isEmpty || offset < min(end, readEnd) {
+            let content = contents[offset] ?? Content(headers: [RecordHeader(.topicID, topicID)])
+            let headers = content.headers + headers(of: offset, in: range)
+            guard builder.append(timestamp: timestamp, key: content.key, value: content.value, headers: headers) else {
                 break
             }
             offsets.append(offset)
@@ -62,13 +87,16 @@ public struct DeadLetters: Sendable {
         ]
     }
 
-    private typealias Copy = (key: [UInt8]?, value: [UInt8]?, headers: [RecordHeader])
-
-    /// - Returns: also the offset up to which it has looked.
-    private func copies(in bytes: UnsafeRawBufferPointer, sizeLimit: Int) -> ([Int64: Copy], end: Int64) {
-        let (wanted, scratch) = (Set(letters.map(\.offset)), CodecScratch())
-        var (copies, batches, end, total) = ([Int64: Copy](), RecordBatches(bytes), firstOffset, 0)
-        while total <= sizeLimit, let batch = try? batches.next() {
+    /// Returns the contents of the letters by offset, and the offset up to which it has looked.
+    private func contents(in bytes: UnsafeRawBufferPointer, limits: Limits) -> ([Int64: Content], end: Int64) {
+        let wanted = Set(letters.map(\.offset))
+        let largestRecord = limits.copy - Self.overhead - group.text.utf8.count - source.topic.utf8.count
+        let scratch = CodecScratch()
+        var contents: [Int64: Content] = [:]
+        var batches = RecordBatches(bytes)
+        var end = firstOffset
+        var copiedBytes = 0
+        while copiedBytes <= limits.batch, let batch = try? batches.next() {
             end = batch.header.nextOffset
             guard letters.contains(where: { batch.header.baseOffset <= $0.offset && $0.offset < end }),
                 let codec = batch.header.attributes.compression,
@@ -76,21 +104,36 @@ public struct DeadLetters: Sendable {
             else { continue }
             var records = RecordIterator(unpacked, count: batch.header.recordCount)
             while let record = try? records.next() {
-                let (offset, size) = (
-                    batch.header.offset(of: record),
-                    (record.key?.count ?? 0) + (record.value?.count ?? 0) + record.headers.byteCount
-                )
-                guard wanted.contains(offset), size <= Self.largestCopy else { continue }
-                if total > sizeLimit { return (copies, offset) }
-                // Those of an earlier dead letter would be mistaken for this one's.
-                let own = record.headers.filter { DeadLetterHeader(key: $0.key) == nil }.map {
-                    RecordHeader(key: Array($0.key), value: $0.value.map(Array.init))
+                let offset = batch.header.offset(of: record)
+                guard wanted.contains(offset) else { continue }
+                if copiedBytes > limits.batch { return (contents, offset) }
+                let size = (record.key?.count ?? 0) + (record.value?.count ?? 0) + record.headers.byteCount
+                if size <= largestRecord {
+                    contents[offset] = copy(of: record)
+                    copiedBytes += size
+                } else {
+                    contents[offset] = reference(to: record, timestamp: batch.header.timestamp(of: record))
                 }
-                copies[offset] = (record.key.map(Array.init), record.value.map(Array.init), own)
-                total += size
             }
         }
-        return (copies, end)
+        return (contents, end)
+    }
+
+    private func copy(of record: RecordView) -> Content {
+        // The headers of an earlier dead letter would be mistaken for this one's.
+        let headers = record.headers.filter { DeadLetterHeader(key: $0.key) == nil }.map {
+            RecordHeader(key: Array($0.key), value: $0.value.map(Array.init))
+        }
+        return Content(key: record.key.map(Array.init), value: record.value.map(Array.init), headers: headers)
+    }
+
+    /// Lets a redrive tell the record from another that has its offset later: `TOPIC_ID/TIMESTAMP/KEY_CRC/VALUE_CRC`.
+    ///
+    /// It is all in one header, since an earlier build would take a header that it does not know for a copy, and send that.
+    private func reference(to record: RecordView, timestamp: Int64) -> Content {
+        let keyChecksum = record.key.map { CRC32C.of($0) } ?? 0
+        let valueChecksum = record.value.map { CRC32C.of($0) } ?? 0
+        return Content(headers: [RecordHeader(.topicID, "\(topicID)/\(timestamp)/\(keyChecksum)/\(valueChecksum)")])
     }
 }
 

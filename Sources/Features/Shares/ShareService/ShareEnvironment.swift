@@ -41,6 +41,7 @@ struct ShareSettings {
     let maximumSessions: Int
     /// In milliseconds: how long a response waits for its state to be stored.
     let writeTimeout: Int64
+    let maximumRequestBytes: Int
     let deadLetterPrefix: String
     let createsDeadLetterTopics: Bool
     private let standard: ShareRules
@@ -51,6 +52,7 @@ struct ShareSettings {
         func text(_ name: String) -> String { live.text(of: name)?.trimmed ?? "" }
         maximumSessions = Int(text("group.share.max.share.sessions")) ?? 2_000
         writeTimeout = Int64(text("share.coordinator.write.timeout.ms")) ?? 5_000
+        maximumRequestBytes = Int(text("socket.request.max.bytes")) ?? .max
         deadLetterPrefix = text("errors.deadletterqueue.topic.name.prefix")
         createsDeadLetterTopics = text("errors.deadletterqueue.auto.create.topics.enable").lowercased() == "true"
         standard = ShareRules().overridden { live.text(of: "group.\($0)") }

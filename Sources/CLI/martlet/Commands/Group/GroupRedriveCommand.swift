@@ -14,8 +14,8 @@ struct GroupRedriveCommand: ParsableCommand {
                 Without --execute it only counts. It writes each record to its topic again: the copy in the dead letter, or else the \
                 original. Other groups that read the topic get it too, so the command names them and asks.
 
-                It remembers what it has sent in the offsets of the group GROUP.redrive. A later run goes on from there, also with \
-                another filter. Filters look at the dead letter, not at the original.
+                It remembers which letters it has sent in the group GROUP.redrive, and later runs leave exactly those out. A record \
+                that its topic refuses is reported, and stays for a later run. Filters look at the dead letter, not at the original.
                 """,
             examples: [
                 Example("see what would be sent", "martlet group redrive mailers"),
@@ -35,7 +35,7 @@ struct GroupRedriveCommand: ParsableCommand {
     var header: [String]
     @Option(valueName: "N", help: "Leave out records that were sent back so often already.")
     var maxRedrives = 3
-    @Flag(help: "Include the letters that earlier runs have sent or left out.")
+    @Flag(help: "Include the letters that earlier runs have sent.")
     var again = false
     @Flag(help: "Write the records.")
     var execute = false
@@ -46,52 +46,73 @@ struct GroupRedriveCommand: ParsableCommand {
     func validate() throws { if maxRedrives < 1 { throw ValidationError("--max-redrives must be at least 1") } }
 
     func run() throws {
-        var readers: [String] = []
+        let readers = try warnAndConfirm()
         try open { redrive, session in
-            session.call(redrive.findOtherReaders) {
-                readers = $0
-                session.finish()
+            var total = Redrive.Tally()
+            var isInterrupted = false
+            let producer = execute ? Producer(client: session.client, configuration: Redrive.producing) : nil
+            // The first interrupt lets the step end, so that nothing is sent twice. A second one ends the command.
+            session.onInterrupt = {
+                isInterrupted = true
+                session.onInterrupt = nil
+            }
+            func takeStep() {
+                guard !redrive.rest.ranges.isEmpty, !isInterrupted, total.failure == nil else {
+                    return show(total, of: redrive, otherReaders: readers, session)
+                }
+                redrive.step(by: producer) { step in
+                    total.add(step)
+                    takeStep()
+                }
+            }
+            takeStep()
+        }
+    }
+
+    /// Returns the other groups that get the records.
+    private func warnAndConfirm() throws -> [String] {
+        var readers: [String] = []
+        var warnings: [String] = []
+        try open { redrive, session in
+            session.call(redrive.findOtherReaders) { found in
+                readers = found
+                if execute {
+                    if let warning = redrive.repetitionWarning { warnings.append(warning) }
+                    return session.finish()
+                }
+                session.call(redrive.findWarnings) {
+                    warnings = $0
+                    session.finish()
+                }
             }
         }
-        let warning = "these groups get the records too: \(readers.joined(separator: ", ").printable)"
-        if !readers.isEmpty {
+        if !readers.isEmpty { warnings.append("these groups get the records too: \(readers.joined(separator: ", "))") }
+        for warning in warnings {
             if execute {
-                try confirmation.requireConfirmation(warning: warning, action: "Send them", declined: "nothing is sent")
+                try confirmation.requireConfirmation(
+                    warning: warning.printable, action: "Send them", declined: "nothing is sent")
             } else {
                 Terminal.current().warn(warning)
             }
         }
-        try open { redrive, session in
-            var (total, isInterrupted) = (Redrive.Tally(), false)
-            let producer = execute ? Producer(client: session.client, configuration: Redrive.producing) : nil
-            session.onInterrupt = { isInterrupted = true }
-            func goOn() {
-                guard !redrive.rest.ranges.isEmpty, !isInterrupted else {
-                    return show(total, of: redrive, readers, session)
-                }
-                session.call({ redrive.step(by: producer, completion: $0) }) { step in
-                    (total.sent, total.looping) = (total.sent + step.sent, total.looping + step.looping)
-                    total.gone += step.gone
-                    goOn()
-                }
-            }
-            goOn()
-        }
+        return readers
     }
 
     private func open(_ body: @escaping (Redrive, ClusterSession) -> Void) throws {
         var options = Redrive.Options()
-        (options.filter, options.maximumRedrives, options.startsOver) = (
-            RedriveFilter(key: key, text: grep, headers: header), maxRedrives, again
-        )
+        options.filter = RecordFilter(key: key.map { Array($0.utf8) }, text: grep, headers: header)
+        options.maximumRedrives = maxRedrives
+        options.includesSent = again
         try ClusterSession.run(connection) { session in
             session.call({ Redrive.open(group, options, client: session.client, completion: $0) }) { body($0, session) }
         }
     }
 
-    private func show(_ total: Redrive.Tally, of redrive: Redrive, _ readers: [String], _ session: ClusterSession) {
-        let isComplete = redrive.rest.ranges.isEmpty
+    private func show(_ total: Redrive.Tally, of redrive: Redrive, otherReaders: [String], _ session: ClusterSession) {
+        let hasFailed = total.failure != nil || execute && !total.refused.isEmpty
+        let isComplete = redrive.rest.ranges.isEmpty && !hasFailed
         var text = total.gone.map { "gone: \($0.printable)\n" }.joined()
+        text += total.refused.map { "refused: \($0.record.printable): \($0.reason.printable)\n" }.joined()
         if total.looping > 0 {
             text += "left out by --max-redrives \(maxRedrives): \(counted(total.looping, "record"))\n"
         }
@@ -101,9 +122,11 @@ struct GroupRedriveCommand: ParsableCommand {
                 text, result: !isComplete ? "incomplete" : execute ? "sent" : "planned",
                 [
                     "group": .string(group), "count": .integer(total.sent), "looping": .integer(total.looping),
-                    "gone": .strings(total.gone), "otherReaders": .strings(readers),
+                    "gone": .strings(total.gone), "refused": total.json["refused"] ?? .null,
+                    "otherReaders": .strings(otherReaders),
                 ]))
+        if let failure = total.failure { session.report(failure) }
         if !execute, total.sent > 0 { session.terminal.writeError("nothing was written; add --execute to do it\n") }
-        session.finish(isComplete ? .success : .interrupted)
+        session.finish(hasFailed ? .failure : isComplete ? .success : .interrupted)
     }
 }

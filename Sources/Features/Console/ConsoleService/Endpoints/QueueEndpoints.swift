@@ -99,49 +99,43 @@ enum QueueEndpoints {
     private static func redrive(_ call: APICall, _ parameters: Parameters) throws {
         var options = Redrive.Options()
         let headers = try parameters.list("header", of: "strings like NAME=VALUE", atMost: 16, \.stringValue)
-        options.filter = try RedriveFilter(
-            key: parameters.text("key"), text: parameters.text("text"), headers: headers ?? [])
+        options.filter = try RecordFilter(
+            key: parameters.text("key").map { Array($0.utf8) }, text: parameters.text("text"), headers: headers ?? [])
         options.maximumRedrives = try parameters.integer("maxRedrives", in: 1...1_000_000) ?? options.maximumRedrives
-        options.startsOver = try parameters.flag("again")
-        let (isDryRun, isForced, cursor) = try (
-            parameters.flag("dryRun"), parameters.flag("force"), parameters.text("cursor")
-        )
+        options.includesSent = try parameters.flag("again")
+        let isDryRun = try parameters.flag("dryRun")
+        let isForced = try parameters.flag("force")
+        let cursor = try parameters.text("cursor")
+        func step(_ redrive: Redrive, otherReaders: [String] = [], warnings: [String] = []) {
+            let respond = call.responding { (tally: Redrive.Tally) in
+                tally.json.merging(
+                    JSON(members: [
+                        "topic": .string(redrive.rest.topic), "otherReaders": .strings(otherReaders),
+                        "warnings": .strings(warnings),
+                        "cursor": redrive.rest.ranges.isEmpty ? .null : redrive.rest.cursor(call),
+                    ]))
+            }
+            let producer =
+                isDryRun
+                ? nil : call.user.producer(for: redrive.rest.topic, compression: RecordSearch.replayCompression)
+            redrive.step(by: producer) { tally in respond(tally.failure.map(Result.failure) ?? .success(tally)) }
+        }
         let opened = call.then { (redrive: Redrive) in
-            if let cursor {
-                let rest = try RecordSelection(cursor: cursor, of: redrive.rest.topic, call)
-                // The stored progress says where a real run goes on, so that no cursor can pass over letters.
-                redrive.rest.ranges =
-                    isDryRun || options.startsOver
-                    ? rest.ranges
-                    : redrive.rest.ranges.reduce(into: [:]) {
-                        $0[$1.key] = $1.value.clamped(to: 0..<max(rest.ranges[$1.key]?.upperBound ?? 0, 0))
-                    }
-            }
-            let step = call.then { (readers: [String]) in
-                guard readers.isEmpty || isDryRun else {
-                    throw Problem(
-                        .conflict,
-                        "other groups would get the records too, which needs 'force': \(readers.prefix(20).joined(separator: ", "))"
-                    )
+            if let cursor { try redrive.resume(at: RecordSelection(cursor: cursor, of: redrive.rest.topic, call)) }
+            guard isDryRun ? cursor == nil : !isForced else { return step(redrive) }
+            let found = call.then { (readers: [String]) in
+                if isDryRun {
+                    redrive.findWarnings(completion: call.then { step(redrive, otherReaders: readers, warnings: $0) })
+                } else if !readers.isEmpty {
+                    let names = readers.prefix(20).joined(separator: ", ")
+                    throw Problem(.conflict, "other groups would get the records too, which needs 'force': \(names)")
+                } else if let warning = redrive.repetitionWarning {
+                    throw Problem(.conflict, "this needs 'force': \(warning)")
+                } else {
+                    step(redrive)
                 }
-                let producer =
-                    isDryRun
-                    ? nil : call.user.producer(for: redrive.rest.topic, compression: RecordSearch.replayCompression)
-                redrive.step(
-                    by: producer,
-                    completion: call.responding {
-                        $0.json.merging(
-                            JSON(members: [
-                                "topic": .string(redrive.rest.topic), "otherReaders": .strings(readers),
-                                "cursor": redrive.rest.ranges.isEmpty ? .null : redrive.rest.cursor(call),
-                            ]))
-                    })
             }
-            if isDryRun ? cursor == nil : !isForced {
-                redrive.findOtherReaders(completion: step)
-            } else {
-                step(.success([]))
-            }
+            redrive.findOtherReaders(completion: found)
         }
         Redrive.open(call["group"], options, client: call.client, completion: opened)
     }

@@ -19,7 +19,7 @@ struct ClassicRebalancer {
         if group.state == .completing { endSync(group, name, .rebalanceInProgress, &effects) }
         effects.cancel(.classicSync(name))
         if group.state == .empty {
-            let delay = store.rules.initialRebalanceDelay
+            let delay = store.rules.initialRebalanceDelay(of: name)
             group.initialJoin = .init(remaining: max(group.rebalanceTimeout - delay, 0))
             effects.schedule(.classicJoin(name), after: delay)
         } else {

@@ -75,7 +75,9 @@ struct OffsetManager {
     ) -> ErrorCode {
         let metadata = partition.committedMetadata ?? ""
         // Kafka counts UTF-16 units, although the name of the setting says bytes.
-        guard metadata.utf16.count <= store.rules.maximumMetadataBytes else { return .offsetMetadataTooLarge }
+        guard metadata.utf16.count <= store.rules.maximumMetadataBytes(of: request.group) else {
+            return .offsetMetadataTooLarge
+        }
         var key = OffsetCommitKey()
         (key.group, key.topic, key.partition) = (request.groupId, topic.name, partition.partitionIndex)
         var value = OffsetCommitValue()

@@ -53,9 +53,9 @@ struct DeadLetterWriter {
         }
     }
 
+    /// A letter without a copy needs its record too, for the checksums.
     private func read(_ letters: DeadLetters, for topic: String) {
         let start = partition.hosted.log.logStartOffset
-        guard partition.rules.copiesRecords else { return write(letters, copying: [], below: .max, to: topic) }
         guard letters.firstOffset >= start else { return write(letters, copying: [], below: start, to: topic) }
         guard letters.firstOffset < partition.hosted.replica.highWatermark else {
             return retry("the new leader's high watermark is behind")
@@ -64,7 +64,7 @@ struct DeadLetterWriter {
             [end = partition.hosted.replica.highWatermark] outcome in
             switch outcome {
             case .success(let originals): write(letters, copying: originals.bytes, below: end, to: topic)
-            case .failure(let error) where error.code == .corruptMessage:
+            case .failure(let error) where error.code == .corruptMessage || !partition.rules.copiesRecords:
                 write(letters, copying: [], below: 0, to: topic)
             case .failure(let error): retry("the record cannot be read: \(error.code)")
             }
@@ -77,10 +77,13 @@ struct DeadLetterWriter {
         }
         let key = PartitionKey(
             topicID: entry.id, partition: partition.hosted.id.partition % Int32(entry.partitions.count))
-        let (limit, time) = (min(entry.configuration.maxMessageBytes, 512 << 10), environment.loop.wallClockMs)
+        let limits = DeadLetters.Limits(
+            copiesRecords: partition.rules.copiesRecords, maxMessageBytes: entry.configuration.maxMessageBytes,
+            segmentBytes: entry.configuration.segmentBytes, requestBytes: environment.settings.maximumRequestBytes)
+        let time = environment.loop.wallClockMs
         environment.loop.run(
             patientlyOn: environment.writer.pool,
-            job: { letters.batch(copying: originals, below: end, sizeLimit: limit, timestamp: time) }
+            job: { letters.batch(from: originals, below: end, limits: limits, timestamp: time) }
         ) {
             bytes, offsets in
             environment.router.send(.appendDeadLetters, partition.group, key, bytes) { result in
@@ -113,7 +116,9 @@ struct DeadLetterWriter {
 extension ShareEnvironment {
     /// At the leader of the dead-letter topic's partition, before the writes of a tick.
     func append(deadLetters bytes: [UInt8], to hosted: HostedPartition, then: @escaping (ErrorCode) -> Void) {
-        guard problem(ofDeadLetterTopic: hosted.id.topic) == nil else { return then(.policyViolation) }
+        guard problem(ofDeadLetterTopic: hosted.id.topic) == nil, !hosted.isReadOnly else {
+            return then(.policyViolation)
+        }
         let isPlainBatch = bytes.withUnsafeBytes { bytes in
             guard let batch = try? RecordBatchView(bytes) else { return false }
             return batch.bytes.count == bytes.count && batch.isChecksumValid && batch.header.attributes.rawValue == 0

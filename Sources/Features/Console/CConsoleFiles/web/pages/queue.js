@@ -42,23 +42,33 @@ function redrive(group) {
       show(
         notice("info", `${format.count(plan.count, "record")} will be sent back.`),
         plan.readers.length > 0 && notice("warn", `These groups get them too: ${plan.readers.join(", ")}`),
+        ...plan.warnings.map(warning => notice("warn", warning)),
+        plan.refused.length > 0 && notice("warn", refusals(plan.refused)),
         plan.looping > 0 && notice("warn", `Left out, because they keep dying: ${format.count(plan.looping, "record")}`),
         plan.gone.length > 0 && notice("warn", `Gone: ${format.count(plan.gone.length, "record")}, the first ${plan.gone[0]}`));
       return plan.count > 0 && plan;
     },
     async run(request, { signal, show, plan }) {
-      const { count } = await steps(cursor => api.post(route, { ...request, cursor, force: plan.readers.length > 0 }), signal, show);
-      return `Sent ${format.count(count, "record")} back.`;
+      const force = plan.readers.length > 0 || plan.warnings.length > 0;
+      const { count, refused } = await steps(cursor => api.post(route, { ...request, cursor, force }), signal, show);
+      const sent = `Sent ${format.count(count, "record")} back.`;
+      return refused.length > 0 ? `${sent} ${refusals(refused)}` : sent;
     },
   });
 }
 
+function refusals(refused) {
+  return `Refused: ${format.count(refused.length, "record")}, the first ${refused[0].record}: ${refused[0].reason}`;
+}
+
 async function steps(step, signal, show) {
-  const total = { count: 0, looping: 0, gone: [], readers: [] };
+  const total = { count: 0, looping: 0, gone: [], refused: [], warnings: [], readers: [] };
   for await (const page of api.pages(step)) {
     total.count += page.count;
     total.looping += page.looping;
     total.gone.push(...page.gone);
+    total.refused.push(...page.refused);
+    total.warnings.push(...page.warnings);
     total.readers.push(...page.otherReaders);
     if (signal.aborted) break;
     show(h("div.status", `${format.count(total.count, "record")} so far`));

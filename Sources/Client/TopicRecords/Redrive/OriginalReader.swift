@@ -1,0 +1,78 @@
+import Admin
+import Bytes
+import KafkaClientCore
+import KafkaConnections
+import KafkaProtocol
+import Runtime
+
+/// Reads the records of dead letters that have no copy. Each such letter becomes ready, gone or failed.
+final class OriginalReader {
+    /// Records that are further apart are read by separate fetches.
+    private static let span: Int64 = 1_000
+
+    private var letters: [DeadLetter]
+    private let cluster: ClusterMetadata
+    private let client: Client
+    private let completion: ([DeadLetter]) -> Void
+    private var logs = OffsetRanges()
+    private var reader: RangeReader?
+
+    /// - Parameter cluster: describes the topics of the letters.
+    init(
+        _ letters: [DeadLetter], cluster: ClusterMetadata, client: Client, completion: @escaping ([DeadLetter]) -> Void
+    ) {
+        self.letters = letters
+        self.cluster = cluster
+        self.client = client
+        self.completion = completion
+    }
+
+    func readNext() {
+        resolve(as: .gone) {
+            cluster.partition($0.source) == nil || logs[$0.source]?.contains($0.sourceOffset) == false
+        }
+        guard let first = letters.filter(\.needsOriginal).min(by: { $0.sourceOffset < $1.sourceOffset }) else {
+            return completion(letters)
+        }
+        guard logs[first.source] == nil else { return read(near: first) }
+        client.bounds(of: [first.source]) { [self] result in
+            switch result {
+            case .success(let bounds): logs[first.source] = bounds[first.source] ?? 0..<0
+            case .failure(let error): resolve(as: .failed(error)) { $0.source == first.source }
+            }
+            readNext()
+        }
+    }
+
+    private func read(near first: DeadLetter) {
+        func isNear(_ letter: DeadLetter) -> Bool {
+            letter.needsOriginal && letter.source == first.source
+                && letter.sourceOffset - first.sourceOffset < Self.span
+        }
+        let indices = Dictionary(grouping: letters.indices.filter { isNear(letters[$0]) }) { letters[$0].sourceOffset }
+        let offsets = first.sourceOffset..<(indices.keys.max() ?? first.sourceOffset) + 1
+        let topicID = cluster.topics[first.source.topic]?.id ?? .zero
+        let timer = client.loop.schedule(after: client.configuration.callTimeout) { [self] in reader?.stop() }
+        reader = RangeReader(
+            [first.source: offsets], client: client, isolationLevel: .readUncommitted, fetchBytes: 64 << 10
+        ) { [self] record, _ in
+            for index in indices[record.offset] ?? [] { letters[index].adopt(original: record, topicID: topicID) }
+            return true
+        } completion: { [self] result in
+            client.loop.cancel(timer)
+            let isComplete = reader.take()?.rest.isEmpty ?? false
+            switch result {
+            case .success where isComplete: resolve(as: .gone, where: isNear)
+            case .success: resolve(as: .failed(.stalled(first.source))) { $0.source == first.source }
+            case .failure(let error): resolve(as: .failed(error), where: isNear)
+            }
+            readNext()
+        }
+    }
+
+    private func resolve(as state: DeadLetter.State, where condition: (DeadLetter) -> Bool) {
+        for index in letters.indices where letters[index].needsOriginal && condition(letters[index]) {
+            letters[index].state = state
+        }
+    }
+}

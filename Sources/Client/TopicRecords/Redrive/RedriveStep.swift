@@ -1,0 +1,167 @@
+import Admin
+import Bytes
+import KafkaClientCore
+import KafkaProtocol
+import Records
+
+/// One step of a `Redrive`: it reads letters, finds their records, sends them, and stores which ones were acknowledged.
+///
+/// A crash before the sending changes nothing. After a crash between that and the last commit, the next run sends these records again.
+final class RedriveStep {
+    enum Mode {
+        case dryRun
+        case execute(Producer, GroupLock)
+    }
+
+    private static let maximumBytes = 1 << 20
+    /// What an original counts before it is read.
+    private static let assumedOriginalBytes = 10 << 10
+
+    private(set) var letters: [DeadLetter] = []
+    /// The progress of all partitions; after a success, with this step's.
+    private(set) var offsets: [TopicPartition: GroupOffset]
+    private let redrive: Redrive
+    private let mode: Mode
+    private var progress: [TopicPartition: RedriveProgress] = [:]
+    private var bytes = 0
+
+    private var client: Client { redrive.client }
+
+    init(of redrive: Redrive, mode: Mode, offsets: [TopicPartition: GroupOffset]) {
+        self.redrive = redrive
+        self.mode = mode
+        self.offsets = offsets
+    }
+
+    /// - Parameter completion: gets what is left to read. Single letters may have failed all the same.
+    func run(completion: @escaping AdminCompletion<RecordSelection>) {
+        let searched = orFail(completion) { [self] (coverage: RecordSearch.Coverage) in
+            findRecords(
+                completion: orFail(completion) { [self] in
+                    sendAndCommit { result in completion(result.map { coverage.rest }) }
+                })
+        }
+        // The progress has to see every record, so the search itself has no filter.
+        let search = RecordSearch(redrive.rest, RecordFilter(), isolationLevel: .readUncommitted, client: client)
+        search.step(accept: visit, completion: searched)
+    }
+
+    private func visit(_ record: ConsumedRecord, in partition: TopicPartition) -> Bool {
+        let options = redrive.options
+        guard bytes < Self.maximumBytes, letters.count < options.lettersPerStep else { return false }
+        let letter = DeadLetter(
+            record, in: partition, of: redrive.group.name, groupCopiesRecords: redrive.group.copiesRecords)
+        if progress[partition] == nil {
+            progress[partition] = RedriveProgress(stored: offsets[partition], log: redrive.logs[partition] ?? 0..<0)
+        }
+        let stamp = RedriveProgress.Stamp(
+            offset: record.offset, leaderEpoch: record.leaderEpoch, timestamp: record.timestamp)
+        let wasSent = progress[partition]?.observe(stamp, isLetter: letter != nil) == true
+        if let letter, !wasSent || options.includesSent, options.filter.matches(record, in: partition) {
+            bytes += letter.needsOriginal ? Self.assumedOriginalBytes : record.size + 100 * record.headers.count
+            letters.append(letter)
+        }
+        return true
+    }
+
+    /// Leaves exactly those letters ready whose records are to be sent.
+    private func findRecords(completion: @escaping AdminCompletion<Void>) {
+        guard !letters.isEmpty else { return completion(.success(())) }
+        let described = orFail(completion) { [self] (cluster: ClusterMetadata) in
+            for (index, letter) in letters.enumerated() {
+                let topic = letter.source.topic
+                if let error = cluster.topicErrors[topic], error == .topicAuthorizationFailed {
+                    letters[index].state = .failed(ClientError(error.rawValue, doing: "finding topic \(topic)"))
+                } else if !redrive.group.topics.contains(topic) || cluster.topics[topic] == nil {
+                    letters[index].state = .gone
+                }
+            }
+            let reader = OriginalReader(letters, cluster: cluster, client: client) { [self] completed in
+                letters = completed
+                for (index, letter) in completed.enumerated() {
+                    if case .ready(_, let redrives) = letter.state, redrives >= redrive.options.maximumRedrives {
+                        letters[index].state = .looping
+                    }
+                }
+                completion(.success(()))
+            }
+            reader.readNext()
+        }
+        // A forged letter can have a name that is too long for a request.
+        let topics = Set(letters.map(\.source.topic)).filter { $0.utf8.count <= UInt8.max }
+        client.describeCluster(topics: topics.sorted(), completion: described)
+    }
+
+    private func sendAndCommit(completion: @escaping AdminCompletion<Void>) {
+        let ready = letters.indices.filter { letters[$0].record != nil }
+        var reservations: [TopicPartition: GroupOffset] = [:]
+        for (partition, planned) in Dictionary(grouping: ready.map { letters[$0] }, by: \.partition) {
+            guard let reservation = progress[partition]?.committed(beforeSending: Set(planned.map(\.offset))) else {
+                let message =
+                    "the sent letters of \(partition) are too scattered to remember more: "
+                    + "redrive without a filter, or trim the topic"
+                return completion(.failure(ClientError(.broker(.offsetMetadataTooLarge), message)))
+            }
+            reservations[partition] = reservation
+        }
+        switch mode {
+        case .dryRun:
+            forecast(ready, completion: orFail(completion) { [self] in commit(completion: completion) })
+        case .execute(let producer, let lock):
+            // This commit also proves that the lock has lasted while the letters were read.
+            let reserved = orFail(completion) { [self] in
+                send(ready, by: producer) { self.commit(completion: completion) }
+            }
+            lock.commit(reservations, completion: reserved)
+        }
+    }
+
+    private func forecast(_ indices: [Int], completion: @escaping AdminCompletion<Void>) {
+        let loaded = orFail(completion) { [self] (forecast: RefusalForecast) in
+            for index in indices {
+                let refusal = letters[index].record.flatMap(forecast.refusal)
+                letters[index].state = refusal.map(DeadLetter.State.failed) ?? .sent
+            }
+            completion(.success(()))
+        }
+        let topics = Set(indices.map { letters[$0].source.topic })
+        RefusalForecast.load(for: topics.sorted(), client: client, completion: loaded)
+    }
+
+    /// A broker refuses a whole batch for one invalid record. Such records are sent again in halves, until that one is alone.
+    private func send(_ indices: [Int], by producer: Producer, completion: @escaping () -> Void) {
+        guard !indices.isEmpty else { return completion() }
+        producer.send(all: indices.compactMap { letters[$0].record }) { [self] outcomes in
+            var suspects: [Int] = []
+            for (index, outcome) in zip(indices, outcomes) {
+                switch outcome {
+                case .success: letters[index].state = .sent
+                case .failure(let error)
+                where error.code == .broker(.invalidRecord) && !error.isInDoubt && indices.count > 1:
+                    suspects.append(index)
+                case .failure(let error): letters[index].state = .failed(error)
+                }
+            }
+            let middle = suspects.count / 2
+            send(Array(suspects[..<middle]), by: producer) {
+                self.send(Array(suspects[middle...]), by: producer, completion: completion)
+            }
+        }
+    }
+
+    private func commit(completion: @escaping AdminCompletion<Void>) {
+        let sent = Dictionary(grouping: letters.filter(\.isSent), by: \.partition)
+        var changes: [TopicPartition: GroupOffset] = [:]
+        for (partition, progress) in progress {
+            let outcome = progress.committed(afterSending: Set(sent[partition, default: []].map(\.offset)))
+            if outcome != offsets[partition] { changes[partition] = outcome }
+            offsets[partition] = outcome
+        }
+        guard case .execute(_, let lock) = mode else { return completion(.success(())) }
+        lock.commit(changes) { result in
+            guard case .failure(let error) = result, !sent.isEmpty else { return completion(result) }
+            let message = "\(error); the next run may send the last \(sent.values.sum(\.count)) records again"
+            completion(.failure(ClientError(error.code, message, isInDoubt: true)))
+        }
+    }
+}

@@ -1,0 +1,74 @@
+import Admin
+import Bytes
+import KafkaClientCore
+import KafkaMessages
+import KafkaProtocol
+import Records
+
+/// Which records their topics would refuse, for a dry run. It knows the user's permission to write and, if the user may read a
+/// topic's settings, its size limits and its need for keys. It does not know schemas.
+struct RefusalForecast {
+    /// Bits of the authorized operations in a response (KIP-430).
+    private static let readBit: Int32 = 1 << 3
+    private static let writeBit: Int32 = 1 << 4
+    private static let unknownBit = Int32.min
+
+    private var forbiddenTopics: Set<String> = []
+    private var settings: [String: [DescribedSetting]] = [:]
+
+    static func load(for topics: [String], client: Client, completion: @escaping AdminCompletion<RefusalForecast>) {
+        guard !topics.isEmpty else { return completion(.success(RefusalForecast())) }
+        var request = MetadataRequest()
+        request.allowAutoTopicCreation = false
+        request.includeTopicAuthorizedOperations = true
+        request.topics = topics.map { name in
+            var topic = MetadataRequest.MetadataRequestTopic()
+            topic.name = name
+            return topic
+        }
+        let described = orFail(completion) { (response: MetadataResponse) in
+            var forecast = RefusalForecast()
+            let forbidden = response.topics.filter { $0.topicAuthorizedOperations & (unknownBit | writeBit) == 0 }
+            forecast.forbiddenTopics = Set(forbidden.compactMap(\.name))
+            client.admin.settings.describe(of: topics.map(SettingsOwner.topic)) { results in
+                for (topic, result) in zip(topics, results) { forecast.settings[topic] = try? result.get() }
+                completion(.success(forecast))
+            }
+        }
+        client.send(request, completion: described)
+    }
+
+    /// Finds out whether the user may lock a group and commit its offsets.
+    static func mayCommit(to group: String, client: Client, completion: @escaping AdminCompletion<Bool>) {
+        var request = DescribeGroupsRequest()
+        request.groups = [group]
+        request.includeAuthorizedOperations = true
+        let described = orFail(completion) { (response: DescribeGroupsResponse) in
+            completion(.success(response.groups.allSatisfy { $0.authorizedOperations & (unknownBit | readBit) != 0 }))
+        }
+        // Version 6 has only an error for a group that does not exist yet.
+        client.sendToCoordinator(
+            of: .group(group), request, versions: 3...5,
+            refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) }, completion: described)
+    }
+
+    func refusal(of record: ProducerRecord) -> ClientError? {
+        func setting(_ name: String) -> String { settings[record.topic]?.first { $0.name == name }?.value ?? "" }
+        let action = "writing to \(record.topic)"
+        if forbiddenTopics.contains(record.topic) {
+            return ClientError(ErrorCode.topicAuthorizationFailed.rawValue, doing: action)
+        }
+        if record.key == nil, setting("cleanup.policy").contains("compact") {
+            return ClientError(ErrorCode.invalidRecord.rawValue, "a compacted topic needs a key", doing: action)
+        }
+        let limit = min(Int(setting("max.message.bytes")) ?? .max, Int(setting("segment.bytes")) ?? .max)
+        var options = BatchBuilder.Options()
+        options.compression = RecordSearch.replayCompression
+        var batch = BatchBuilder(options)
+        _ = batch.append(timestamp: 0, key: record.key, value: record.value, headers: record.headers)
+        // No codec doubles the size of a batch, so most need not be compressed.
+        guard batch.size > limit / 2 else { return nil }
+        let size = batch.finish().count
+        return size > limit ? ClientError(ErrorCode.messageTooLarge.rawValue, doing: action) : nil
+    }
+}

@@ -1,0 +1,34 @@
+import Bytes
+import KafkaMessages
+import KafkaProtocol
+import Records
+import ShareDelivery
+import Testing
+
+struct DeadLettersTests {
+    private func letterSize(valueBytes: Int, limits: DeadLetters.Limits) throws -> Int {
+        let rules = ShareRules()
+        var records = InFlightRecords(startingAt: 0)
+        let contenders = ShareContenders<Int>()
+        var acquisition = contenders.beginAcquisition(
+            by: "a", .init(maxRecords: 1, batchSize: 0, cutsBatches: false), of: records, below: 1, now: 0, rules)
+        records.acquire(0..<1, into: &acquisition, now: 0, rules)
+        let runs = try AcknowledgementRun.runs(of: [(0, 0, [AcknowledgeType.reject.rawValue])], mayRenew: false)
+        try records.acknowledge(runs, by: "a", now: 0, rules)
+        var original = BatchBuilder()
+        _ = original.append(timestamp: 1, key: nil, value: [UInt8](repeating: 0, count: valueBytes), headers: [])
+        let source = TopicPartition(topic: String(repeating: "t", count: 249), partition: .max)
+        let letters = try #require(DeadLetters(records, group: "workers", source: source, topicID: .zero))
+        return letters.batch(from: original.finish().all.bytes, below: 1, limits: limits, timestamp: 2).bytes.count
+    }
+
+    @Test(arguments: [(4_000, Int.max), (Int.max, 8_000)])
+    func aCopyIsLeftOutIfTheLetterWouldBeRefused(segmentBytes: Int, requestBytes: Int) throws {
+        let limits = DeadLetters.Limits(
+            copiesRecords: true, maxMessageBytes: 100, segmentBytes: segmentBytes, requestBytes: requestBytes)
+        #expect(try letterSize(valueBytes: 3_000, limits: limits) > 3_000)
+        for valueBytes in stride(from: 3_000, to: 4_100, by: 7) {
+            #expect(try letterSize(valueBytes: valueBytes, limits: limits) <= 4_000)
+        }
+    }
+}
