@@ -65,6 +65,22 @@ package final class ClusterExamination {
             self.facts.partitions = ClusterFacts.Partitions(cluster, minimums: minimums)
             self.client.admin.topics.awaitedBrokers(of: cluster.offlineTopics) { awaited in
                 self.facts.partitions.awaited = awaited
+                self.queryQueues()
+            }
+        }
+    }
+
+    private func queryQueues() {
+        client.admin.groups.listAvailable { result in
+            let groups = (try? result.get().items) ?? []
+            self.client.admin.groups.fetchShares(of: groups, includesDetails: true) { index, progress in
+                let details = progress.sorted { $0.key < $1.key }.compactMap(\.value.details)
+                let blocked = details.filter { $0.problem != nil && $0.dying > 0 }
+                guard let problem = blocked.first?.problem else { return }
+                self.facts.blockedQueues.append(
+                    ClusterFacts.BlockedQueue(
+                        group: groups[index].name, pendingCount: blocked.sum(\.dying), problem: problem))
+            } completion: { _ in
                 self.queryTime()
             }
         }

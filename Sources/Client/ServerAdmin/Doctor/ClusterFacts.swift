@@ -58,6 +58,15 @@ package struct ClusterFacts: Sendable {
         var strict: [String] = []
     }
 
+    /// A share group whose dead letters cannot be written.
+    struct BlockedQueue: Sendable {
+        let group: String
+        /// The records that wait for their letters.
+        let pendingCount: Int64
+        /// The reason in the first partition that has one.
+        let problem: String
+    }
+
     let bootstrap: [BrokerAddress]
     /// Why the cluster could not be reached.
     package var failure: ClientError?
@@ -68,6 +77,7 @@ package struct ClusterFacts: Sendable {
     /// Brokers that the cluster takes for dead.
     var fenced: [RegisteredBroker] = []
     var partitions = Partitions()
+    var blockedQueues: [BlockedQueue] = []
     var skew: Skew?
 }
 

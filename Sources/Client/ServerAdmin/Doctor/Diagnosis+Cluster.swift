@@ -45,7 +45,20 @@ extension Diagnosis {
         examineVersions(cluster.nodes)
         examineAcls(of: cluster)
         examine(cluster.partitions)
+        for queue in cluster.blockedQueues.sorted(by: { $0.group < $1.group }) { examine(queue) }
         if let skew = cluster.skew { examine(skew) }
+    }
+
+    private mutating func examine(_ queue: ClusterFacts.BlockedQueue) {
+        let letters = counted(Int(queue.pendingCount), "dead letter")
+        find(
+            .error, "queue.blocked",
+            "\(letters) of share group \(queue.group.printable) cannot be written: \(queue.problem.printable)",
+            why: "Their records stay unfinished and cannot be redriven, and retention may delete them meanwhile.",
+            fix: """
+                repair the dead-letter topic, or name another in the group's errors.deadletterqueue.topic.name; \
+                the brokers try again every second
+                """)
     }
 
     private mutating func examineAddress(of node: ClusterFacts.Node, in cluster: ClusterFacts) {
