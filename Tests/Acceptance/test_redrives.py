@@ -1,0 +1,159 @@
+"""What a redrive remembers, when runs meet, records are refused and logs are replaced."""
+import json
+import random
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from confluent_kafka import Consumer, TopicPartition
+
+import http_api
+from clients import wait_until
+from clusters import run
+from http_api import Api, column, refusal
+from test_queues import NO_COPY, acknowledge, broker, numbers, queue, recreate, redrive, reject, state, take  # noqa: F401
+
+pytestmark = pytest.mark.martlet
+nightly = pytest.mark.nightly
+ROUTE = "/groups/workers/redrive"
+
+
+def sent_back(broker):
+    return [record for record in http_api.consume(broker, "jobs") if record["headers"]]
+
+
+def send(broker, **options):
+    return sum(column(list(Api(broker).steps("POST", ROUTE, force=True, **options)), "count"))
+
+
+def add_letters(queue, keys):
+    """Writes letters with copies directly, which is faster than rejecting so many jobs."""
+    queue.add([-1])
+    acknowledge(queue.servers, accept=take(queue.servers, 1))
+    facts = {"topic": "jobs", "partition": "0", "offset": "0", "group": "workers"}
+    headers = {f"__dlq.errors.{name}": value for name, value in facts.items()}
+    http_api.send(queue.producer, "dlq.jobs", [{"key": key, "value": str(job), "headers": headers} for job, key in enumerate(keys)])
+
+
+def test_runs_at_the_same_time_send_each_letter_once(broker, queue):
+    add_letters(queue, "ab" * 50)
+    with ThreadPoolExecutor() as pool:
+        assert sum(pool.map(lambda options: send(broker, **options), [{"key": "a"}, {}, {"key": "b"}, {}])) == 100
+    assert sorted(numbers(sent_back(broker))) == list(range(100))
+
+
+@nightly
+def test_many_filters_are_remembered_and_show_no_lag(broker, queue):
+    add_letters(queue, [f"customer{job}" for job in range(151)])
+    assert {send(broker, key=f"customer{job}") for job in range(1, 151)} == {1}
+    assert dict(column(Api(broker).items("/groups"), "group", "lag"))["workers.redrive"] is None
+    assert Api(broker).get("/groups/workers.redrive")["partitions"] == []
+    assert send(broker) == 1
+
+
+@nightly
+def test_the_progress_may_be_larger_than_other_metadata(broker, queue):
+    add_letters(queue, "aabb" * 4500)
+    assert send(broker, key="a") == 9000
+    broker.restart_after_kill()
+    assert send(broker, dryRun=True) == 9000
+
+
+@pytest.mark.parametrize("strict, lenient", [
+    ("max.message.bytes=1000", "max.message.bytes=9000"), pytest.param("cleanup.policy=compact", "cleanup.policy=delete", marks=nightly)])
+def test_a_refused_record_is_predicted_and_stays_alone(broker, queue, strict, lenient):
+    queue.add([0], key="a")
+    queue.add([random.Random(1).randbytes(2000).hex()])
+    queue.add([2], key="b")
+    reject(queue, 3)
+    queue.set(strict, topic="jobs")
+    for options, status, count in (([], 0, 2), (["--execute"], 1, 2), (["--execute"], 1, 0)):
+        done = run(broker, "group", "redrive", "workers", "--json", *options)
+        result = json.loads(done.stdout)
+        assert (done.returncode, result["count"], column(result["refused"], "record")) == (status, count, ["jobs-0@1"])
+    queue.set(lenient, topic="jobs")
+    assert redrive(queue, "--execute") == (1, 0, [])
+    assert column(sent_back(broker), "key") == [b"a", b"b", None]
+
+
+@nightly
+def test_an_empty_record_is_not_taken_for_one_of_a_new_topic(broker, queue):
+    http_api.send(queue.producer, "jobs", [{"value": None}])
+    reject(queue, 1)
+    recreate(queue, "jobs")
+    queue.add([7])
+    acknowledge(broker, accept=take(broker, 1))
+    assert send(broker) == 1
+    assert column(sent_back(broker), "value") == [None]
+
+
+def copy_log(broker, partition, to=None, source=None):
+    assert broker.stop() == 0
+    log, = broker.directory.rglob(partition)
+    if source:
+        shutil.rmtree(log)
+    shutil.copytree(source or log, to or log)
+    broker.start()
+
+
+@nightly
+def test_letters_in_a_restored_log_are_not_taken_for_sent_ones(broker, queue, tmp_path):
+    def reject_some():
+        acknowledge(broker, reject=take(broker, 2))
+        wait_until(lambda: not state(queue)["pendingDeadLetters"])
+
+    queue.add(range(6))
+    reject_some()
+    copy_log(broker, "dlq.jobs-0", to=tmp_path / "backup")
+    reject_some()
+    assert send(broker) == 4
+    copy_log(broker, "dlq.jobs-0", source=tmp_path / "backup")
+    reject_some()
+    assert numbers(queue.letters()) == [0, 1, 4, 5]
+    assert send(broker) == 2
+    assert numbers(sent_back(broker)) == list(range(6))
+
+
+@nightly
+def test_a_record_in_a_restored_log_is_not_taken_for_the_original(broker, queue, tmp_path):
+    queue.set(NO_COPY)
+    queue.add([0])
+    copy_log(broker, "jobs-0", to=tmp_path / "backup")
+    queue.add([1])
+    reject(queue, 2)
+    copy_log(broker, "jobs-0", source=tmp_path / "backup")
+    Api(broker).produce("jobs", "9")
+    assert redrive(queue, "--execute") == (1, 0, ["jobs-0@1"])
+
+
+@nightly
+def test_the_progress_of_an_earlier_build_counts_only_if_it_is_adopted(broker, queue):
+    add_letters(queue, "abc")
+    with Consumer({"bootstrap.servers": broker.address, "group.id": "workers.redrive"}) as consumer:
+        consumer.commit(offsets=[TopicPartition("dlq.jobs", 0, 2, "[]")], asynchronous=False)
+    plan = Api(broker).post(ROUTE, dryRun=True)
+    assert plan["count"] == 3 and refusal(Api(broker).post, ROUTE) == 409
+    queue.call(*plan["warnings"][0].split(": martlet ")[1].split())
+    assert redrive(queue, "--execute") == (1, 0, [])
+
+
+@nightly
+def test_a_job_larger_than_a_segment_of_letters_dies_and_comes_back(broker, queue):
+    queue.set("segment.bytes=1048576", topic="dlq.jobs")
+    value = b"x" * 1_500_000
+    http_api.send(http_api.producer(broker, **{"compression.type": "zstd", "message.max.bytes": 3_000_000}), "jobs", [{"value": value}])
+    reject(queue, 1)
+    assert column(queue.letters(), "value") == [None] and send(broker) == 1
+    assert column(sent_back(broker), "value") == [value]
+
+
+def test_the_doctor_finds_blocked_dead_letters(broker, queue):
+    queue.set("cleanup.policy=compact", topic="dlq.jobs")
+    queue.add([0])
+    acknowledge(broker, reject=take(broker, 1))
+    wait_until(lambda: state(queue)["problem"])
+    assert "1 dead letter of share group workers cannot be written" in run(broker, "doctor").stdout
+    assert "queue.blocked" in column(Api(broker).items("/findings"), "code")
+    queue.set("cleanup.policy=delete", topic="dlq.jobs")
+    queue.await_end()
+    assert "queue.blocked" not in column(Api(broker).items("/findings"), "code")
