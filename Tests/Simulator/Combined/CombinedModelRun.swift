@@ -35,6 +35,8 @@ package final class CombinedModelRun: ModelRun {
     private let hasQuietPeriods: Bool
     private let hasQueues: Bool
     private var queues: [QueueWorkload] = []
+    private let hasRedrives: Bool
+    private var redrives: RedriveWorkload?
     private var writers: [SiteClient] = []
 
     package var trace: [String] { driver.trace }
@@ -49,6 +51,7 @@ package final class CombinedModelRun: ModelRun {
         driver = SimulationDriver(seed: generator.next())
         hasQuietPeriods = seed.isMultiple(of: 4)
         hasQueues = !seed.isMultiple(of: 2)
+        hasRedrives = seed % 4 >= 2
         let settings =
             hasQuietPeriods
             ? Self.shortExpiry
@@ -82,12 +85,14 @@ package final class CombinedModelRun: ModelRun {
         do {
             if life == 1 { try begin() }
             history.change { $0.isPaused = false }
+            redrives?.resume()
             if generator.chance(sites[1].isCluster ? 0.3 : 0.8) {
                 try sites[1].isCluster ? sites[1].shrink() : sites[1].grow()
             }
             for _ in 0..<Int.random(in: 2...10, using: &generator) {
                 try perform(operations[Int.random(in: operations.indices, using: &generator)])
                 try passSome()
+                try redrives?.interrupt()
                 if generator.chance(0.25) { try repair() }
             }
             try passQuietly()
@@ -137,6 +142,7 @@ package final class CombinedModelRun: ModelRun {
                 writers.append(writer)
             }
         }
+        if hasRedrives { redrives = try RedriveWorkload(in: any(sites), driver, seed: generator.next()) }
         for (source, target) in mirrors {
             let settings: [MirrorSettings.Key: String?] = [
                 .source: source.brokers.map { "10.0.0.\($0):9092" }.joined(separator: ","), .topics: "*",
@@ -331,6 +337,7 @@ extension CombinedModelRun {
 extension CombinedModelRun {
     private func compare() throws {
         driver.note("comparing")
+        try redrives?.compare()
         for site in sites {
             for partition in site.partitions {
                 try driver.eventually("reading") { try compare(partition, in: site) }
