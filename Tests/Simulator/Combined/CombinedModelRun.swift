@@ -39,6 +39,8 @@ package final class CombinedModelRun: ModelRun {
     private let hasQueues: Bool
     private var queues: [QueueWorkload] = []
     private var httpQueues: [HTTPQueueWorkload] = []
+    private let hasRedrives: Bool
+    private var redrives: RedriveWorkload?
     private var writers: [SiteClient] = []
 
     package var trace: [String] { driver.trace }
@@ -54,6 +56,7 @@ package final class CombinedModelRun: ModelRun {
         driver = SimulationDriver(seed: generator.next())
         hasQuietPeriods = seed.isMultiple(of: 4)
         hasQueues = !seed.isMultiple(of: 2)
+        hasRedrives = seed % 4 >= 2
         let settings =
             hasQuietPeriods
             ? Self.shortExpiry
@@ -92,6 +95,7 @@ package final class CombinedModelRun: ModelRun {
             if life == 1 { try begin() }
             try positions?.changePositions()
             history.change { $0.isPaused = false }
+            redrives?.resume()
             if generator.chance(sites[1].isCluster ? 0.3 : 0.8) {
                 try sites[1].isCluster ? sites[1].shrink() : sites[1].grow()
             }
@@ -99,6 +103,7 @@ package final class CombinedModelRun: ModelRun {
                 try perform(operations[Int.random(in: operations.indices, using: &generator)])
                 try passSome()
                 try positions?.work()
+                try redrives?.interrupt()
                 if generator.chance(0.25) { try repair() }
             }
             try passQuietly()
@@ -152,6 +157,7 @@ package final class CombinedModelRun: ModelRun {
             }
         }
         if hasQueues { positions = try SharePositionWorkload(in: sites[0], driver, seed: generator.next()) }
+        if hasRedrives { redrives = try RedriveWorkload(in: any(sites), driver, seed: generator.next()) }
         for (source, target) in mirrors {
             let settings: [MirrorSettings.Key: String?] = [
                 .source: source.brokers.map { "10.0.0.\($0):9092" }.joined(separator: ","), .topics: "*",
@@ -360,6 +366,7 @@ extension CombinedModelRun {
     private func compare() throws {
         driver.note("comparing")
         try positions?.compare()
+        try redrives?.compare()
         for site in sites {
             for partition in site.partitions {
                 try driver.eventually("reading") { try compare(partition, in: site) }

@@ -50,7 +50,10 @@ private struct GroupPositions {
     }
 
     func summary(of group: ListedGroup, logs: Logs) -> GroupSummary {
-        GroupSummary(
+        guard group.protocolType != GroupLock.protocolType else {
+            return GroupSummary(group: group, topics: topicsWithOffsets.sorted())
+        }
+        return GroupSummary(
             group: group, topics: topicsWithOffsets.sorted(), lag: lag(in: logs), uncommitted: uncommitted(in: logs))
     }
 
@@ -199,12 +202,15 @@ extension GroupAdmin {
             rows: { $0.groups.map { ($0.groupId, $0.topics) } }, visit: visit, completion: completion)
     }
 
-    private func fetchShares(
-        of groups: [ListedGroup], visit: @escaping (Int, [TopicPartition: ShareProgress]) -> Void,
+    /// Requests the progress of the share groups among `groups`. `visit` gets the index of each.
+    package func fetchShares(
+        of groups: [ListedGroup], includesDetails: Bool = false,
+        visit: @escaping (Int, [TopicPartition: ShareProgress]) -> Void,
         completion: @escaping ([ClientError]) -> Void
     ) {
         ask(
-            about: groups, where: { $0.type == "share" }, request: { DescribeShareGroupOffsetsRequest($0) },
+            about: groups, where: { $0.type == "share" },
+            request: { DescribeShareGroupOffsetsRequest($0, includesDetails: includesDetails) },
             versions: 0...1,
             rows: { $0.groups.map { ($0.groupId, $0.progress) } }, visit: visit, completion: completion)
     }
