@@ -12,7 +12,8 @@ import Runtime
 /// `east` has three or four brokers. `west` begins as a single broker, and grows and shrinks. One has a mirror of the other, or
 /// both have. After each life all faults end, and every replica is read and compared with the model.
 ///
-/// Every fourth seed also has quiet periods of minutes, for what only happens after a long time. Every odd one has share groups.
+/// Every fourth seed also has quiet periods of minutes, for what only happens after a long time. The README says which
+/// seeds have which workloads.
 package final class CombinedModelRun: ModelRun {
     package static let lives = 4
     /// Lets producers, transactional ids and idle connections expire within a quiet period.
@@ -21,6 +22,9 @@ package final class CombinedModelRun: ModelRun {
         "transactional.id.expiration.ms": "60000",
         "transaction.remove.expired.transaction.cleanup.interval.ms": "10000",
         "connections.max.idle.ms": "60000", "log.cleaner.backoff.ms": "1000",
+    ]
+    private static let shortLocks = [
+        "group.share.record.lock.duration.ms": "2000", "group.share.min.record.lock.duration.ms": "1000",
     ]
 
     private let driver: SimulationDriver
@@ -55,14 +59,12 @@ package final class CombinedModelRun: ModelRun {
         smallThresholds = Threshold.small(withSeed: seed)
         driver = SimulationDriver(seed: generator.next())
         hasQuietPeriods = seed.isMultiple(of: 4)
-        hasQueues = !seed.isMultiple(of: 2)
-        hasRedrives = seed % 4 >= 2
-        let settings =
-            hasQuietPeriods
-            ? Self.shortExpiry
-            : hasQueues
-                ? ["group.share.record.lock.duration.ms": "2000", "group.share.min.record.lock.duration.ms": "1000"]
-                : [:]
+        // Workers that poll make quiet periods costly, so few seeds have both.
+        let hasEverything = seed.isMultiple(of: 32)
+        hasQueues = !seed.isMultiple(of: 2) || hasEverything
+        hasRedrives = seed % 4 >= 2 || hasEverything
+        var settings = Self.shortLocks
+        if hasQuietPeriods { settings.merge(Self.shortExpiry) { $1 } }
         let east = try Site(
             "east", firstID: 1, size: generator.chance(0.5) ? 3 : 4, settings, driver, seed: generator.next())
         let west = try Site("west", firstID: 11, size: 1, settings, driver, seed: generator.next())
@@ -125,8 +127,10 @@ package final class CombinedModelRun: ModelRun {
         let seconds = 1 << Int64.random(in: 7...11, using: &generator)
         driver.note("\(seconds) quiet seconds")
         history.change { $0.isQuiet = true }
+        redrives?.pause()
         try driver.pass(.seconds(Int64(seconds)))
         history.change { $0.isQuiet = false }
+        redrives?.resume()
         try passSome()
     }
 
@@ -156,7 +160,9 @@ package final class CombinedModelRun: ModelRun {
                 writers.append(writer)
             }
         }
-        if hasQueues { positions = try SharePositionWorkload(in: sites[0], driver, seed: generator.next()) }
+        if hasQueues || hasQuietPeriods {
+            positions = try SharePositionWorkload(in: sites[0], driver, seed: generator.next())
+        }
         if hasRedrives { redrives = try RedriveWorkload(in: any(sites), driver, seed: generator.next()) }
         for (source, target) in mirrors {
             let settings: [MirrorSettings.Key: String?] = [

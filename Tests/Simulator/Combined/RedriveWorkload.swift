@@ -56,6 +56,8 @@ final class RedriveWorkload {
 
     deinit { for client in clients.values { client.kill() } }
 
+    func pause() { history.change { $0.isPaused = true } }
+
     func resume() { history.change { $0.isPaused = false } }
 
     /// Sometimes kills an operator's process within a step, and starts another.
@@ -73,7 +75,7 @@ final class RedriveWorkload {
 
     /// Sends the remaining letters, first those of one filter, and checks the topic after each run.
     func compare() throws {
-        history.change { $0.isPaused = true }
+        pause()
         try driver.eventually("redrive") {
             guard history.change({ $0.runningSteps.isEmpty && $0.pendingWrites == 0 }) else {
                 throw NotYet("a step or a write does not end")
