@@ -16,6 +16,7 @@ import transactions
 from clusters import call, run
 from mirrors import write
 from programs import Program
+from test_lost_positions import back_up, restore
 from transactional_clients import Confluent, begin_with
 from transactions import wait_until
 
@@ -283,3 +284,15 @@ def test_nothing_is_lost_or_doubled_over_kills(export, kafka):
     assert mirrors.offsets(kafka, export.name)[export.copy, 0][0] == records(kafka, export.copy)[0][-1][0]
     code, (row,) = export.verify()
     assert (code, row["equal"]) == (0, len(values))
+
+
+def test_a_source_that_was_truncated_and_has_grown_again_is_refused(export):
+    write(export.source, "t", "kept")
+    back_up(export.source)
+    write(export.source, "t", "lost")
+    export.finish()
+    restore(export.source)
+    # This start begins an epoch after that of the lost record, as an unclean election does.
+    export.source.restart_after_kill()
+    write(export.source, "t", "new", "newer")
+    assert "the source has lost records" in export.refusal()

@@ -125,6 +125,11 @@ public final class Consumer {
         return position.offset
     }
 
+    /// The leader epoch to store with an offset that was reached, for a later `assign`; -1 if it is unknown.
+    public func leaderEpoch(before offset: Int64, of partition: TopicPartition) -> Int32 {
+        positions[partition]?.history.leaderEpoch(before: offset) ?? -1
+    }
+
     public func close() {
         isClosed = true
         isInterrupted = true

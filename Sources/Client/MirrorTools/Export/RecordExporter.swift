@@ -79,7 +79,9 @@ final class RecordExporter: ConsumerDelegate {
     func read(_ partition: TopicPartition, from offset: Int64) {
         exports[partition]?.isOutOfRange = false
         note(offset, of: partition)
-        consumer.assign(partition, from: .offset(offset))
+        var leaderEpoch: Int32 = -1
+        if let table = exports[partition]?.table, table.position == offset { leaderEpoch = table.leaderEpoch }
+        consumer.assign(partition, from: .offset(offset), leaderEpoch: leaderEpoch)
     }
 
     /// The source's log starts at this offset now.
@@ -160,11 +162,12 @@ final class RecordExporter: ConsumerDelegate {
     private func write() {
         var parts: [TopicPartition: ExportedPartition] = [:]
         for partition in moved {
-            guard let exported = exports[partition] else { continue }
+            guard var exported = exports[partition] else { continue }
             // The consumer follows a name to the topic that has it now.
             if let id = export.source.metadata.topics[partition.topic]?.id, !id.mayBe(exported.table.sourceId) {
                 return export.handle(.madeAnew(partition.topic, exported: exported.name.topic))
             }
+            exported.table.leaderEpoch = consumer.leaderEpoch(before: exported.read.position, of: partition)
             parts[partition] = exported
             exports[partition]?.waiting = []
         }

@@ -57,7 +57,8 @@ extension GroupStore {
             var keptNames: Set<String> = []
             for (partition, state) in newestFirst {
                 let isNewName = !state.topicName.isEmpty && !keptNames.contains(state.topicName)
-                let isExpired = now - (state.topicDeletionTime ?? now) >= rules.offsetRetention
+                let hasSuccessor = image.topics[state.topicName] != nil
+                let isExpired = !hasSuccessor && now - (state.topicDeletionTime ?? now) >= rules.offsetRetention
                 guard isNewName, !isExpired, keptNames.count < ShareTable.maximumDeletedTopics else {
                     write(.sharePartition(group, partition, nil), &effects)
                     continue

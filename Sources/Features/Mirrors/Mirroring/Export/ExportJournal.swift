@@ -8,7 +8,8 @@ import Bytes
 public struct ExportJournal {
     public typealias Entry = (key: String, value: [UInt8]?)
 
-    static let version: UInt8 = 0
+    /// Version 1 has added the leader epoch.
+    static let version: UInt8 = 1
 
     private var values: [String: [UInt8]] = [:]
 
@@ -39,10 +40,13 @@ public struct ExportJournal {
 
     private func table(_ key: String, head: UnsafeRawBufferPointer) throws(DecodeError) -> OffsetTable {
         var cursor = ByteCursor(head)
-        guard try cursor.uint8() == ExportJournal.version else { throw .unsupportedVersion }
+        let version = try cursor.uint8()
+        guard version <= ExportJournal.version else { throw .unsupportedVersion }
+        let leaderEpoch: Int32 = version >= 1 ? try cursor.int32() : -1
         var table = try OffsetTable(
             sourceName: String(decoding: cursor.take(Int(cursor.unsignedVarint())), as: UTF8.self),
             sourceId: cursor.uuid(), targetId: cursor.uuid(), position: cursor.offset(), targetEnd: cursor.offset())
+        table.leaderEpoch = leaderEpoch
         (table.knownFrom, table.firstPage) = try (cursor.offset(), cursor.offset())
         table.storedPages = try table.firstPage..<table.firstPage + cursor.offset()
         for number in table.storedPages { try table.pages.append(RangePage(stored: values["\(key)/\(number)"] ?? [])) }
@@ -59,6 +63,7 @@ extension OffsetTable {
         let (key, numbers) = ("\(target.topic)/\(target.partition)", firstPage..<firstPage + Int64(pages.count))
         var head = ByteWriter()
         head.write(ExportJournal.version)
+        head.write(leaderEpoch)
         head.writeUnsignedVarint(UInt32(sourceName.utf8.count))
         head.write(Array(sourceName.utf8))
         head.write(sourceId)

@@ -12,6 +12,8 @@ public struct OffsetTable {
     public let targetId: UUID
     /// The source offset at which mirroring continues.
     public internal(set) var position: Int64
+    /// The leader epoch of the source's record before `position`, or -1. It shows a truncation even after the source has grown again.
+    public var leaderEpoch: Int32 = -1
     /// The target offset after the last mirrored record.
     public internal(set) var targetEnd: Int64
     /// The ranges below this offset of the source were forgotten.
