@@ -64,7 +64,7 @@ final class TransactionalAppender {
             let host = appender.host
             switch host.topics.served(key.topicID, key.partition) {
             case .failure(let refused):
-                batch.options.report(ProducedPartition(index: key.partition, error: refused.error), from: host)
+                batch.options.report(host.refuse(parcel, for: key, with: refused.error), from: host)
             case .success(let hosted) where appender.verification.isOpen(hosted, for: batch.claim.producer):
                 batch.options.report(hosted.appender.append(parcel, batch.options), from: host)
             case .success(let hosted): appender.hold(parcel, batch, for: hosted)

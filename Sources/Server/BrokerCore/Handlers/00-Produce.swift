@@ -88,11 +88,12 @@ enum ProduceHandler {
         _ pending: PendingProduce, _ checked: CheckedBatches?, acks: Int16, to host: PartitionHost, session: UInt64
     ) {
         let (number, version) = (pending.number, pending.version)
-        pending.forEachBatch { slot, entry, partition, records in
+        pending.forEachBatch(on: host) { slot, entry, partition, records in
             let token = AcknowledgementToken(
                 shard: host.peers.index, slot: slot, session: session, request: number)
-            let options = ProduceOptions(
+            var options = ProduceOptions(
                 version: version, acks: acks, token: token, prepared: checked?.prepared(at: slot, of: entry))
+            options.followsRefusedBatch = host.refusedBatches.hasBatch(before: records, in: partition, of: entry)
             return append(records, to: partition, of: entry, options, host)
         }
     }
@@ -102,13 +103,16 @@ enum ProduceHandler {
         _ records: UnsafeMutableRawBufferPointer, to partition: Int32, of entry: TopicEntry, _ options: ProduceOptions,
         _ host: PartitionHost
     ) -> ProducedPartition {
+        let error: ErrorCode
         switch host.topics.destination(entry, partition) {
         case .here(let hosted): return host.append(records, to: hosted, options, index: partition)
         case .shard(let owner):
             return host.append(records, to: partition, of: entry.id, on: owner, options)
-        case .broker: return ProducedPartition(index: partition, error: .notLeaderOrFollower)
-        case .nobody(let error): return ProducedPartition(index: partition, error: error)
+        case .broker: error = .notLeaderOrFollower
+        case .nobody(let reason): error = reason
         }
+        host.refusedBatches.add(records, topic: .id(entry.id), partition: partition)
+        return ProducedPartition(index: partition, error: error)
     }
 
     /// Appends the batches of a request that has a transactional id. Returns false if its connection is stale.
@@ -121,12 +125,13 @@ enum ProduceHandler {
             Name(String(decoding: id, as: UTF8.self)), context.shard.partitions, context.shard.transactionalProduce
         )
         var isCurrent = true
-        pending.forEachBatch { slot, entry, partition, records in
+        pending.forEachBatch(on: host) { slot, entry, partition, records in
             let token = AcknowledgementToken(
                 shard: host.peers.index, slot: slot, session: context.session.identity.number,
                 request: context.request.number)
-            let options = ProduceOptions(
+            var options = ProduceOptions(
                 version: context.version, acks: acks, token: token, prepared: checked?.prepared(at: slot, of: entry))
+            options.followsRefusedBatch = host.refusedBatches.hasBatch(before: records, in: partition, of: entry)
             switch handler?.append(records, id: id, options, to: partition, of: entry, from: context.session) {
             case .accepted(let outcome)?: return outcome
             case .staleConnection?:
@@ -136,6 +141,18 @@ enum ProduceHandler {
             }
         }
         return isCurrent
+    }
+}
+
+extension RefusedBatches {
+    /// Also finds a batch that was refused before this shard knew the topic.
+    @inline(__always)
+    fileprivate func hasBatch(before records: UnsafeMutableRawBufferPointer, in partition: Int32, of entry: TopicEntry)
+        -> Bool
+    {
+        if isEmpty { return false }
+        return hasBatch(before: records, topic: .id(entry.id), partition: partition)
+            || hasBatch(before: records, topic: .name(entry.name), partition: partition)
     }
 }
 

@@ -190,6 +190,7 @@ final class PendingProduce {
     /// Calls `body` for each batch, with the batch's slot and partition, and keeps the outcome that it returns. Batches
     /// of topics that cannot be written are refused without a call, and those that are refused already are left out.
     func forEachBatch(
+        on host: PartitionHost,
         _ body: (_ slot: Int32, TopicEntry, _ partition: Int32, UnsafeMutableRawBufferPointer) -> ProducedPartition
     ) {
         var slot = 0
@@ -197,7 +198,7 @@ final class PendingProduce {
         for place in topics.indices {
             let end = slot + topics[place].partitionCount
             guard topics[place].refusal == .none, let entry = topics[place].entry else {
-                refuse(slot..<end, topics[place].refusal)
+                refuse(slot..<end, of: topics[place], on: host)
                 slot = end
                 continue
             }
@@ -209,6 +210,16 @@ final class PendingProduce {
             }
             slot = end
         }
+    }
+
+    @inline(never)
+    private func refuse(_ refused: Range<Int>, of topic: ProducedTopic, on host: PartitionHost) {
+        if let awaited = topic.awaitedTopic {
+            for slot in slots[refused] {
+                host.refusedBatches.add(slot.records, topic: awaited, partition: slot.outcome.index)
+            }
+        }
+        refuse(refused, topic.refusal)
     }
 
     /// Refuses all batches with the same error.

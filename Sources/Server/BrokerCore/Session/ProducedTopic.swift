@@ -51,6 +51,14 @@ struct ProducedTopic {
             || access.may(.write, .topic(String(decoding: unknown?.name ?? [], as: UTF8.self)), in: .produce)
     }
 
+    /// How the request names a topic that does not exist yet; nil for any other topic.
+    var awaitedTopic: RefusedBatches.Topic? {
+        guard let unknown, refusal.isRetriable else { return nil }
+        if refusal == .unknownTopicId { return .id(unknown.id) }
+        let name = String(decoding: unknown.name, as: UTF8.self)
+        return TopicName.problem(with: name) == nil ? .name(name) : nil
+    }
+
     /// Identifies a partition within a request, to find partitions that occur twice.
     struct Mention: Hashable {
         fileprivate let topic: UUID

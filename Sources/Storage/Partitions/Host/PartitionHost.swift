@@ -97,6 +97,15 @@ public final class PartitionHost {
         PartitionAppender(hosted: hosted, resources: resources).append(records, options, index: index)
     }
 
+    public var refusedBatches: RefusedBatches { resources.refusedBatches }
+
+    /// Refuses a batch that another shard has passed on, because this one does not serve its partition now.
+    public func refuse(_ parcel: BufferParcel, for key: PartitionKey, with error: ErrorCode) -> ProducedPartition {
+        let records = resources.outcomes.keep(parcel)
+        refusedBatches.add(records, topic: .id(key.topicID), partition: key.partition)
+        return ProducedPartition(index: key.partition, error: error)
+    }
+
     // MARK: Partitions of other shards
 
     /// Appends the batch on another shard; the outcome is reported to `events`.
@@ -112,7 +121,8 @@ public final class PartitionHost {
             switch host.topics.served(topicID, partition) {
             case .success(let hosted): options.report(hosted.appender.append(parcel, options), from: host)
             case .failure(let refused):
-                options.report(ProducedPartition(index: partition, error: refused.error), from: host)
+                let key = PartitionKey(topicID: topicID, partition: partition)
+                options.report(host.refuse(parcel, for: key, with: refused.error), from: host)
             }
         }
         return ProducedPartition(index: partition, isWaiting: options.acks != 0)

@@ -32,23 +32,8 @@ public struct MirrorAppender {
     public var obstacle: ErrorCode? { hosted.appender.refusal ?? (log.isTruncating ? .notLeaderOrFollower : nil) }
 
     /// Applies the metadata's end of the mirrored records; nil for a partition that was never mirrored.
-    func apply(_ terms: MirrorWriteFence.Terms?) {
-        guard let terms else { return }
-        if hosted.status.mirrorFence == nil { hosted.status.mirrorFence = MirrorWriteFence(terms) }
-        hosted.status.mirrorFence?.terms = terms
-    }
-
-    /// The response to a producer whose batch may not be appended yet. Every client sends it again after this error.
-    public func refusal(of records: UnsafeRawBufferPointer) -> ProducedPartition? {
-        let header = try? RecordBatchHeader(records)
-        let isAdmitted = hosted.status.mirrorFence?.admits(
-            producer: header?.producerId ?? -1, epoch: header?.producerEpoch ?? -1,
-            sequence: header?.baseSequence ?? -1,
-            logEndOffset: log.logEndOffset, now: resources.nowMs)
-        guard isAdmitted == false else { return nil }
-        var refusal = ProducedPartition(index: hosted.id.partition, error: .notEnoughReplicas)
-        refusal.details = hosted.status.mirrorFence?.terms.refusal
-        return refusal
+    func apply(_ fence: MirrorWriteFence?) {
+        if let fence { hosted.status.mirrorFence = fence }
     }
 
     /// A copy of the bytes that is valid until the end of the tick.

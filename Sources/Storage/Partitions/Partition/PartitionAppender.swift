@@ -19,6 +19,8 @@ public struct ProduceOptions: Sendable {
     /// The result of the topic's `BatchPreparer` for exactly these bytes. If nil, the partition's shard does that work,
     /// so a batch that is compressed, or has to be, should come prepared.
     public var prepared: PreparedBatch?
+    /// Whether the shard of the connection has lately refused an earlier batch of this producer: see `RefusedBatches`.
+    public var followsRefusedBatch = false
 
     public init(version: Int16, acks: Int16, token: AcknowledgementToken, prepared: PreparedBatch? = nil) {
         self.prepared = prepared
@@ -45,14 +47,17 @@ public struct PartitionAppender {
     func append(_ records: UnsafeMutableRawBufferPointer, _ options: ProduceOptions, index: Int32) -> ProducedPartition
     {
         hosted.metrics.counts.produceRequests &+= 1
-        if let refusal = hosted.refusal(resources) { return ProducedPartition(index: index, error: refusal) }
+        if let error = hosted.refusal(resources) { return refuseForNow(records, with: error) }
         if hosted.status.isIsolated || options.acks == -1 && !hosted.replica.hasEnoughInSyncReplicas {
-            return ProducedPartition(index: index, error: .notEnoughReplicas)
+            return refuseForNow(records, with: .notEnoughReplicas)
         }
-        if hosted.status.mirrorFence != nil,
-            let refusal = hosted.mirrorAppender.refusal(of: UnsafeRawBufferPointer(records))
-        {
+        if hosted.status.mirrorFence != nil, hosted.isReadOnly {
+            var refusal = refuseForNow(records, with: .notEnoughReplicas)
+            refusal.details = hosted.status.mirrorFence?.refusal
             return refusal
+        }
+        if options.followsRefusedBatch || !resources.refusedBatches.isEmpty, wouldOvertake(records, options) {
+            return ProducedPartition(index: index, error: .notEnoughReplicas)
         }
         let now = resources.loop.wallClockMs
         if let prepared = options.prepared { return append(records, prepared, options, index: index, now: now) }
@@ -72,7 +77,25 @@ public struct PartitionAppender {
         return stage(StorableBatch(records, facts), options, index: index, now: now)
     }
 
-    /// The same for a batch that was copied out of its request.
+    /// Refuses a batch with an error after which every client sends it again.
+    @inline(never)
+    private func refuseForNow(_ records: UnsafeMutableRawBufferPointer, with error: ErrorCode) -> ProducedPartition {
+        resources.refusedBatches.add(records, topic: .id(hosted.topicID), partition: hosted.id.partition)
+        return ProducedPartition(index: hosted.id.partition, error: error)
+    }
+
+    /// Whether the batch would get into the log before a refused one. The log itself prevents that for the producers that it knows.
+    @inline(never)
+    private func wouldOvertake(_ records: UnsafeMutableRawBufferPointer, _ options: ProduceOptions) -> Bool {
+        guard let header = try? RecordBatchHeader(UnsafeRawBufferPointer(records)),
+            hosted.log.producer(header.producerId) == nil
+        else { return false }
+        return options.followsRefusedBatch
+            || resources.refusedBatches.hasBatch(
+                before: records, topic: .id(hosted.topicID), partition: hosted.id.partition)
+    }
+
+    /// Checks and stages a client's batch that was copied out of its request.
     public func append(_ parcel: BufferParcel, _ options: ProduceOptions) -> ProducedPartition {
         append(resources.outcomes.keep(parcel), options, index: hosted.id.partition)
     }

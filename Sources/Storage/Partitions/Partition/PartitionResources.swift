@@ -20,6 +20,7 @@ final class PartitionResources {
     let tails = TailCache(capacity: 16 << 20)
     /// Limits how many log files are open at once.
     let descriptors: LogDescriptors
+    let refusedBatches: RefusedBatches
     var health: DirectoryHealth
     var members: ClusterMembers
     /// The outcomes of this tick's writes and syncs.
@@ -40,6 +41,7 @@ final class PartitionResources {
             bufferBytes: logs.writeBufferBytes / environment.shardCount, fewestLogs: logs.fewestBufferedPartitions,
             openLogs: descriptors.limit / 2)
         disk = DiskScheduler(shard: loop, pool: environment.pool, threads: environment.diskThreads, limits: limits)
+        refusedBatches = RefusedBatches(loop: loop)
         health = DirectoryHealth(count: environment.directories.count)
         members = ClusterMembers(node: environment.nodeID, incarnationID: environment.incarnationID)
     }

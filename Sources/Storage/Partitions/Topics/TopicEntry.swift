@@ -47,8 +47,8 @@ public final class TopicEntry {
                 "The topic is mirrored by \(mirror), and takes records after 'martlet mirror promote \(mirror)'."
         )
         for index in partitions.indices {
-            partitions[index].mirrorTerms = mirrors.firstOwnOffset(of: id, Int32(index)).map {
-                MirrorWriteFence.Terms(firstOwnOffset: $0, refusal: refusal)
+            partitions[index].mirrorFence = mirrors.firstOwnOffset(of: id, Int32(index)).map {
+                MirrorWriteFence(firstOwnOffset: $0, refusal: refusal)
             }
         }
     }
@@ -68,7 +68,7 @@ public struct PartitionRoute {
     public internal(set) var hosted: HostedPartition? {
         didSet {
             if hosted != nil { isOffline = false }
-            hosted?.mirrorAppender.apply(mirrorTerms)
+            hosted?.mirrorAppender.apply(mirrorFence)
         }
     }
     /// Whether this shard has the partition and could not open its log; it tries again where that may help.
@@ -76,7 +76,7 @@ public struct PartitionRoute {
     /// The newest leader epoch in which this run of the broker has begun to follow the leader.
     var followedEpoch = LeaderEpoch.unknown
     /// nil unless the partition is, or was, mirrored from another cluster.
-    var mirrorTerms: MirrorWriteFence.Terms? { didSet { hosted?.mirrorAppender.apply(mirrorTerms) } }
+    var mirrorFence: MirrorWriteFence? { didSet { hosted?.mirrorAppender.apply(mirrorFence) } }
     /// The partition's state in the metadata.
     public internal(set) var state: PartitionState
     public var leader: NodeID { state.leader }
