@@ -123,3 +123,11 @@ def test_a_stream_does_not_resume_in_a_truncated_log(make_broker):
     api.produce("t", "x", "y", "z")
     with api.follow("t", after=stream.id) as resumed:
         assert http_api.refusal(resumed.take, 1) == 410
+
+
+def test_the_offset_of_a_group_that_begins_at_the_end_gets_an_epoch(commands):
+    write(commands, "old", 2)
+    commands.run("consume t --group readers --from end --until-end")
+    with member(commands.broker) as other:
+        committed, = other.committed([TopicPartition("t", 0)], 60)
+    assert (committed.offset, committed.leader_epoch) == (2, 0)

@@ -157,3 +157,17 @@ def test_the_doctor_finds_blocked_dead_letters(broker, queue):
     queue.set("cleanup.policy=delete", topic="dlq.jobs")
     queue.await_end()
     assert "queue.blocked" not in column(Api(broker).items("/findings"), "code")
+
+
+@nightly
+def test_a_damaged_original_keeps_no_other_from_being_sent(broker, queue):
+    queue.set(NO_COPY)
+    for job in "first", "damaged", "last":
+        queue.add([job])
+    reject(queue, 3)
+    broker.stop()
+    segment, = (broker.data / "jobs-0").glob("*.log")
+    segment.write_bytes(segment.read_bytes().replace(b"damaged", b"DAMAGED"))
+    broker.start()
+    result = json.loads(run(broker, "group", "redrive", "workers", "--json", "--execute").stdout)
+    assert (result["count"], column(result["refused"], "record")) == (2, ["jobs-0@1"])

@@ -63,7 +63,9 @@ final class OffsetCommitter {
     func needsCommit(_ offset: Int64, of partition: TopicPartition) -> Bool {
         guard let history = owned[partition] else { return false }
         guard isIdle, let stored = stored[partition] else { return true }
-        return stored.offset != offset || stored.topicID != history.topicID
+        // The first fetch finds the epoch of an offset that was stored without one.
+        let lacksEpoch = stored.leaderEpoch < 0 && history.leaderEpoch(before: offset) >= 0
+        return stored.offset != offset || stored.topicID != history.topicID || lacksEpoch
     }
 
     private func position(at offset: Int64, of partition: TopicPartition) -> Position {

@@ -64,6 +64,9 @@ final class OriginalReader {
             switch result {
             case .success where isComplete: resolve(as: .gone, where: isNear)
             case .success: resolve(as: .failed(.stalled(first.source))) { $0.source == first.source }
+            case .failure(let error) where error.code == .broker(.corruptMessage):
+                // The records behind the damage may be whole. The next read begins at the next open letter.
+                resolve(as: .failed(error)) { $0.source == first.source && $0.sourceOffset == first.sourceOffset }
             case .failure(let error): resolve(as: .failed(error), where: isNear)
             }
             readNext()

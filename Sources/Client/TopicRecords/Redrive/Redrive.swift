@@ -230,6 +230,9 @@ extension Redrive.Tally {
         case .sent: sent += 1
         case .looping: looping += 1
         case .gone: gone.append(letter.name)
+        // The protocol calls this error retriable, but damage without another replica lasts.
+        case .failed(let error) where error.code == .broker(.corruptMessage) && !error.isInDoubt:
+            refused.append((letter.name, error.message))
         case .failed(let error) where error.isRetriable || error.isInDoubt: fail(with: error)
         case .failed(let error): refused.append((letter.name, error.message))
         case .needsOriginal, .ready: break
