@@ -32,7 +32,7 @@ Not among the scenarios, and different:
 * A fetch session belongs to the shard of the connection that opened it. From a new connection it may get FETCH_SESSION_ID_NOT_FOUND, as after an
   eviction, and the client opens another one.
 * If a partition does not know a producer, and has just refused one of its batches with a retriable error, its later batches get NOT_ENOUGH_REPLICAS
-  until that one arrives again, for at most ten seconds.
+  until that one arrives again, but at most ten times in a row.
 * A Fetch response has unknown partitions where the request has them. Kafka puts them last.
 * ListOffsets for the largest timestamp (-3) never returns the offset of a record that DeleteRecords has deleted. Kafka can return one.
 * A streams topology has at most 1,000 subtopologies. If they read more than 5,000 partitions that another subtopology reads too, the group gets no tasks,

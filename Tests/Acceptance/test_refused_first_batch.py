@@ -38,6 +38,13 @@ def test_when_the_topic_or_the_partition_was_not_known(make_broker):
             check_order(peer, partition)
 
 
+def test_a_producer_that_gives_its_first_batch_up_is_not_held_for_good(broker):
+    peer = Peer(broker)
+    assert send(peer, 0) == UNKNOWN_TOPIC_OR_PARTITION
+    call(broker, "topic", "create", "t")
+    assert [send(peer, 1) for _ in range(11)] == [NOT_ENOUGH_REPLICAS] * 10 + [0]
+
+
 @pytest.mark.nightly
 def test_when_the_broker_did_not_lead_or_had_too_few_replicas(tmp_path):
     with Cluster(tmp_path) as cluster:

@@ -93,7 +93,7 @@ enum ProduceHandler {
                 shard: host.peers.index, slot: slot, session: session, request: number)
             var options = ProduceOptions(
                 version: version, acks: acks, token: token, prepared: checked?.prepared(at: slot, of: entry))
-            options.followsRefusedBatch = host.refusedBatches.hasBatch(before: records, in: partition, of: entry)
+            options.followsRefusedBatch = host.refusedBatches.checkForBatch(before: records, in: partition, of: entry)
             return append(records, to: partition, of: entry, options, host)
         }
     }
@@ -131,7 +131,7 @@ enum ProduceHandler {
                 request: context.request.number)
             var options = ProduceOptions(
                 version: context.version, acks: acks, token: token, prepared: checked?.prepared(at: slot, of: entry))
-            options.followsRefusedBatch = host.refusedBatches.hasBatch(before: records, in: partition, of: entry)
+            options.followsRefusedBatch = host.refusedBatches.checkForBatch(before: records, in: partition, of: entry)
             switch handler?.append(records, id: id, options, to: partition, of: entry, from: context.session) {
             case .accepted(let outcome)?: return outcome
             case .staleConnection?:
@@ -147,12 +147,14 @@ enum ProduceHandler {
 extension RefusedBatches {
     /// Also finds a batch that was refused before this shard knew the topic.
     @inline(__always)
-    fileprivate func hasBatch(before records: UnsafeMutableRawBufferPointer, in partition: Int32, of entry: TopicEntry)
+    fileprivate func checkForBatch(
+        before records: UnsafeMutableRawBufferPointer, in partition: Int32, of entry: TopicEntry
+    )
         -> Bool
     {
         if isEmpty { return false }
-        return hasBatch(before: records, topic: .id(entry.id), partition: partition)
-            || hasBatch(before: records, topic: .name(entry.name), partition: partition)
+        return checkForBatch(before: records, topic: .id(entry.id), partition: partition)
+            || checkForBatch(before: records, topic: .name(entry.name), partition: partition)
     }
 }
 

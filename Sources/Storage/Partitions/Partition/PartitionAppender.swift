@@ -91,7 +91,7 @@ public struct PartitionAppender {
             hosted.log.producer(header.producerId) == nil
         else { return false }
         return options.followsRefusedBatch
-            || resources.refusedBatches.hasBatch(
+            || resources.refusedBatches.checkForBatch(
                 before: records, topic: .id(hosted.topicID), partition: hosted.id.partition)
     }
 

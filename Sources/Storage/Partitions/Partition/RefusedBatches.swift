@@ -26,16 +26,22 @@ public final class RefusedBatches {
 
     private struct Refusal {
         let lowestSequence: Int32
-        let expiry: MonotonicTime
+        /// How many batches with higher sequences have arrived since.
+        var laterBatchCount = 0
     }
 
-    /// For how long after a refusal a producer is expected to send the batch again. Clients wait for a second at most.
-    private static let retention = Interval.seconds(10)
-    /// Clients can make up any number of producers. Refusals beyond these are not remembered.
-    private static let capacity = 20_000
+    /// A producer has at most five batches in flight. One that sends far more has given the refused batch up, or has sent it to another leader.
+    /// A short timeout would not do, since a quota can keep the next batch in its socket for a long time.
+    private static let maximumLaterBatches = 10
+    /// A refusal is remembered for at least this long. That is beyond the request timeouts of clients.
+    private static let generationLifetime = Interval.seconds(300)
+    /// Clients can make up any number of producers, so a generation also ends at this size.
+    private static let generationCapacity = 10_000
 
     private let loop: EventLoop
-    private var refusals: [Key: Refusal] = [:]
+    private var current: [Key: Refusal] = [:]
+    private var previous: [Key: Refusal] = [:]
+    private var hasTimer = false
     /// Stored, because it is read for every batch.
     public private(set) var isEmpty = true
 
@@ -45,34 +51,52 @@ public final class RefusedBatches {
     public func add(_ records: UnsafeMutableRawBufferPointer, topic: Topic, partition: Int32) {
         guard let header = Self.header(of: records) else { return }
         let key = Self.key(of: header, topic: topic, partition: partition)
-        guard refusals.count < Self.capacity || refusals[key] != nil else { return }
-        let sequence = min(header.baseSequence, lowestSequence(of: key) ?? .max)
-        refusals[key] = Refusal(lowestSequence: sequence, expiry: loop.now + Self.retention)
-        if isEmpty { scheduleExpiry() }
+        let sequence = min(header.baseSequence, remove(key)?.lowestSequence ?? .max)
+        insert(Refusal(lowestSequence: sequence), for: key)
+    }
+
+    /// Returns whether an earlier batch of the same producer was refused for this partition, and counts this batch if so.
+    public func checkForBatch(before records: UnsafeMutableRawBufferPointer, topic: Topic, partition: Int32) -> Bool {
+        guard let header = Self.header(of: records) else { return false }
+        let key = Self.key(of: header, topic: topic, partition: partition)
+        guard var refusal = current[key] ?? previous[key], refusal.lowestSequence < header.baseSequence else {
+            return false
+        }
+        remove(key)
+        refusal.laterBatchCount += 1
+        if refusal.laterBatchCount < Self.maximumLaterBatches { insert(refusal, for: key) }
+        return true
+    }
+
+    private func insert(_ refusal: Refusal, for key: Key) {
+        if current.count >= Self.generationCapacity { beginGeneration() }
+        current[key] = refusal
         isEmpty = false
+        scheduleGeneration()
     }
 
-    /// Whether an earlier batch of the same producer was refused for this partition.
-    public func hasBatch(before records: UnsafeMutableRawBufferPointer, topic: Topic, partition: Int32) -> Bool {
-        guard let header = Self.header(of: records),
-            let refused = lowestSequence(of: Self.key(of: header, topic: topic, partition: partition))
-        else { return false }
-        return refused < header.baseSequence
+    @discardableResult
+    private func remove(_ key: Key) -> Refusal? {
+        let refusal = current.removeValue(forKey: key) ?? previous.removeValue(forKey: key)
+        isEmpty = current.isEmpty && previous.isEmpty
+        return refusal
     }
 
-    private func lowestSequence(of key: Key) -> Int32? {
-        guard let refusal = refusals[key], loop.now < refusal.expiry else { return nil }
-        return refusal.lowestSequence
+    private func beginGeneration() {
+        previous = current
+        current = [:]
+        isEmpty = previous.isEmpty
     }
 
-    private func scheduleExpiry() {
-        loop.schedule(after: Self.retention) { [weak self] in self?.removeExpired() }
-    }
-
-    private func removeExpired() {
-        refusals = refusals.filter { loop.now < $0.value.expiry }
-        isEmpty = refusals.isEmpty
-        if !isEmpty { scheduleExpiry() }
+    private func scheduleGeneration() {
+        guard !hasTimer, !isEmpty else { return }
+        hasTimer = true
+        loop.schedule(after: Self.generationLifetime) { [weak self] in
+            guard let self else { return }
+            hasTimer = false
+            beginGeneration()
+            scheduleGeneration()
+        }
     }
 
     private static func header(of records: UnsafeMutableRawBufferPointer) -> RecordBatchHeader? {

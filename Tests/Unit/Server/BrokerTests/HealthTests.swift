@@ -81,7 +81,7 @@ import Testing
     }
 
     @Test func badAddressesAreRefused() throws {
-        for text in ["9644", "::1:9644", "localhost:99999", "ftp://localhost:1"] {
+        for text in ["9644", "fd00::1", "localhost:99999", "ftp://localhost:1"] {
             var input = ConfigurationInput()
             input.arguments = [.init(key: "martlet.http.listeners", value: text)]
             #expect(throws: ConfigurationProblems.self, "\(text)") { try BrokerConfiguration(input) }
