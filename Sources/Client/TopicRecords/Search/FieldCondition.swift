@@ -65,12 +65,18 @@ package struct FieldCondition {
         guard token.kind == .array || token.kind == .object else {
             return path.isEmpty && equals(json.text(at: index), token.kind)
         }
-        var child = index + 1
-        if token.kind == .array, let step = Self.leadingIndex(of: path) {
-            guard step.index < token.count else { return false }
-            for _ in 0..<step.index { child = Int(json.tokens[child].next) }
-            return isMet(at: child, of: json, path: step.rest)
+        if token.kind == .array {
+            if let step = Self.leadingIndex(of: path) {
+                return isMet(byElement: step.index, ofArrayAt: index, in: json, path: step.rest)
+            }
+            // In `items.0.sku` the number may be an index, or the name of a field of each element.
+            if let step = Self.leadingNumber(of: path),
+                isMet(byElement: step.index, ofArrayAt: index, in: json, path: step.rest)
+            {
+                return true
+            }
         }
+        var child = index + 1
         while child < token.next {
             let rest = token.kind == .array ? path : remainder(of: path, after: json.text(at: child))
             if token.kind == .object { child += 1 }
@@ -78,6 +84,24 @@ package struct FieldCondition {
             child = Int(json.tokens[child].next)
         }
         return false
+    }
+
+    private func isMet(
+        byElement element: Int, ofArrayAt index: Int, in json: TokenizedJSON, path: UnsafeRawBufferPointer
+    ) -> Bool {
+        guard element < json.tokens[index].count else { return false }
+        var child = index + 1
+        for _ in 0..<element { child = Int(json.tokens[child].next) }
+        return isMet(at: child, of: json, path: path)
+    }
+
+    /// Splits a step that has only digits off the start of a path; nil if it does not begin so.
+    private static func leadingNumber(of path: UnsafeRawBufferPointer) -> (index: Int, rest: UnsafeRawBufferPointer)? {
+        let digits = path.prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
+        guard !digits.isEmpty, let index = Int(String(decoding: digits, as: UTF8.self)),
+            let rest = remainder(of: path, afterCount: digits.count)
+        else { return nil }
+        return (index, rest)
     }
 
     private func remainder(of path: UnsafeRawBufferPointer, after name: UnsafeRawBufferPointer)
