@@ -156,7 +156,7 @@ package final class SessionlessTake {
         }
         if let failure, response.rows.allSatisfy({ $0.row.acquiredRecords.isEmpty }) { return then(.failure(failure)) }
         if added.isEmpty, !acknowledgements.isEmpty {
-            requestedOffsets = min(requestedOffsets, Self.maximumRequestedOffsets / 2) * 2
+            requestedOffsets = Self.maximumRequestedOffsets
         }
         // The next fetch waits for this. Fetches need no write, so they would acquire gaps faster than those are
         // acknowledged, until their locks expire and they get dead letters.
