@@ -8,6 +8,8 @@ import subprocess
 import pytest
 
 import brokers
+import mirrors
+from clients import wait_until
 from clusters import Cluster, call, etcd_path
 from test_cluster_etcd import producer_id, stopped_etcd
 
@@ -209,6 +211,8 @@ def test_diverging_copies_need_a_choice_and_the_plan_says_what_returns(tmp_path)
         with stopped_etcd(cluster) as data:
             shutil.copytree(data, tmp_path / "snapshot")
         call(first, "user", "delete", "eve")
+        # The second broker may not have reached the restarted etcd yet, and its copy is the one to recover from.
+        wait_until(lambda: not mirrors.call(second, "DescribeUserScramCredentials", 0, users=None)["results"])
         produce(first, range(100))
         assert first.stop() == 0 and second.stop() == 0
         with stopped_etcd(cluster) as data:

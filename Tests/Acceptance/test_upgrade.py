@@ -57,13 +57,20 @@ def test_a_running_cluster_keeps_records_offsets_rights_schemas_and_its_mirror(t
                 wait_until(lambda: all(name in clusters.call(broker, listing, "list") for name in names))
 
 
-def test_the_earlier_version_opens_a_directory_only_after_a_clean_stop(broker):
+def test_the_earlier_version_opens_a_directory_after_a_crash_only_if_it_can_replay_it(broker):
     clusters.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
     rounds = produce_until_logged(broker.address, broker)
     broker.kill()
     broker.binary = need("EARLIER_MARTLET")
-    with pytest.raises(StartFailed, match="meta.properties has no valid version"):
+    try:
         broker.start()
+    except StartFailed as refusal:
+        # A version from before the write-ahead log.
+        assert "meta.properties has no valid version" in str(refusal)
+    else:
+        assert "replayed the write-ahead log" in broker.log_text()
+        check_rounds(broker.address, rounds)
+        broker.kill()
     del broker.binary
     assert broker.start().stop() == 0
     broker.binary = need("EARLIER_MARTLET")
