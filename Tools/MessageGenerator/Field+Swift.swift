@@ -26,26 +26,37 @@ extension FieldType {
 }
 
 extension Field {
-    /// The declaration of the property with its default.
-    var declaration: String {
-        let type = type.swiftName + (isNullable ? "?" : "")
-        let head = "public var \(name.declared)"
-        if defaultValue == .null { return "\(head): \(type)" }
-        switch self.type {
-        case .scalar(.bool): return "\(head) = \(defaultValue == .yes)"
-        case .scalar(.uuid): return "\(head) = UUID.zero"
-        case .scalar:
-            if case .number(let number) = defaultValue { return "\(head): \(type) = \(number)" }
-            return "\(head): \(type) = 0"
-        case .string: return isNullable ? "\(head): \(type) = \"\"" : "\(head) = \"\""
-        case .bytes, .array: return "\(head): \(type) = []"
-        case .structure(let name): return isNullable ? "\(head): \(type) = \(name)()" : "\(head) = \(name)()"
+    /// The type of the property.
+    var swiftType: String {
+        if isErrorCode { return "ErrorCode" }
+        return isNullable ? "\(type.swiftName)?" : type.swiftName
+    }
+
+    /// The expression for the value of a field that is not set.
+    var swiftDefault: String {
+        if isErrorCode { return ".none" }
+        if defaultValue == .null { return "nil" }
+        if case .number(let number) = defaultValue { return "\(number)" }
+        switch type {
+        case .scalar(.bool): return "\(defaultValue == .yes)"
+        case .scalar(.uuid): return ".zero"
+        case .scalar: return "0"
+        case .string: return "\"\""
+        case .bytes, .array: return "[]"
+        case .structure(let name): return "\(name)()"
         }
     }
+
+    /// The declaration of the property with its default.
+    var declaration: String { "public var \(name.declared): \(swiftType) = \(swiftDefault)" }
+
+    /// The parameter of the initializer with its default.
+    var parameter: String { "\(name): \(swiftType) = \(swiftDefault)" }
 
     /// An expression that is true if the value is not the default.
     var isSet: String {
         let name = name.used
+        if isErrorCode { return "\(name) != .none" }
         if defaultValue == .null { return "\(name) != nil" }
         switch type {
         case .scalar(.bool): return defaultValue == .yes ? "!\(name)" : name
@@ -60,6 +71,7 @@ extension Field {
 
     /// The expression that reads the field from `source`.
     func reading(from source: String, in layout: StructureLayout) -> String {
+        if isErrorCode { return "ErrorCode(rawValue: try \(source).int16())" }
         let compact = "compact: \(isClassic ? "false" : layout.compact)"
         let name: String
         switch type {
@@ -79,6 +91,7 @@ extension Field {
 
     /// The statement that writes the field.
     func writing(in layout: StructureLayout) -> String {
+        if isErrorCode { return "writer.write(\(name.used).rawValue)" }
         let compact = "compact: \(isClassic ? "false" : layout.compact)"
         switch type {
         case .scalar: return "writer.write(\(name.used))"
@@ -93,12 +106,15 @@ extension Field {
         }
     }
 
-    /// Whether the field is the error code of a response or of a part of it.
-    var isErrorCode: Bool { type == .scalar(.int16) && (name == "errorCode" || name == "partitionErrorCode") }
+    /// Whether the field holds one of Kafka's error codes, and therefore has the type `ErrorCode`.
+    var isErrorCode: Bool { type == .scalar(.int16) && (name == "errorCode" || name.hasSuffix("ErrorCode")) }
+
+    /// Whether the field is the main error code of a response or of a part of it. Only those count in the metrics.
+    var isMainErrorCode: Bool { isErrorCode && (name == "errorCode" || name == "partitionErrorCode") }
 
     /// The statement that calls `body` with the errors in the field.
     var visitingErrors: String {
-        if isErrorCode { return "body(ErrorCode(rawValue: \(name.used)))" }
+        if isMainErrorCode { return "body(\(name.used))" }
         guard case .array = type else {
             return "\(name.used)\(isNullable ? "?" : "").forEachError(in: version, body)"
         }

@@ -36,6 +36,8 @@ enum MessageCode {
             source.line()
             code.properties(into: &source)
             source.line()
+            code.initializers(into: &source)
+            source.line()
             code.decoder(into: &source)
             source.line()
             code.encoder(into: &source)
@@ -64,6 +66,8 @@ enum MessageCode {
         source.line()
         source.block("public struct \(structure.name): KafkaStructure") { source in
             code.properties(into: &source)
+            source.line()
+            code.initializers(into: &source)
             source.line()
             code.decoder(into: &source)
             source.line()
@@ -94,7 +98,7 @@ extension Message {
     /// Whether any of the fields, or any field of a structure in them, is an error code.
     func hasErrors(_ fields: [Field]) -> Bool {
         fields.contains { field in
-            if field.isErrorCode { return true }
+            if field.isMainErrorCode { return true }
             guard let name = field.type.structureName else { return false }
             return structures.contains { $0.name == name && hasErrors($0.fields) }
         }

@@ -8,7 +8,20 @@ struct StructureCode {
 
     func properties(into source: inout SourceText) {
         for field in layout.fields { source.line(field.declaration) }
+    }
+
+    /// Writes an initializer that takes the fields in their order on the wire, each with its default.
+    ///
+    /// The one without parameters exists too, because default arguments cannot satisfy a protocol's `init()`.
+    func initializers(into source: inout SourceText) {
         source.line("public init() {}")
+        if layout.fields.isEmpty { return }
+        source.line()
+        source.line("public init(")
+        for field in layout.fields { source.line("    \(field.parameter),") }
+        source.block(")") { source in
+            for field in layout.fields { source.line("self.\(field.name) = \(field.name.declared)") }
+        }
     }
 
     // MARK: - Reading

@@ -54,10 +54,10 @@ extension Array {
 
 /// A broker's response to a change of one thing.
 package struct ChangeResult {
-    package let errorCode: Int16
+    package let errorCode: ErrorCode
     let errorMessage: String?
 
-    package init(_ errorCode: Int16, _ errorMessage: String?) {
+    package init(_ errorCode: ErrorCode, _ errorMessage: String?) {
         self.errorCode = errorCode
         self.errorMessage = errorMessage
     }
@@ -77,12 +77,12 @@ extension Client {
     ) {
         send(
             request, to: destination,
-            refusal: { ErrorCode(rawValue: outcome($0)?.errorCode ?? 0).retriedByAdministration }
+            refusal: { (outcome($0)?.errorCode ?? .none).retriedByAdministration }
         ) { result in
             completion(
                 result.flatMap { response -> Result<Void, ClientError> in
                     guard let row = outcome(response) else { return .failure(.leftOut(subject)) }
-                    guard row.errorCode == 0 else {
+                    guard row.errorCode == .none else {
                         let text = row.errorMessage.flatMap { $0.isEmpty ? nil : $0 }
                         return .failure(ClientError(row.errorCode, text, doing: what))
                     }

@@ -53,7 +53,7 @@ struct LoginExchange: Sendable {
     }
 
     private mutating func handle(_ response: SaslHandshakeResponse) throws(SaslError) -> Step {
-        switch ErrorCode(rawValue: response.errorCode) {
+        switch response.errorCode {
         case .none:
             isMechanismAgreed = true
             return authenticate(client.firstMessage)
@@ -64,8 +64,8 @@ struct LoginExchange: Sendable {
     }
 
     private mutating func handle(_ response: SaslAuthenticateResponse) throws(SaslError) -> Step {
-        guard response.errorCode == 0 else {
-            throw SaslError(response.errorMessage ?? "\(ErrorCode(rawValue: response.errorCode))")
+        guard response.errorCode == .none else {
+            throw SaslError(response.errorMessage ?? "\(response.errorCode)")
         }
         guard let message = try client.receive(response.authBytes) else {
             return .done(lifetimeMs: response.sessionLifetimeMs)

@@ -171,7 +171,7 @@ extension RequestChannel {
         guard header.correlationId == nextCorrelationId &- 1 else { return .violation("a response out of turn") }
         // A broker that does not know the version says so in the format of version 0.
         var peek = cursor
-        let isRefused = try peek.int16() == ErrorCode.unsupportedVersion.rawValue
+        let isRefused = try peek.int16() == ErrorCode.unsupportedVersion
         let response = try ApiVersionsResponse(from: &cursor, version: isRefused ? 0 : version)
         if isRefused {
             let theirs = response.apiKeys.first { $0.apiKey == ApiKey.apiVersions.rawValue }?.maxVersion ?? 0
@@ -179,8 +179,8 @@ extension RequestChannel {
             negotiate(theirs, into: &writer)
             return .negotiated(refused: [])
         }
-        guard response.errorCode == 0 else {
-            return .violation("ApiVersions failed: \(ErrorCode(rawValue: response.errorCode))")
+        guard response.errorCode == .none else {
+            return .violation("ApiVersions failed: \(response.errorCode)")
         }
         for range in response.apiKeys where range.minVersion <= range.maxVersion {
             supported[range.apiKey] = range.minVersion...range.maxVersion

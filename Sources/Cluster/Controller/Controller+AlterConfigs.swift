@@ -129,7 +129,7 @@ extension IncrementalAlterConfigsResponse.AlterConfigsResourceResponse {
         self.init()
         resourceType = resource.type
         resourceName = resource.name.text
-        errorCode = error?.code.rawValue ?? ErrorCode.none.rawValue
+        errorCode = error?.code ?? ErrorCode.none
         errorMessage = error?.message
     }
 }
@@ -139,7 +139,7 @@ extension AlterConfigsResponse.AlterConfigsResourceResponse {
         self.init()
         resourceType = resource.type
         resourceName = resource.name.text
-        errorCode = error?.code.rawValue ?? ErrorCode.none.rawValue
+        errorCode = error?.code ?? ErrorCode.none
         errorMessage = error?.message
     }
 }

@@ -83,13 +83,13 @@ extension Controller {
     ) -> ControllerResult<UnregisterBrokerResponse> {
         var reply = UnregisterBrokerResponse()
         guard let broker = image.brokers[NodeID(request.brokerId)] else {
-            reply.errorCode = ErrorCode.brokerIdNotRegistered.rawValue
+            reply.errorCode = .brokerIdNotRegistered
             reply.errorMessage = "Broker ID \(request.brokerId) is not currently registered"
             return ControllerResult(reply: reply)
         }
         // A broker that is alone does not fence others. Their registrations remain from an earlier `node.id`.
         guard broker.id != nodeId, broker.isFenced || !image.isShared else {
-            reply.errorCode = ErrorCode.invalidRequest.rawValue
+            reply.errorCode = .invalidRequest
             reply.errorMessage = "Broker \(broker.id) is running. Stop it before you unregister it."
             return ControllerResult(reply: reply)
         }

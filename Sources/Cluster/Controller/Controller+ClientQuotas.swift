@@ -34,7 +34,7 @@ extension Controller {
                 }
                 result.records += try quotas(of: entry)
             } catch {
-                row.errorCode = error.code.rawValue
+                row.errorCode = error.code
                 row.errorMessage = error.message
             }
             result.reply.entries.append(row)

@@ -53,7 +53,7 @@ extension Controller {
         }
         let result = createTopics(request, using: &generator)
         let codes =
-            result.reply.topics.map { ($0.name, ErrorCode(rawValue: $0.errorCode)) }
+            result.reply.topics.map { ($0.name, $0.errorCode) }
             + kept.map { ($0, .policyViolation) }
         return ControllerResult(records: result.records, reply: Dictionary(codes) { first, _ in first })
     }
@@ -91,7 +91,7 @@ extension CreateTopicsResponse.CreatableTopicResult {
     fileprivate init(_ name: String, _ error: ControllerError) {
         self.init()
         self.name = name
-        errorCode = error.code.rawValue
+        errorCode = error.code
         errorMessage = error.message
     }
 }
@@ -138,7 +138,7 @@ private struct TopicCreation {
             result.configs = describe(overrides)
         } else {
             result.configs = nil
-            result.topicConfigErrorCode = ErrorCode.policyViolation.rawValue
+            result.topicConfigErrorCode = .policyViolation
         }
         return result
     }

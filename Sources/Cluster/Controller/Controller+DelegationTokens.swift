@@ -89,7 +89,7 @@ extension Controller {
 extension CreateDelegationTokenResponse {
     public init(_ error: ErrorCode, owner: Principal, requester: Principal) {
         self.init()
-        errorCode = error.rawValue
+        errorCode = error
         (principalType, principalName) = (owner.type.text, owner.name.text)
         (tokenRequesterPrincipalType, tokenRequesterPrincipalName) = (requester.type.text, requester.name.text)
     }
@@ -98,14 +98,14 @@ extension CreateDelegationTokenResponse {
 /// The response to a request that moves the expiry of a delegation token.
 public protocol TokenExpiryResponse: Sendable {
     init()
-    var errorCode: Int16 { get set }
+    var errorCode: ErrorCode { get set }
     var expiryTimestampMs: Int64 { get set }
 }
 
 extension TokenExpiryResponse {
     public init(_ error: ErrorCode, expiryMs: Int64) {
         self.init()
-        (errorCode, expiryTimestampMs) = (error.rawValue, expiryMs)
+        (errorCode, expiryTimestampMs) = (error, expiryMs)
     }
 }
 

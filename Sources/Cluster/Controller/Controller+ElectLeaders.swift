@@ -17,7 +17,7 @@ extension Controller {
         guard let type = ElectionType(rawValue: request.electionType) else {
             let error = ControllerError(.invalidRequest, "Unknown election type \(request.electionType)")
             let isEmpty = request.topicPartitions?.isEmpty == true
-            result.reply.errorCode = isEmpty ? ErrorCode.none.rawValue : error.code.rawValue
+            result.reply.errorCode = isEmpty ? ErrorCode.none : error.code
             result.reply.replicaElectionResults = (request.topicPartitions ?? []).map { topic in
                 .init(topic.topic, topic.partitions.map { .init($0, error) })
             }
@@ -84,7 +84,7 @@ extension ElectLeadersResponse.PartitionResult {
     fileprivate init(_ partition: Int32, _ error: ControllerError?) {
         self.init()
         partitionId = partition
-        errorCode = error?.code.rawValue ?? ErrorCode.none.rawValue
+        errorCode = error?.code ?? ErrorCode.none
         errorMessage = error?.message
     }
 }

@@ -115,7 +115,7 @@ private struct TopicAlignment {
         request.topics = [topic]
         let result = controller.createTopics(request, using: &generator)
         let row = result.reply.topics[0]
-        guard row.errorCode == 0 else { throw ControllerError(ErrorCode(rawValue: row.errorCode), row.errorMessage) }
+        guard row.errorCode == .none else { throw ControllerError(row.errorCode, row.errorMessage) }
         partitionBudget -= Int(source.partitionCount)
         add(
             result.records + [

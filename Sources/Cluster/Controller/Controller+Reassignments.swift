@@ -25,7 +25,7 @@ extension Controller {
                     result.records += try reassign(
                         topic.name, partition, mayChangeFactor: request.allowReplicationFactorChange)
                 } catch {
-                    partitionResponse.errorCode = error.code.rawValue
+                    partitionResponse.errorCode = error.code
                     partitionResponse.errorMessage = error.message
                 }
                 row.partitions.append(partitionResponse)

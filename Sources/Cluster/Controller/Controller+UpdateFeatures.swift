@@ -91,7 +91,7 @@ extension Controller {
 extension UpdateFeaturesResponse {
     fileprivate init(refused update: UpdateFeaturesRequest.FeatureUpdateKey, because problem: String) {
         self.init()
-        errorCode = ErrorCode.invalidUpdateVersion.rawValue
+        errorCode = .invalidUpdateVersion
         errorMessage =
             "The update failed for all features since the following feature had an error: Invalid update version "
             + "\(update.maxVersionLevel) for feature \(update.feature). \(problem)"

@@ -4,7 +4,7 @@ import KafkaProtocol
 /// A response, or a row of one, that says whether something was done.
 public protocol Outcome {
     init()
-    var errorCode: Int16 { get set }
+    var errorCode: ErrorCode { get set }
     var errorMessage: String? { get set }
 }
 
@@ -14,7 +14,7 @@ extension Outcome {
     ///   - identify: sets the fields that say what the outcome is about.
     public init(_ error: ControllerError?, _ identify: (inout Self) -> Void = { _ in }) {
         self.init()
-        (errorCode, errorMessage) = ((error?.code ?? .none).rawValue, error?.message)
+        (errorCode, errorMessage) = ((error?.code ?? .none), error?.message)
         identify(&self)
     }
 }

@@ -94,7 +94,7 @@ struct ConsumerMachine: ClientMachine {
             guard let result = response.topics.first?.partitions.first else {
                 throw ModelFailure("\(model.describe(place)): no response to ListOffsets")
             }
-            guard try isServed(ErrorCode(rawValue: result.errorCode), place, model) else { return }
+            guard try isServed(result.errorCode, place, model) else { return }
             if !isEarliest { return try model.reached(result.offset, in: place, known: known) }
             guard result.offset == 0 else {
                 throw ModelFailure("\(model.describe(place)): the log starts at \(result.offset)")

@@ -119,7 +119,7 @@ struct GroupMemberMachine: ClientMachine {
         switch request.purpose {
         case .coordinator:
             let response = try FindCoordinatorResponse(from: &cursor, version: version)
-            if response.coordinators.first?.errorCode == 0 { state = .joining }
+            if response.coordinators.first?.errorCode == ErrorCode.none { state = .joining }
         case .join:
             let response = try JoinGroupResponse(from: &cursor, version: version)
             guard isTaken(response.errorCode) else { return }
@@ -147,7 +147,7 @@ struct GroupMemberMachine: ClientMachine {
     }
 
     /// Whether a request had no error. After one, the member joins again.
-    private mutating func isTaken(_ code: Int16) -> Bool {
+    private mutating func isTaken(_ code: ErrorCode) -> Bool {
         switch ErrorCode(rawValue: code) {
         case .none: return true
         case .unknownMemberId:

@@ -55,7 +55,7 @@ struct GrowthMachine: ClientMachine {
         var cursor = ByteCursor(body)
         let row = try IncrementalAlterConfigsResponse(from: &cursor, version: request.version).responses.first
         model.note("\(request.purpose): \(row?.errorMessage ?? "done")")
-        guard row?.errorCode == 0 else { return }
+        guard row?.errorCode == ErrorCode.none else { return }
         switch request.purpose {
         case .grow: model.hasGrown = true
         case .shrink: model.hasShrunk = true

@@ -98,7 +98,7 @@ struct IdempotentProducerMachine: ClientMachine {
     private mutating func identityReceived(_ body: UnsafeRawBufferPointer, _ version: Int16) throws {
         var cursor = ByteCursor(body)
         let response = try InitProducerIdResponse(from: &cursor, version: version)
-        guard response.errorCode == 0 else { return }
+        guard response.errorCode == .none else { return }
         identity = (response.producerId, response.producerEpoch)
         isKnown = false
         nextSequence = 0

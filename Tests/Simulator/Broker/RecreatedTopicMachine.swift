@@ -117,10 +117,10 @@ struct RecreatedTopicMachine: ClientMachine {
         switch request.purpose {
         case .delete:
             let response = try DeleteTopicsResponse(from: &cursor, version: request.version)
-            try deleted(ErrorCode(rawValue: response.responses.first?.errorCode ?? -1), &model)
+            try deleted(response.responses.first?.errorCode ?? .unknownServerError, &model)
         case .create:
             let response = try CreateTopicsResponse(from: &cursor, version: request.version)
-            try created(ErrorCode(rawValue: response.topics.first?.errorCode ?? -1), &model)
+            try created(response.topics.first?.errorCode ?? .unknownServerError, &model)
         case .produce(let number):
             let response = try ProduceResponseView(body, version: request.version)
             guard let result = response.topics.first(where: { _ in true })?.partitions.first(where: { _ in true })

@@ -42,7 +42,7 @@ struct TopicCreator: ClientMachine {
     ) throws {
         var cursor = ByteCursor(body)
         let response = try CreateTopicsResponse(from: &cursor, version: request.version)
-        let error = response.topics.first.map { ErrorCode(rawValue: $0.errorCode) }
+        let error = response.topics.first.map { $0.errorCode }
         switch error {
         case ErrorCode.none?: break
         case .topicAlreadyExists? where isInDoubt: break

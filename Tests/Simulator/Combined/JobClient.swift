@@ -123,7 +123,7 @@ struct JobClient {
         return waiting + details.inFlight + details.retrying
     }
 
-    private func check(_ errorCodes: [Int16]) throws {
+    private func check(_ errorCodes: [ErrorCode]) throws {
         guard let code = errorCodes.first(where: { $0 != 0 }) else { return }
         client.post { $0.client.refreshMetadata() }
         throw NotYet("\(ErrorCode(rawValue: code))")

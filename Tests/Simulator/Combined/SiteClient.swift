@@ -108,8 +108,8 @@ final class SiteClient {
             links.client.send(request, to: .node(broker), completion: done)
         }
         let rows = response.topics.flatMap(\.partitions)
-        guard let row = rows.first, row.errorCode == 0 else {
-            throw NotYet("\(partition) on broker \(broker): \(rows.map { ErrorCode(rawValue: $0.errorCode) })")
+        guard let row = rows.first, row.errorCode == .none else {
+            throw NotYet("\(partition) on broker \(broker): \(rows.map { $0.errorCode })")
         }
         return row.offset
     }

@@ -157,10 +157,10 @@ package final class ImportExamination {
         }
         // Kafka refuses a connection without a login before it looks whether it has tokens at all.
         source.send(request) { [self] result in
-            guard case .success(let response) = result, response.errorCode != 0 else { return keep(result) }
+            guard case .success(let response) = result, response.errorCode != .none else { return keep(result) }
             let key = facts.source.settings["delegation.token.secret.key"]
             let hasNone =
-                ErrorCode(rawValue: response.errorCode) == .delegationTokenAuthDisabled || key?.source == .builtIn
+                response.errorCode == .delegationTokenAuthDisabled || key?.source == .builtIn
             if hasNone { next() } else { keep(.failure(ClientError(response.errorCode, doing: "listing the tokens"))) }
         }
     }

@@ -25,7 +25,7 @@ extension ClusterSession {
                 }
                 guard !topics.isEmpty else {
                     let code = cluster.topicErrors[pattern] ?? .unknownTopicOrPartition
-                    return fail(ClientError(code.rawValue, doing: "finding topic \(pattern)"))
+                    return fail(ClientError(code, doing: "finding topic \(pattern)"))
                 }
                 for topic in topics {
                     let existing = topic.partitions.map(\.index)

@@ -26,11 +26,11 @@ extension ClusterAdmin {
         request.includeFencedBrokers = true
         client.send(
             request, adapt: { (request, version) in if version < 2 { request.includeFencedBrokers = false } },
-            refusal: { ErrorCode(rawValue: $0.errorCode) }
+            refusal: { $0.errorCode }
         ) { result in
             completion(
                 result.flatMap { response -> Result<[RegisteredBroker], ClientError> in
-                    guard response.errorCode == 0 else {
+                    guard response.errorCode == .none else {
                         return .failure(
                             ClientError(response.errorCode, response.errorMessage, doing: "describing the brokers"))
                     }

@@ -78,10 +78,10 @@ public struct ClusterAdmin {
     /// Requests the time on the controller's clock, at some moment between request and response; nil from brokers that do
     /// not report it (before Kafka 3.3).
     public func controllerTime(completion: @escaping (Result<ControllerTime?, ClientError>) -> Void) {
-        client.send(DescribeQuorumRequest.ofMetadata, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
+        client.send(DescribeQuorumRequest.ofMetadata, refusal: { $0.errorCode }) { result in
             completion(
                 result.map { response in
-                    guard let row = response.topics.first?.partitions.first, row.errorCode == 0 else { return nil }
+                    guard let row = response.topics.first?.partitions.first, row.errorCode == .none else { return nil }
                     // The leader is caught up with itself when it responds.
                     let leader = row.currentVoters.first { $0.replicaId == row.leaderId }
                     guard let leader, leader.lastCaughtUpTimestamp > 0 else { return nil }
@@ -98,12 +98,12 @@ public struct ClusterAdmin {
     ) {
         client.send(
             DescribeQuorumRequest.ofMetadata, to: .node(broker), timeout: timeout,
-            refusal: { ErrorCode(rawValue: $0.errorCode) }
+            refusal: { $0.errorCode }
         ) {
             result in
             completion(
                 result.flatMap { response -> Result<Int64, ClientError> in
-                    guard let row = response.topics.first?.partitions.first, row.errorCode == 0, row.highWatermark > 0
+                    guard let row = response.topics.first?.partitions.first, row.errorCode == .none, row.highWatermark > 0
                     else { return .failure(.leftOut("the metadata log")) }
                     return .success(row.highWatermark - 1)
                 })
@@ -127,10 +127,10 @@ public struct ClusterAdmin {
         var request = ApiVersionsRequest()
         request.clientSoftwareName = "martlet"
         request.clientSoftwareVersion = "1"
-        client.send(request, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
+        client.send(request, refusal: { $0.errorCode }) { result in
             completion(
                 result.flatMap { response -> Result<[ClusterFeature], ClientError> in
-                    guard response.errorCode == 0 else {
+                    guard response.errorCode == .none else {
                         return .failure(ClientError(response.errorCode, doing: "requesting features"))
                     }
                     return .success(ClusterFeature.all(in: response))
@@ -147,11 +147,11 @@ public struct ClusterAdmin {
     ) {
         var request = DescribeLogDirsRequest()
         request.topics = nil
-        client.send(request, to: .node(broker), timeout: timeout, refusal: { ErrorCode(rawValue: $0.errorCode) }) {
+        client.send(request, to: .node(broker), timeout: timeout, refusal: { $0.errorCode }) {
             result in
             completion(
                 result.flatMap { response -> Result<[DescribedLogDirectory], ClientError> in
-                    guard response.errorCode == 0 else {
+                    guard response.errorCode == .none else {
                         let what = "describing the log directories of broker \(broker)"
                         return .failure(ClientError(response.errorCode, doing: what))
                     }
@@ -191,7 +191,7 @@ extension ClusterFeature {
 extension DescribedLogDirectory {
     fileprivate init(_ result: DescribeLogDirsResponse.DescribeLogDirsResult) {
         path = result.logDir
-        error = result.errorCode == 0 ? nil : ErrorCode(rawValue: result.errorCode)
+        error = result.errorCode == .none ? nil : result.errorCode
         let partitions = result.topics.flatMap(\.partitions)
         partitionCount = partitions.count
         arrivingCount = partitions.count { $0.isFutureKey }

@@ -6,7 +6,7 @@ import KafkaProtocol
 /// One group in the response of the API that describes its kind.
 protocol DescribedGroupRow {
     var groupId: String { get }
-    var errorCode: Int16 { get }
+    var errorCode: ErrorCode { get }
     var errorMessage: String? { get }
     var groupState: String { get }
     func description(coordinator: Int32) -> GroupDescription
@@ -28,7 +28,7 @@ extension GroupAdmin {
             var request = Request()
             request[keyPath: ids] = [name]
             client.sendToCoordinator(
-                of: .group(name), request, refusal: { ErrorCode(rawValue: rows($0).first?.errorCode ?? 0) }
+                of: .group(name), request, refusal: { rows($0).first?.errorCode ?? .none }
             ) { result in
                 switch result.map({ rows($0).first }) {
                 case .failure(let error):
@@ -36,10 +36,10 @@ extension GroupAdmin {
                     let isUnserved = error.code == .unsupportedVersion && Request.apiKey != .describeGroups
                     if isUnserved { next() } else { completion(.failure(error)) }
                 case .success(nil): completion(.failure(.leftOut(name)))
-                case .success(let row?) where row.errorCode == 0 && row.groupState != "Dead":
+                case .success(let row?) where row.errorCode == .none && row.groupState != "Dead":
                     completion(.success(row.description(coordinator: client.knownCoordinator(of: .group(name)) ?? -1)))
                 case .success(let row?)
-                where [.none, .groupIdNotFound, .unsupportedVersion].contains(ErrorCode(rawValue: row.errorCode)):
+                where [.none, .groupIdNotFound, .unsupportedVersion].contains(row.errorCode):
                     next()
                 case .success(let row?):
                     completion(
@@ -52,7 +52,7 @@ extension GroupAdmin {
                 ask(\ShareGroupDescribeRequest.groupIds, \.groups) {
                     ask(\StreamsGroupDescribeRequest.groupIds, \.groups) {
                         completion(
-                            .failure(ClientError(ErrorCode.groupIdNotFound.rawValue, doing: "describing group \(name)"))
+                            .failure(ClientError(.groupIdNotFound, doing: "describing group \(name)"))
                         )
                     }
                 }

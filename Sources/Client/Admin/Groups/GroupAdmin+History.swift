@@ -68,14 +68,14 @@ extension GroupAdmin {
         request.groups = [name]
         request.includeHistory = true
         client.sendToCoordinator(
-            of: .group(name), request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) },
+            of: .group(name), request, refusal: { $0.groups.first?.errorCode ?? .none },
             completion: { result in
                 completion(
                     result.flatMap { response in
                         guard let row = response.groups.first else { return .failure(.leftOut(name)) }
                         // A group whose partitions the broker assigns, or that is gone, is none that can be described.
-                        let isOther = row.errorCode == ErrorCode.groupIdNotFound.rawValue
-                        guard row.errorCode == 0 || isOther else {
+                        let isOther = row.errorCode == .groupIdNotFound
+                        guard row.errorCode == .none || isOther else {
                             return .failure(ClientError(row.errorCode, doing: "explaining group \(name)"))
                         }
                         return .success(GroupHistory(row))

@@ -64,12 +64,12 @@ extension GroupAdmin {
     ) {
         let request = DescribeShareGroupOffsetsRequest([group], includesDetails: true)
         client.sendToCoordinator(
-            of: .group(group), request, refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) }
+            of: .group(group), request, refusal: { $0.groups.first?.errorCode ?? .none }
         ) { result in
             completion(
                 result.flatMap { response in
                     guard let row = response.groups.first else { return .failure(.leftOut(group)) }
-                    return row.errorCode == 0
+                    return row.errorCode == .none
                         ? .success(row.progress)
                         : .failure(
                             ClientError(
@@ -105,7 +105,7 @@ extension GroupAdmin {
         }
         let what = "setting offsets of share group \(group)"
         let received = orFail(completion) { (response: AlterShareGroupOffsetsResponse) in
-            guard response.errorCode == 0 else {
+            guard response.errorCode == .none else {
                 return completion(.failure(ClientError(response.errorCode, response.errorMessage, doing: what)))
             }
             let codes = response.responses.flatMap { topic in
@@ -120,7 +120,7 @@ extension GroupAdmin {
                     }))
         }
         client.sendToCoordinator(
-            of: .group(group), request, refusal: { ErrorCode(rawValue: $0.errorCode) }, completion: received)
+            of: .group(group), request, refusal: { $0.errorCode }, completion: received)
     }
 }
 
@@ -140,7 +140,7 @@ extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGro
     var progress: [TopicPartition: ShareProgress] {
         var found: [TopicPartition: ShareProgress] = [:]
         for topic in topics {
-            for row in topic.partitions where row.errorCode == 0 && row.startOffset >= 0 {
+            for row in topic.partitions where row.errorCode == .none && row.startOffset >= 0 {
                 let details = row.details.map {
                     ShareProgress.Details(
                         locks: $0.holders.map {

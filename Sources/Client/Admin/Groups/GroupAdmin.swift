@@ -38,17 +38,17 @@ public struct GroupAdmin {
 
     private func list(at node: Int32, waits: Bool, completion: @escaping AdminCompletion<[ListedGroup]>) {
         let received = orFail(completion) { [weak client] (response: ListGroupsResponse) in
-            if !waits, let client, response.errorCode == ErrorCode.coordinatorLoadInProgress.rawValue {
+            if !waits, let client, response.errorCode == .coordinatorLoadInProgress {
                 return client.admin.groups.list(at: node, waits: true, completion: completion)
             }
-            guard response.errorCode == 0 else {
+            guard response.errorCode == .none else {
                 return completion(
                     .failure(ClientError(response.errorCode, doing: "listing the groups of broker \(node)")))
             }
             completion(.success(response.groups.map { ListedGroup($0, coordinator: node) }))
         }
         if waits {
-            client.send(ListGroupsRequest(), to: .node(node), refusal: { ErrorCode(rawValue: $0.errorCode) }) {
+            client.send(ListGroupsRequest(), to: .node(node), refusal: { $0.errorCode }) {
                 received($0)
             }
         } else {
@@ -61,12 +61,12 @@ public struct GroupAdmin {
         var request = DeleteGroupsRequest()
         request.groupsNames = [name]
         client.sendToCoordinator(
-            of: .group(name), request, refusal: { ErrorCode(rawValue: $0.results.first?.errorCode ?? 0) }
+            of: .group(name), request, refusal: { $0.results.first?.errorCode ?? .none }
         ) { result in
             completion(
                 result.flatMap { response in
                     guard let row = response.results.first else { return .failure(.leftOut(name)) }
-                    guard row.errorCode == 0 else {
+                    guard row.errorCode == .none else {
                         return .failure(ClientError(row.errorCode, doing: "deleting group \(name)"))
                     }
                     return .success(())
@@ -107,10 +107,10 @@ public struct GroupAdmin {
             }
             return row
         }
-        client.sendToCoordinator(of: .group(group), request, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
+        client.sendToCoordinator(of: .group(group), request, refusal: { $0.errorCode }) { result in
             completion(
                 result.flatMap { response in
-                    guard response.errorCode == 0 else {
+                    guard response.errorCode == .none else {
                         return .failure(
                             ClientError(response.errorCode, doing: "deleting offsets of group \(group)"))
                     }
@@ -119,7 +119,7 @@ public struct GroupAdmin {
                         for row in topic.partitions {
                             let partition = TopicPartition(topic: topic.name, partition: row.partitionIndex)
                             outcomes[partition] =
-                                row.errorCode == 0
+                                row.errorCode == .none
                                 ? .success(())
                                 : .failure(ClientError(row.errorCode, doing: "deleting the offset of \(partition)"))
                         }

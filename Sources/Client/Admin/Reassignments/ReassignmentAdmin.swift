@@ -48,11 +48,11 @@ public struct ReassignmentAdmin {
         }
         let what = "moving partitions"
         client.send(
-            request, to: .controller, refusal: { ErrorCode(rawValue: $0.errorCode).retriedByAdministration }
+            request, to: .controller, refusal: { $0.errorCode.retriedByAdministration }
         ) { result in
             completion(
                 result.flatMap { response in
-                    guard response.errorCode == 0 else {
+                    guard response.errorCode == .none else {
                         return .failure(ClientError(response.errorCode, response.errorMessage, doing: what))
                     }
                     let rows = response.responses.flatMap { topic in
@@ -74,11 +74,11 @@ public struct ReassignmentAdmin {
         request.timeoutMs = Int32(clamping: client.configuration.requestTimeout.milliseconds)
         request.topics = nil
         client.send(
-            request, to: destination, refusal: { ErrorCode(rawValue: $0.errorCode).retriedByAdministration }
+            request, to: destination, refusal: { $0.errorCode.retriedByAdministration }
         ) { result in
             completion(
                 result.flatMap { response in
-                    guard response.errorCode == 0 else {
+                    guard response.errorCode == .none else {
                         let what = "listing the partitions that move"
                         return .failure(ClientError(response.errorCode, response.errorMessage, doing: what))
                     }
@@ -112,16 +112,16 @@ public struct ReassignmentAdmin {
         }
         let what = "electing leaders"
         client.send(
-            request, to: .controller, refusal: { ErrorCode(rawValue: $0.errorCode).retriedByAdministration }
+            request, to: .controller, refusal: { $0.errorCode.retriedByAdministration }
         ) { result in
             completion(
                 result.flatMap { response in
-                    guard response.errorCode == 0 else {
+                    guard response.errorCode == .none else {
                         return .failure(ClientError(response.errorCode, doing: what))
                     }
                     let rows = response.replicaElectionResults.flatMap { topic in
                         topic.partitionResult.map { row in
-                            let isLeader = ErrorCode(rawValue: row.errorCode) == .electionNotNeeded
+                            let isLeader = row.errorCode == .electionNotNeeded
                             return (topic.topic, row.partitionId, isLeader ? 0 : row.errorCode, row.errorMessage)
                         }
                     }

@@ -40,10 +40,10 @@ public struct QuotaAdmin {
             component.match = name
             return component
         }
-        client.send(request, refusal: { ErrorCode(rawValue: $0.errorCode).retriedByAdministration }) { result in
+        client.send(request, refusal: { $0.errorCode.retriedByAdministration }) { result in
             completion(
                 result.flatMap { response -> Result<[DescribedQuotas], ClientError> in
-                    guard response.errorCode == 0 else {
+                    guard response.errorCode == .none else {
                         let text = response.errorMessage.flatMap { $0.isEmpty ? nil : $0 }
                         return .failure(ClientError(response.errorCode, text, doing: "describing quotas"))
                     }

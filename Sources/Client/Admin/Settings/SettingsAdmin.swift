@@ -90,7 +90,7 @@ public struct SettingsAdmin {
                     byName.flatMap { rows -> Result<[DescribedSetting], ClientError> in
                         let found = rows[resource.name]?.first { $0.resourceType == resource.type }
                         guard let found else { return .failure(.leftOut("\(resource)")) }
-                        guard found.errorCode == 0 else {
+                        guard found.errorCode == .none else {
                             return .failure(
                                 ClientError(
                                     found.errorCode, found.errorMessage.flatMap { $0.isEmpty ? nil : $0 },

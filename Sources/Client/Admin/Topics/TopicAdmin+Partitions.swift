@@ -29,7 +29,7 @@ extension TopicAdmin {
         (request.topics, request.allowAutoTopicCreation) = ([.init(name: topic)], false)
         func lag(_ response: MetadataResponse) -> ErrorCode {
             guard let row = response.topics.first, row.partitions.count < count else { return .none }
-            return row.errorCode == 0 ? .unknownTopicOrPartition : ErrorCode(rawValue: row.errorCode)
+            return row.errorCode == .none ? .unknownTopicOrPartition : row.errorCode
         }
         let nodes = client.metadata.brokers.keys
         let responses = ResultCollector<Void>(count: nodes.count) { _ in completion() }
@@ -46,7 +46,7 @@ extension TopicAdmin {
         let found = orFail(completion) { (cluster: ClusterMetadata) in
             guard cluster.topics[selection.topic] != nil else {
                 let code = cluster.topicErrors[selection.topic] ?? unknown
-                return completion(.failure(ClientError(code.rawValue, doing: "finding topic \(selection.topic)")))
+                return completion(.failure(ClientError(code, doing: "finding topic \(selection.topic)")))
             }
             if let missing = selection.namedPartitions?.first(where: { cluster.partition($0) == nil }) {
                 return completion(.failure(ClientError(unknown.rawValue, doing: "finding partition \(missing)")))

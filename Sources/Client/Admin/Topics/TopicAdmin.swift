@@ -95,9 +95,9 @@ public struct TopicAdmin {
                         guard let found = response.responses.first(where: { $0.name == name }) else {
                             return .failure(.leftOut(name))
                         }
-                        guard found.errorCode == 0 else {
+                        guard found.errorCode == .none else {
                             // The broker's message is about a partition, although the request named none.
-                            let isUnknown = found.errorCode == ErrorCode.unknownTopicOrPartition.rawValue
+                            let isUnknown = found.errorCode == .unknownTopicOrPartition
                             return .failure(
                                 ClientError(
                                     found.errorCode, isUnknown ? nil : found.errorMessage,
@@ -113,7 +113,7 @@ public struct TopicAdmin {
 }
 
 /// The first error that is worth another attempt of the whole request, when nothing in it succeeded.
-private func retriableError(_ codes: [Int16]) -> ErrorCode {
+private func retriableError(_ codes: [ErrorCode]) -> ErrorCode {
     let errors = codes.map { ErrorCode(rawValue: $0).retriedByAdministration }
     return errors.contains(.none) ? .none : errors.first ?? .none
 }
@@ -142,7 +142,7 @@ extension DeleteTopicsRequest.DeleteTopicState {
 
 extension CreateTopicsResponse.CreatableTopicResult {
     package var result: Result<CreatedTopic, ClientError> {
-        guard errorCode == 0 else {
+        guard errorCode == .none else {
             return .failure(ClientError(errorCode, errorMessage, doing: "creating topic \(name)"))
         }
         return .success(

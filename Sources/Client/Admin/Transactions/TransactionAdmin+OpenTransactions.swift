@@ -115,7 +115,7 @@ extension OpenTransactions {
                 idleSinceMs: $0.currentTxnStartOffset < 0 ? $0.lastTimestamp : nil)
         }
         problems =
-            row.errorCode == 0
+            row.errorCode == .none
             ? [] : [ClientError(row.errorCode, row.errorMessage, doing: "describing the producers of \(partition)")]
     }
 }

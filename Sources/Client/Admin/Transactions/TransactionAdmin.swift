@@ -22,7 +22,7 @@ public struct TransactionAdmin {
     ) {
         client.sendToCoordinator(
             of: .transaction(id), DescribeTransactionsRequest([id]),
-            refusal: { ErrorCode(rawValue: $0.transactionStates.first?.errorCode ?? 0) }
+            refusal: { $0.transactionStates.first?.errorCode ?? .none }
         ) { result in
             completion(
                 result.flatMap { response in
@@ -78,7 +78,7 @@ public struct TransactionAdmin {
         if case .open = filter { request.stateFilters = TransactionDescription.openStates }
         client.attempt(request, to: .node(node), timeout: client.configuration.callTimeout) { [self] result in
             result.onSuccess(else: completion) { response in
-                guard response.errorCode == 0 else {
+                guard response.errorCode == .none else {
                     let what = "listing the transactions of broker \(node)"
                     return completion(.failure(ClientError(response.errorCode, doing: what)))
                 }
@@ -100,7 +100,7 @@ public struct TransactionAdmin {
             result.onSuccess(else: completion) { response in
                 // An id may have expired since it was listed.
                 let rows = response.transactionStates.filter {
-                    $0.errorCode != ErrorCode.transactionalIdNotFound.rawValue
+                    $0.errorCode != .transactionalIdNotFound
                 }
                 if let error = rows.lazy.compactMap(\.error).first { return completion(.failure(error)) }
                 completion(.success(rows.map { TransactionDescription($0, coordinator: node) }))
@@ -119,6 +119,6 @@ extension DescribeTransactionsRequest {
 
 extension DescribeTransactionsResponse.TransactionState {
     fileprivate var error: ClientError? {
-        errorCode == 0 ? nil : ClientError(errorCode, doing: "describing transactional id \(transactionalId)")
+        errorCode == .none ? nil : ClientError(errorCode, doing: "describing transactional id \(transactionalId)")
     }
 }

@@ -67,11 +67,11 @@ extension TransactionAdmin {
     package func survey(topic: String?, partition: Int32?, completion: @escaping AdminCompletion<TransactionSurvey>) {
         let found = orFail(completion) { (cluster: ClusterMetadata) in
             if let (topic, error) = cluster.topicErrors.first {
-                return completion(.failure(ClientError(error.rawValue, doing: "finding topic \(topic)")))
+                return completion(.failure(ClientError(error, doing: "finding topic \(topic)")))
             }
             guard let partition else { return survey(Set(cluster.allPartitions), completion: completion) }
             guard let chosen = cluster.allPartitions.first(where: { $0.partition == partition }) else {
-                let code = ErrorCode.unknownTopicOrPartition.rawValue
+                let code = ErrorCode.unknownTopicOrPartition
                 return completion(.failure(ClientError(code, doing: "finding partition \(partition)")))
             }
             survey([chosen], completion: completion)

@@ -75,7 +75,7 @@ extension Client {
     ) {
         let what = "reading \(partition.topic)"
         guard let leader = metadata.leader(of: partition), let topic = metadata.topics[partition.topic] else {
-            return completion(.failure(ClientError(ErrorCode.leaderNotAvailable.rawValue, doing: what)))
+            return completion(.failure(ClientError(.leaderNotAvailable, doing: what)))
         }
         let wanted = WantedRecords(partition, topicId: topic.id, offset: offset, leaderEpoch: -1)
         fetch([wanted], from: leader.nodeId, FetchParameters(), partitionMaximumBytes: bytes) { result in
@@ -84,7 +84,7 @@ extension Client {
                     // A broker that throttles responds without partitions.
                     let code = fetched[partition]?.header.errorCode ?? .throttlingQuotaExceeded
                     guard code == .none, let partitionResponse = fetched[partition] else {
-                        return .failure(ClientError(code.rawValue, doing: what))
+                        return .failure(ClientError(code, doing: what))
                     }
                     return .success(
                         (partitionResponse.records.map(Array.init) ?? [], partitionResponse.header.highWatermark))
@@ -97,7 +97,7 @@ extension Client {
             return .failure(ClientError(.malformedResponse, "a response to Fetch that cannot be read"))
         }
         guard response.errorCode == .none else {
-            return .failure(ClientError(response.errorCode.rawValue, doing: "fetching"))
+            return .failure(ClientError(response.errorCode, doing: "fetching"))
         }
         let names = Dictionary(topics.map { ($0.topicId, $0.partition.topic) }) { first, _ in first }
         var fetched: Fetched = [:]

@@ -138,7 +138,7 @@ private final class OffsetLookup {
     private func settle(
         _ partition: TopicPartition, _ partitionResponse: ListOffsetsResponse.ListOffsetsPartitionResponse
     ) {
-        guard partitionResponse.errorCode == 0 else {
+        guard partitionResponse.errorCode == .none else {
             return failed(
                 partition, ClientError(partitionResponse.errorCode, doing: "looking up an offset of \(partition)"))
         }

@@ -195,7 +195,7 @@ extension Client {
         var request = MetadataRequest()
         request.allowAutoTopicCreation = false
         request.topics = names.map { $0.map(MetadataRequest.MetadataRequestTopic.init(name:)) }
-        send(request, refusal: { ErrorCode(rawValue: $0.errorCode) }) { [weak self] result in
+        send(request, refusal: { $0.errorCode }) { [weak self] result in
             completion(
                 result.map { response in
                     var picture = ClusterMetadata()
@@ -274,7 +274,7 @@ extension Client {
         metadataState.lastRefresh = loop.now
         if case .failure(let error) = result { metadataState.failure = error }
         switch result {
-        case .success(let response) where response.errorCode == 0 && !response.brokers.isEmpty:
+        case .success(let response) where response.errorCode == .none && !response.brokers.isEmpty:
             metadataState.backoff.reset()
             learn(response)
         case .success, .failure:
@@ -294,7 +294,7 @@ extension Client {
         guard let code = metadata.topicErrors[topic] else { return nil }
         let what = "finding topic \(topic)"
         guard code.isRetriable, let failure = metadataState.failure else {
-            return ClientError(code.rawValue, doing: what)
+            return ClientError(code, doing: what)
         }
         return ClientError(failure.code, "\(what): \(failure)")
     }

@@ -18,7 +18,7 @@ public struct ClusterMetadata: Sendable {
         public var replicas: [Int32]
         public var inSyncReplicas: [Int32]
         public var offlineReplicas: [Int32]
-        public var errorCode: Int16
+        public var errorCode: ErrorCode
     }
 
     public struct Topic: Sendable, Equatable {
@@ -80,8 +80,8 @@ public struct ClusterMetadata: Sendable {
 
     private mutating func update(_ name: String, with topic: MetadataResponse.MetadataResponseTopic) {
         let known = topics[name]
-        guard topic.errorCode == 0 else {
-            let error = ErrorCode(rawValue: topic.errorCode)
+        guard topic.errorCode == .none else {
+            let error = topic.errorCode
             topicErrors[name] = error
             if error == .unknownTopicOrPartition, let known {
                 topics[name] = nil

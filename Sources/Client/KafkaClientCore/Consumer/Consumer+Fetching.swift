@@ -108,12 +108,12 @@ extension Consumer {
             wait(partition)
         case .corruptMessage:
             let offset = positions[partition]?.offset ?? -1
-            fail(partition, ClientError(error.rawValue, doing: "reading \(partition) from offset \(offset)"))
+            fail(partition, ClientError(error, doing: "reading \(partition) from offset \(offset)"))
         case _ where error.isRetriable:
             client.findLeader(of: partition, after: partitionResponse.header)
             wait(partition)
         default:
-            fail(partition, ClientError(error.rawValue, doing: "reading \(partition)"))
+            fail(partition, ClientError(error, doing: "reading \(partition)"))
         }
     }
 

@@ -33,7 +33,7 @@ public struct LostPosition: Equatable, Sendable, CustomStringConvertible {
     package var error: ClientError {
         switch reason {
         case .outOfRange:
-            ClientError(ErrorCode.offsetOutOfRange.rawValue, doing: "reading \(partition) from offset \(offset)")
+            ClientError(.offsetOutOfRange, doing: "reading \(partition) from offset \(offset)")
         case .truncated, .rewritten: ClientError(.logTruncated, description)
         case .topicReplaced: .topicDeleted(partition.topic)
         }

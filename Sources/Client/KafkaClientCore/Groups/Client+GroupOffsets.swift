@@ -54,7 +54,7 @@ extension Client {
                 completion(
                     result.flatMap { response in
                         let what = "requesting the offsets of group \(group)"
-                        if response.wholeError == ErrorCode.groupIdNotFound.rawValue { return .success([:]) }
+                        if response.wholeError == ErrorCode.groupIdNotFound { return .success([:]) }
                         if response.wholeError != 0 { return .failure(ClientError(response.wholeError, doing: what)) }
                         return response.offsets(doing: what)
                     })
@@ -62,7 +62,7 @@ extension Client {
     }
 }
 
-private func outcome(_ code: Int16, _ what: String) -> Result<Void, ClientError> {
+private func outcome(_ code: ErrorCode, _ what: String) -> Result<Void, ClientError> {
     code == 0 ? .success(()) : .failure(ClientError(code, doing: what))
 }
 
@@ -71,24 +71,24 @@ extension OffsetFetchResponse {
 
     /// The top-level error, or else a partition's, such as that for a pending transactional offset.
     fileprivate var firstError: ErrorCode {
-        ErrorCode(rawValue: ([wholeError] + rows.map(\.errorCode)).first { $0 != 0 } ?? 0)
+        ([wholeError] + rows.map(\.errorCode)).first { $0 != .none } ?? .none
     }
 
     fileprivate func offsets(doing what: String) -> Result<[TopicPartition: GroupOffset], ClientError> {
         var found: [TopicPartition: GroupOffset] = [:]
         for row in rows {
-            guard row.errorCode == 0 else { return .failure(ClientError(row.errorCode, doing: what)) }
+            guard row.errorCode == .none else { return .failure(ClientError(row.errorCode, doing: what)) }
             if row.offset.offset >= 0 { found[row.partition] = row.offset }
         }
         return .success(found)
     }
 
-    private typealias Row = (partition: TopicPartition, offset: GroupOffset, errorCode: Int16)
+    private typealias Row = (partition: TopicPartition, offset: GroupOffset, errorCode: ErrorCode)
 
     /// The partitions of the one group, in the form of whatever version.
     private var rows: [Row] {
         func row(
-            _ topic: String, _ partition: Int32, _ offset: Int64, _ epoch: Int32, _ metadata: String?, _ error: Int16
+            _ topic: String, _ partition: Int32, _ offset: Int64, _ epoch: Int32, _ metadata: String?, _ error: ErrorCode
         ) -> Row {
             let offset = GroupOffset(offset: offset, leaderEpoch: epoch, metadata: metadata ?? "")
             return (TopicPartition(topic: topic, partition: partition), offset, error)
@@ -136,7 +136,7 @@ extension OffsetCommitRequest {
 extension OffsetCommitResponse {
     /// An error that a later attempt of the whole may not meet.
     package var firstRetriable: ErrorCode {
-        let errors = topics.flatMap(\.partitions).map { ErrorCode(rawValue: $0.errorCode) }
+        let errors = topics.flatMap(\.partitions).map { $0.errorCode }
         return errors.first { $0.isRetriable && $0 != .unknownTopicOrPartition } ?? .none
     }
 

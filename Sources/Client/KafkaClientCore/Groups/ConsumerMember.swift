@@ -93,7 +93,7 @@ final class ConsumerMember: GroupMember {
             isHeartbeatUnderWay = false
             switch result {
             case .failure(let error): failed(error)
-            case .success(let response) where response.errorCode != 0:
+            case .success(let response) where response.errorCode != .none:
                 failed(
                     ClientError(
                         response.errorCode, response.errorMessage, doing: "reading in group \(configuration.group)"))

@@ -93,7 +93,7 @@ package final class GroupLock {
         request.rebalanceTimeoutMs = request.sessionTimeoutMs
         func handle(_ response: JoinGroupResponse) {
             let action = "locking group \(group)"
-            switch ErrorCode(rawValue: response.errorCode) {
+            switch response.errorCode {
             case .none:
                 completion(.success(MemberIdentity(group: group, id: response.memberId, epoch: response.generationId)))
             case .invalidSessionTimeout where sessionTimeoutsMs.count > 1:
@@ -114,7 +114,7 @@ package final class GroupLock {
             },
             refusal: { response in
                 // While another holds the lock, the request is retried as if the coordinator were busy.
-                let error = ErrorCode(rawValue: response.errorCode)
+                let error = response.errorCode
                 return error == .inconsistentGroupProtocol ? .coordinatorLoadInProgress : error
             },
             completion: { result in
@@ -136,17 +136,17 @@ package final class GroupLock {
         let key = CoordinatorKey.group(member.group)
         let action = "locking group \(member.group)"
         client.sendToCoordinator(
-            of: key, request, versions: 0...3, refusal: { ErrorCode(rawValue: $0.errorCode) },
+            of: key, request, versions: 0...3, refusal: { $0.errorCode },
             completion: { [self] result in
                 switch result {
                 case .failure(let error): completion(.failure(error))
-                case .success(let response) where response.errorCode != 0:
+                case .success(let response) where response.errorCode != .none:
                     completion(.failure(ClientError(response.errorCode, doing: action)))
                 case .success:
                     let coordinator = client.knownCoordinator(of: key)
                     client.committedOffsets(of: member.group) { [self] offsets in
                         guard client.knownCoordinator(of: key) == coordinator else {
-                            return completion(.failure(ClientError(ErrorCode.notCoordinator.rawValue, doing: action)))
+                            return completion(.failure(ClientError(.notCoordinator, doing: action)))
                         }
                         completion(offsets)
                     }
@@ -172,7 +172,7 @@ package final class GroupLock {
             of: key, request, timeout: .seconds(5), purpose: .group,
             completion: { [weak client] result in
                 guard case .success(let response) = result else { return }
-                if ErrorCode(rawValue: response.errorCode).meansOtherCoordinator { client?.forgetCoordinator(of: key) }
+                if response.errorCode.meansOtherCoordinator { client?.forgetCoordinator(of: key) }
             })
     }
 }

@@ -28,10 +28,10 @@ extension Client {
         request.transactionalId = id
         request.transactionTimeoutMs = timeoutMs
         if let current { (request.producerId, request.producerEpoch) = (current.id, current.epoch) }
-        sendToCoordinator(of: .transaction(id), request, refusal: { ErrorCode(rawValue: $0.errorCode) }) { result in
+        sendToCoordinator(of: .transaction(id), request, refusal: { $0.errorCode }) { result in
             completion(
                 result.flatMap { response in
-                    response.errorCode == 0
+                    response.errorCode == .none
                         ? .success(ProducerIdentity(id: response.producerId, epoch: response.producerEpoch))
                         : .failure(ClientError(response.errorCode, doing: "initializing transactional id \(id)"))
                 })
@@ -57,7 +57,7 @@ extension Client {
             switch result.map(\.refusal) {
             case .success(.none): completion(nil)
             case .success(let code):
-                completion(ClientError(code.rawValue, doing: "adding partitions to the transaction"))
+                completion(ClientError(code, doing: "adding partitions to the transaction"))
             case .failure(let error): completion(ClientError(error.code, error.message))
             }
         }
@@ -71,7 +71,7 @@ extension Client {
         var request = AddOffsetsToTxnRequest()
         (request.transactionalId, request.groupId) = (transaction.id, group)
         (request.producerId, request.producerEpoch) = (transaction.identity.id, transaction.identity.epoch)
-        sendToCoordinator(of: .transaction(transaction.id), request, refusal: { ErrorCode(rawValue: $0.errorCode) }) {
+        sendToCoordinator(of: .transaction(transaction.id), request, refusal: { $0.errorCode }) {
             switch $0.map(\.errorCode) {
             case .success(0): completion(nil)
             case .success(let code): completion(ClientError(code, doing: "adding group \(group) to the transaction"))
@@ -120,13 +120,13 @@ extension Client {
         request.committed = outcome == .commit
         let what = "\(outcome == .commit ? "committing" : "aborting") the transaction"
         func identity(_ response: EndTxnResponse) -> Result<ProducerIdentity, ClientError> {
-            response.errorCode == 0
+            response.errorCode == .none
                 ? .success(ProducerIdentity(id: response.producerId, epoch: response.producerEpoch))
                 : .failure(ClientError(response.errorCode, doing: what))
         }
         sendToCoordinator(
             of: .transaction(transaction.id), request, timeout: timeout, versions: transaction.version.endTxnVersions,
-            refusal: { ErrorCode(rawValue: $0.errorCode) },
+            refusal: { $0.errorCode },
             willRetry: { if case .failure(let error) = $0.flatMap(identity) { willRetry(error) } },
             completion: { completion($0.flatMap(identity)) })
     }
@@ -136,7 +136,7 @@ extension AddPartitionsToTxnResponse {
     /// All partitions are added or none; those that are not the cause were "not attempted".
     fileprivate var refusal: ErrorCode {
         let codes = resultsByTopicV3AndBelow.flatMap(\.resultsByPartition)
-            .map { ErrorCode(rawValue: $0.partitionErrorCode) }.filter { $0 != .none }
+            .map { $0.partitionErrorCode }.filter { $0 != .none }
         return codes.first { $0 != .operationNotAttempted } ?? codes.first ?? .none
     }
 }

@@ -65,7 +65,7 @@ extension Producer {
     {
         guard let topic = route(of: name) else {
             guard let error = client.metadata.topicErrors[name], !error.isRetriable else { return nil }
-            return refusal(ClientError(error.rawValue, doing: "finding topic \(name)"))
+            return refusal(ClientError(error, doing: "finding topic \(name)"))
         }
         let count = topic.partitions.count
         let index =
@@ -74,7 +74,7 @@ extension Producer {
                 topic: name, size: record.sizeEstimate, available: topic.available, count: count,
                 using: &client.generator)
         guard (0..<count).contains(Int(index)) else {
-            let error = ErrorCode.unknownTopicOrPartition.rawValue
+            let error = ErrorCode.unknownTopicOrPartition
             return refusal(ClientError(error, "it has \(count)", doing: "topic \(name) has no partition \(index)"))
         }
         let entry = BatchedRecord(

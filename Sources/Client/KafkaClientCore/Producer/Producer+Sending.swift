@@ -214,7 +214,7 @@ extension Producer {
             let details = partitionResponse.recordErrors.compactMap(\.message).first ?? partitionResponse.errorMessage
             failed(
                 batch,
-                ClientError(partitionResponse.errorCode.rawValue, details, doing: "writing to \(batch.partition)"))
+                ClientError(partitionResponse.errorCode, details, doing: "writing to \(batch.partition)"))
         }
     }
 
@@ -289,7 +289,7 @@ extension Producer {
         request.transactionTimeoutMs = Int32(clamping: Interval.seconds(60).milliseconds)
         client.send(
             request, timeout: configuration.deliveryTimeout,
-            refusal: { ErrorCode(rawValue: $0.errorCode) },
+            refusal: { $0.errorCode },
             willRetry: { [weak self] result in self?.identityDelayed(result) },
             completion: { [weak self] result in self?.identityReceived(result) })
     }
@@ -309,7 +309,7 @@ extension Producer {
         guard !isClosed else { return }
         isIdentityRequested = false
         switch result {
-        case .success(let response) where response.errorCode == 0:
+        case .success(let response) where response.errorCode == .none:
             identity = ProducerIdentity(id: response.producerId, epoch: response.producerEpoch)
         case .success(let response):
             rejectWaiting(response.refusal)
@@ -334,7 +334,7 @@ extension Producer {
 
 extension InitProducerIdResponse {
     fileprivate var refusal: ClientError {
-        let hasNoIds = errorCode == ErrorCode.coordinatorNotAvailable.rawValue
+        let hasNoIds = errorCode == .coordinatorNotAvailable
         let reason = hasNoIds ? "the broker cannot reserve ids in the cluster's metadata now" : nil
         return ClientError(errorCode, reason, doing: "getting a producer id")
     }

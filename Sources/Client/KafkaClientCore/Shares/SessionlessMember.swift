@@ -40,7 +40,7 @@ package struct SessionlessMember {
     ) {
         func failAll(with error: ClientError) { completion(types.mapValues { _ in error }) }
         guard let partition = client.partition(key) else {
-            return failAll(with: ClientError(ErrorCode.unknownTopicId.rawValue, doing: "acknowledging records"))
+            return failAll(with: ClientError(.unknownTopicId, doing: "acknowledging records"))
         }
         var acknowledgements = Acknowledgements()
         for (offset, type) in types { acknowledgements.add(type, offset...offset, in: key) }
@@ -81,7 +81,7 @@ package struct SessionlessMember {
         client.attempt(request, to: destination, timeout: client.configuration.requestTimeout) { result in
             switch result {
             case .failure(let error): completion(error)
-            case .success(let response) where response.errorCode != 0:
+            case .success(let response) where response.errorCode != .none:
                 completion(ClientError(acknowledging: (response.errorCode, nil)))
             case .success(let response):
                 let outcomes = response.errors

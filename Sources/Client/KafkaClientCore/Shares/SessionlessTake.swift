@@ -139,7 +139,7 @@ package final class SessionlessTake {
         _ response: ShareFetchResponse, from leader: Leader, then: @escaping (Result<Int32, ClientError>) -> Void
     ) {
         client.shareFetchesThrottledUntil[leader.node] = client.loop.now + .milliseconds(Int64(response.throttleTimeMs))
-        guard response.errorCode == 0 else {
+        guard response.errorCode == .none else {
             return then(.failure(ClientError(response.errorCode, doing: "reading in share group \(member.group)")))
         }
         let scratch = CodecScratch()

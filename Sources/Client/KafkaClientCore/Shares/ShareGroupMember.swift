@@ -39,7 +39,7 @@ final class ShareGroupMember {
         client.callCoordinator(of: .group(group), request, timeout: .seconds(10), purpose: .group) { [group] in
             completion(
                 $0.flatMap {
-                    $0.errorCode == 0
+                    $0.errorCode == .none
                         ? .success($0)
                         : .failure(ClientError($0.errorCode, $0.errorMessage, doing: "reading in share group \(group)"))
                 })

@@ -119,7 +119,7 @@ extension ShareAcknowledgeRequest {
 }
 
 extension ShareAcknowledgeResponse {
-    var errors: [PartitionKey: (code: Int16, message: String?)] {
+    var errors: [PartitionKey: (code: ErrorCode, message: String?)] {
         let rows = responses.flatMap { topic in
             topic.partitions.map {
                 (
@@ -149,7 +149,7 @@ extension ShareFetchResponse.PartitionData {
     func forEachRecord(of partition: TopicPartition, _ scratch: CodecScratch, _ visit: (ConsumedRecord, Int16) -> Bool)
         throws(ClientError) -> UnusedOffsets
     {
-        guard errorCode == 0 else { throw ClientError(errorCode, errorMessage, doing: "reading \(partition)") }
+        guard errorCode == .none else { throw ClientError(errorCode, errorMessage, doing: "reading \(partition)") }
         var open = acquiredRecords.filter { 0 <= $0.firstOffset && $0.lastOffset < .max }.sorted {
             $0.firstOffset < $1.firstOffset
         }[...]
@@ -203,7 +203,7 @@ extension ShareFetchResponse.PartitionData {
 
 extension ClientError {
     /// nil for a success.
-    init?(acknowledging outcome: (code: Int16, message: String?)?) {
+    init?(acknowledging outcome: (code: ErrorCode, message: String?)?) {
         guard outcome?.code != 0 else { return nil }
         let error =
             outcome.map { ClientError($0.code, $0.message, doing: "acknowledging records") }

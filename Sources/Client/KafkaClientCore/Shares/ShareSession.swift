@@ -93,11 +93,11 @@ final class ShareSession {
             let rows = response.rows
             settle(
                 Dictionary(rows.map { ($0, ($1.acknowledgeErrorCode, $1.acknowledgeErrorMessage)) }) { $1 }, consumer)
-            for (key, row) in rows where !consumer.isLeaving || row.errorCode == 0 {
+            for (key, row) in rows where !consumer.isLeaving || row.errorCode == .none {
                 deliver(row, of: key, fetchedAt, consumer)
             }
             finish(
-                pauses: rows.contains { $1.errorCode != 0 } && rows.allSatisfy { $1.acquiredRecords.isEmpty }, consumer)
+                pauses: rows.contains { $1.errorCode != .none } && rows.allSatisfy { $1.acquiredRecords.isEmpty }, consumer)
         }
     }
 
@@ -105,7 +105,7 @@ final class ShareSession {
         _ row: ShareFetchResponse.PartitionData, of key: PartitionKey, _ fetchedAt: MonotonicTime,
         _ consumer: ShareConsumer
     ) {
-        guard let partition = consumer.client.partition(key), row.errorCode != 0 || !row.acquiredRecords.isEmpty else {
+        guard let partition = consumer.client.partition(key), row.errorCode != .none || !row.acquiredRecords.isEmpty else {
             return
         }
         defer { consumer.delegate?.shareConsumer(consumer, finished: partition) }
@@ -122,7 +122,7 @@ final class ShareSession {
             unsent.add(unused, in: key)
         } catch {
             if error.code == .broker(.topicAuthorizationFailed) { return consumer.fail(error) }
-            if ErrorCode(rawValue: row.errorCode).invalidatesMetadata {
+            if row.errorCode.invalidatesMetadata {
                 consumer.client.refreshMetadata()
             } else {
                 consumer.delegate?.shareConsumer(consumer, warned: error)
@@ -159,7 +159,7 @@ final class ShareSession {
         }
     }
 
-    private func settle(_ errors: [PartitionKey: (code: Int16, message: String?)], _ consumer: ShareConsumer) {
+    private func settle(_ errors: [PartitionKey: (code: ErrorCode, message: String?)], _ consumer: ShareConsumer) {
         for key in sent.partitions { ClientError(acknowledging: errors[key]).map(consumer.lost) }
     }
 

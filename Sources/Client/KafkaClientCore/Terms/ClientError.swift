@@ -45,8 +45,8 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
     }
 
     /// An error code that a broker sent, and its own words where it sent some.
-    public init(_ errorCode: Int16, _ text: String? = nil, doing what: String) {
-        let error = ErrorCode(rawValue: errorCode)
+    public init(_ errorCode: ErrorCode, _ text: String? = nil, doing what: String) {
+        let error = errorCode
         code = .broker(error)
         let words = text.map { $0.hasSuffix(".") ? String($0.dropLast()) : $0 } ?? ClientError.words(for: error)
         message = words.map { "\(what): \($0) (\(error))" } ?? "\(what): \(error)"

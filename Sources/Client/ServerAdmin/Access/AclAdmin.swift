@@ -38,8 +38,8 @@ public struct AclAdmin {
         var request = CreateAclsRequest()
         request.creations = rules.map { .init($0) }
         client.change(request, subject: "the ACLs", doing: "adding ACLs") { response in
-            let failed = response.results.first { $0.errorCode != 0 }
-            return ChangeResult(failed?.errorCode ?? 0, failed?.errorMessage)
+            let failed = response.results.first { $0.errorCode != .none }
+            return ChangeResult(failed?.errorCode ?? .none, failed?.errorMessage)
         } completion: {
             completion($0)
         }
@@ -63,8 +63,8 @@ public struct AclAdmin {
         var removed: [AclBinding] = []
         client.change(request, subject: "the ACLs", doing: "removing ACLs") { response in
             removed = zip(rules, response.filterResults).filter { !$1.matchingAcls.isEmpty }.map(\.0)
-            let failed = response.filterResults.first { $0.errorCode != 0 }
-            return ChangeResult(failed?.errorCode ?? 0, failed?.errorMessage)
+            let failed = response.filterResults.first { $0.errorCode != .none }
+            return ChangeResult(failed?.errorCode ?? .none, failed?.errorMessage)
         } completion: {
             completion($0.map { removed })
         }

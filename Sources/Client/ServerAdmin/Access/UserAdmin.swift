@@ -21,7 +21,7 @@ public struct UserAdmin {
         client.send(request) { result in
             completion(
                 result.flatMap { response -> Result<[String: [ScramMechanism]], ClientError> in
-                    guard response.errorCode == 0 else {
+                    guard response.errorCode == .none else {
                         return .failure(
                             ClientError(response.errorCode, response.errorMessage, doing: "listing the users"))
                     }

@@ -71,7 +71,7 @@ final class RedriveStep {
             for (index, letter) in letters.enumerated() {
                 let topic = letter.source.topic
                 if let error = cluster.topicErrors[topic], error == .topicAuthorizationFailed {
-                    letters[index].state = .failed(ClientError(error.rawValue, doing: "finding topic \(topic)"))
+                    letters[index].state = .failed(ClientError(error, doing: "finding topic \(topic)"))
                 } else if !redrive.group.topics.contains(topic) || cluster.topics[topic] == nil {
                     letters[index].state = .gone
                 }

@@ -49,17 +49,17 @@ struct RefusalForecast {
         // Version 6 has only an error for a group that does not exist yet.
         client.sendToCoordinator(
             of: .group(group), request, versions: 3...5,
-            refusal: { ErrorCode(rawValue: $0.groups.first?.errorCode ?? 0) }, completion: described)
+            refusal: { $0.groups.first?.errorCode ?? .none }, completion: described)
     }
 
     func refusal(of record: ProducerRecord) -> ClientError? {
         func setting(_ name: String) -> String { settings[record.topic]?.first { $0.name == name }?.value ?? "" }
         let action = "writing to \(record.topic)"
         if forbiddenTopics.contains(record.topic) {
-            return ClientError(ErrorCode.topicAuthorizationFailed.rawValue, doing: action)
+            return ClientError(.topicAuthorizationFailed, doing: action)
         }
         if record.key == nil, setting("cleanup.policy").contains("compact") {
-            return ClientError(ErrorCode.invalidRecord.rawValue, "a compacted topic needs a key", doing: action)
+            return ClientError(.invalidRecord, "a compacted topic needs a key", doing: action)
         }
         let limit = min(Int(setting("max.message.bytes")) ?? .max, Int(setting("segment.bytes")) ?? .max)
         var options = BatchBuilder.Options()
@@ -69,6 +69,6 @@ struct RefusalForecast {
         // No codec doubles the size of a batch, so most need not be compressed.
         guard batch.size > limit / 2 else { return nil }
         let size = batch.finish().count
-        return size > limit ? ClientError(ErrorCode.messageTooLarge.rawValue, doing: action) : nil
+        return size > limit ? ClientError(.messageTooLarge, doing: action) : nil
     }
 }

@@ -25,9 +25,9 @@ enum CreateTopicsHandler {
                 controller.createTopics(allowed, using: &random, permits: permits)
             } amend: { [access = context.access] response in
                 for (place, row) in response.topics.enumerated()
-                where row.errorCode == 0 && !access.sees(.describeConfigs, .topic(row.name)) {
+                where row.errorCode == .none && !access.sees(.describeConfigs, .topic(row.name)) {
                     response.topics[place] = Row(nil) { ($0.name, $0.topicId) = (row.name, row.topicId) }
-                    response.topics[place].topicConfigErrorCode = ErrorCode.topicAuthorizationFailed.rawValue
+                    response.topics[place].topicConfigErrorCode = .topicAuthorizationFailed
                 }
                 response.topics += refused
             }

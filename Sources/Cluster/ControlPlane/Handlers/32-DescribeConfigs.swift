@@ -33,7 +33,7 @@ enum DescribeConfigsHandler {
                     Row($0, synonyms: body.includeSynonyms, documentation: body.includeDocumentation)
                 }
             } catch {
-                result.errorCode = error.code.rawValue
+                result.errorCode = error.code
                 result.errorMessage = error.message ?? ""
             }
             return result

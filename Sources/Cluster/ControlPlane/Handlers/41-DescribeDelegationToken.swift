@@ -16,7 +16,7 @@ enum DescribeDelegationTokenHandler {
         let body = try context.decode(DescribeDelegationTokenRequest.self, maximumElements: RequestLimits.settings)
         var response = Response()
         if !context.session.identity.login.mayManageTokens {
-            response.errorCode = ErrorCode.delegationTokenRequestNotAllowed.rawValue
+            response.errorCode = .delegationTokenRequestNotAllowed
         } else if let key = context.view.context.configuration.sasl.delegationTokens.secretKey {
             let named = body.owners.map {
                 Set($0.map { Principal(type: Name($0.principalType), name: Name($0.principalName)) })
@@ -25,7 +25,7 @@ enum DescribeDelegationTokenHandler {
                 .filter { named?.isDisjoint(with: $0.principals) != true && isVisible($0, context) }
                 .sorted { $0.id < $1.id }.compactMap { row($0, secretKey: key, version: context.version) }
         } else {
-            response.errorCode = ErrorCode.delegationTokenAuthDisabled.rawValue
+            response.errorCode = .delegationTokenAuthDisabled
         }
         context.respond(response)
     }

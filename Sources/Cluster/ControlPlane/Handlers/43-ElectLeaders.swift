@@ -12,7 +12,7 @@ enum ElectLeadersHandler {
         let body = try context.decode(ElectLeadersRequest.self, maximumElements: context.limits.partitions)
         if let denial = context.denial(.alter, .cluster) {
             var response = ElectLeadersResponse()
-            if context.version >= 1 { response.errorCode = denial.code.rawValue }
+            if context.version >= 1 { response.errorCode = denial.code }
             response.replicaElectionResults = (body.topicPartitions ?? []).map { topic in
                 var row = ElectLeadersResponse.ReplicaElectionResult()
                 row.topic = topic.topic

@@ -52,7 +52,7 @@ enum IncrementalAlterConfigsHandler {
     ) -> [String] {
         let loggers: Int8 = 8
         guard !body.validateOnly,
-            response.responses.contains(where: { $0.resourceType == loggers && $0.errorCode == 0 })
+            response.responses.contains(where: { $0.resourceType == loggers && $0.errorCode == .none })
         else { return [] }
         return body.resources.filter { $0.resourceType == loggers }.flatMap(\.configs).map {
             "set logger \($0.name) to \($0.value ?? "its default")"

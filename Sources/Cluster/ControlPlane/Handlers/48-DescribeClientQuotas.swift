@@ -34,7 +34,7 @@ enum DescribeClientQuotasHandler {
                 return row
             }
         } catch {
-            response.errorCode = error.code.rawValue
+            response.errorCode = error.code
             response.errorMessage = error.message
             response.entries = nil
         }

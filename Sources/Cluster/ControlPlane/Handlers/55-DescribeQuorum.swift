@@ -32,7 +32,7 @@ enum DescribeQuorumHandler {
             }
             return row
         }
-        if context.version >= 2, response.topics.contains(where: { $0.partitions.contains { $0.errorCode == 0 } }) {
+        if context.version >= 2, response.topics.contains(where: { $0.partitions.contains { $0.errorCode == .none } }) {
             response.nodes = [node(context)]
         }
         context.respond(response)
@@ -71,7 +71,7 @@ enum DescribeQuorumHandler {
     private static func unknown(_ index: Int32) -> Row {
         var row = Row()
         row.partitionIndex = index
-        row.errorCode = ErrorCode.unknownTopicOrPartition.rawValue
+        row.errorCode = .unknownTopicOrPartition
         row.errorMessage = "This server does not host this topic-partition."
         return row
     }

@@ -17,7 +17,7 @@ enum ListConfigResourcesHandler {
         var response = ListConfigResourcesResponse()
         let wanted: [Int8] = context.version == 0 ? [16] : body.resourceTypes.isEmpty ? types : body.resourceTypes
         if let denial = context.denial(.describeConfigs, .cluster) {
-            response.errorCode = denial.code.rawValue
+            response.errorCode = denial.code
         } else if wanted.allSatisfy(types.contains) {
             response.configResources = types.filter(wanted.contains).flatMap { type in
                 names(of: type, context).map { name in
@@ -28,7 +28,7 @@ enum ListConfigResourcesHandler {
                 }
             }
         } else {
-            response.errorCode = ErrorCode.unsupportedVersion.rawValue
+            response.errorCode = .unsupportedVersion
         }
         context.respond(response)
     }

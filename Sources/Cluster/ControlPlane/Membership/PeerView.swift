@@ -37,7 +37,7 @@ struct PeerView {
         let headerVersion = ApiKey.describeQuorum.responseHeaderVersion(PeerView.version)
         guard (try? ResponseHeader(from: &cursor, headerVersion: headerVersion)) != nil,
             let response = try? DescribeQuorumResponse(from: &cursor, version: PeerView.version),
-            let row = response.topics.first?.partitions.first, row.errorCode == 0
+            let row = response.topics.first?.partitions.first, row.errorCode == .none
         else { return nil }
         endOffset = row.highWatermark
         unfenced = (row.currentVoters + row.observers).map { NodeID($0.replicaId) }

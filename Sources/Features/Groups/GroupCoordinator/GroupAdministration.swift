@@ -56,7 +56,7 @@ struct GroupAdministration {
         row.groupId = name.text
         row.groupState = "Dead"
         if client.version >= 6 {
-            row.errorCode = ErrorCode.groupIdNotFound.rawValue
+            row.errorCode = .groupIdNotFound
             row.errorMessage =
                 store.groups[name] == nil ? "Group \(name) not found." : "Group \(name) is not a classic group."
         }
@@ -68,7 +68,7 @@ struct GroupAdministration {
         var row = ConsumerGroupDescribeResponse.DescribedGroup()
         row.groupId = name.text
         guard let group = store.modernIfAny(name), group.kind == .consumer else {
-            row.errorCode = ErrorCode.groupIdNotFound.rawValue
+            row.errorCode = .groupIdNotFound
             row.errorMessage = store.absence(of: name, as: .consumer).message
             return row
         }

@@ -35,19 +35,19 @@ extension GroupOperation {
         case .heartbeat(let request, _):
             GroupOperation.nameError(request.groupId).map { error in
                 var response = HeartbeatResponse()
-                response.errorCode = error.rawValue
+                response.errorCode = error
                 return GroupRefusal(.heartbeat(response))
             }
         case .leaveGroup(let request, _):
             GroupOperation.nameError(request.groupId).map { error in
                 var response = LeaveGroupResponse()
-                response.errorCode = error.rawValue
+                response.errorCode = error
                 return GroupRefusal(.leaveGroup(response))
             }
         case .deleteOffsets(let request):
             GroupOperation.nameError(request.groupId).map { error in
                 var response = OffsetDeleteResponse()
-                response.errorCode = error.rawValue
+                response.errorCode = error
                 return GroupRefusal(.deleteOffsets(response))
             }
         case .consumerGroupHeartbeat(let request, let client):
@@ -68,7 +68,7 @@ extension GroupOperation {
             (rules.kinds.contains(.consumer) ? GroupOperation.nameError(group) : .unsupportedVersion).map { error in
                 var row = ConsumerGroupDescribeResponse.DescribedGroup()
                 row.groupId = group
-                row.errorCode = error.rawValue
+                row.errorCode = error
                 return GroupRefusal(.describeConsumerGroup(row))
             }
         // Offsets may belong to a group with an empty name, which can be described and deleted, too.

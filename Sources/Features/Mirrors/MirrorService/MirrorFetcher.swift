@@ -245,7 +245,7 @@ final class MirrorFetcher {
         guard header.errorCode == .none else {
             client.findLeader(of: partition.source, after: header)
             return checkpoints.failed(
-                partition, "\(ClientError(header.errorCode.rawValue, doing: "fetching \(partition.source)"))")
+                partition, "\(ClientError(header.errorCode, doing: "fetching \(partition.source)"))")
         }
         var records = UnsafeMutableRawBufferPointer(
             mutating: row.records ?? UnsafeRawBufferPointer(start: nil, count: 0))

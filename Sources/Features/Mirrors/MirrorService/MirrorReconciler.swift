@@ -304,7 +304,7 @@ final class MirrorReconciler {
         supervisor.call(broker, command, within: .seconds(10)) { [self, requests] response in
             guard !hasEnded else { return then() }
             round.status.remarks += response.mirrors.flatMap(\.remarks)
-            if response.errorCode != 0 { round.offsetsFailure = round.offsetsFailure ?? response.errorMessage }
+            if response.errorCode != .none { round.offsetsFailure = round.offsetsFailure ?? response.errorMessage }
             guard MirrorAction(rawValue: command.action) == .storeSomeOffsets else { return then() }
             // Without a status the broker may not have seen these groups, and would drop their ledgers at the round's end.
             guard !response.mirrors.isEmpty else { return then() }

@@ -64,7 +64,7 @@ final class OffsetCommitter {
         (fetch.groupId, fetch.topics) = (group, nil)
         coordinators.call(group, .fetchOffsets(fetch, requiresStable: false)) { [self] outcome in
             guard case .success(.fetchOffsets(let row)) = outcome else { return then(.coordinatorNotAvailable) }
-            guard row.errorCode == 0 else { return then(ErrorCode(rawValue: row.errorCode)) }
+            guard row.errorCode == .none else { return then(row.errorCode) }
             var present: [TopicPartition: Int64] = [:]
             for topic in row.topics {
                 for each in topic.partitions {
@@ -106,8 +106,8 @@ final class OffsetCommitter {
         let client = GroupClient(version: 9, clientID: "martlet-mirror-\(mirror)", host: "")
         coordinators.call(group, .commitOffsets(request, client)) { [self] outcome in
             guard case .success(.commitOffsets(let response)) = outcome else { return then(.coordinatorNotAvailable) }
-            if let error = response.topics.flatMap(\.partitions).first(where: { $0.errorCode != 0 }) {
-                return then(ErrorCode(rawValue: error.errorCode))
+            if let error = response.topics.flatMap(\.partitions).first(where: { $0.errorCode != .none }) {
+                return then(error.errorCode)
             }
             for offset in offsets {
                 ledgers[mirror, default: OffsetLedgers()][group].committed(

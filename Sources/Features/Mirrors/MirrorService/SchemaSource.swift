@@ -50,7 +50,7 @@ final class SchemasTopicSource: SchemaSource {
             switch result.map({ ($0.topics[name], $0.topicErrors[name] ?? .unknownTopicOrPartition) }) {
             case .failure(let error): then(outcome(of: error))
             case .success((nil, .unknownTopicOrPartition)): then(.absent(remark: nil))
-            case .success((nil, let code)): then(outcome(of: ClientError(code.rawValue, doing: "reading \(name)")))
+            case .success((nil, let code)): then(outcome(of: ClientError(code, doing: "reading \(name)")))
             case .success((let topic?, _)): read(topic.id, then)
             }
         }

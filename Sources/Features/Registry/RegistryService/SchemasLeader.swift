@@ -121,7 +121,7 @@ final class RemoteSchemasLeader: SchemasLeader {
         let partition = TopicPartition(topic: SchemasTerm.topic, partition: 0)
         reading.send(place.request(for: partition, in: term.epoch, asReplica: .none), deadline: deadline) { result in
             let row = try? result.get().topics.first?.partitions.first
-            then(row.map { ErrorCode(rawValue: $0.errorCode) } ?? .networkException, row?.offset ?? -1)
+            then(row.map { $0.errorCode } ?? .networkException, row?.offset ?? -1)
         }
     }
 

@@ -114,10 +114,10 @@ extension ShareManager {
 extension ShareStateResult {
     init(_ error: ErrorCode, _ state: SharePartitionValue? = nil) {
         self.init()
-        (errorCode, payload) = (error.rawValue, state?.payload ?? [])
+        (errorCode, payload) = (error, state?.payload ?? [])
     }
 
-    var error: ErrorCode { ErrorCode(rawValue: errorCode) }
+    var error: ErrorCode { errorCode }
     var state: SharePartitionValue? { SharePartitionValue(stored: payload) }
 }
 

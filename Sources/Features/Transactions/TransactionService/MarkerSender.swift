@@ -151,7 +151,7 @@ extension WriteTxnMarkersResponse.WritableTxnMarkerResult {
     fileprivate var errors: [TopicPartition: ErrorCode] {
         let rows = topics.flatMap { topic in
             topic.partitions.map {
-                (TopicPartition(topic: topic.name, partition: $0.partitionIndex), ErrorCode(rawValue: $0.errorCode))
+                (TopicPartition(topic: topic.name, partition: $0.partitionIndex), $0.errorCode)
             }
         }
         return Dictionary(rows) { first, _ in first }

@@ -46,11 +46,11 @@ package protocol ChangeResponse: ThrottledResponse {
     mutating func notStored(because reason: String)
 }
 
-private let storageError = ErrorCode.kafkaStorageError.rawValue
+private let storageError = ErrorCode.kafkaStorageError
 
 extension Array where Element: Outcome {
     fileprivate mutating func failWhatWasToBeDone(_ reason: String) {
-        for index in indices where self[index].errorCode == 0 {
+        for index in indices where self[index].errorCode == .none {
             self[index].errorCode = storageError
             self[index].errorMessage = reason
         }
@@ -67,7 +67,7 @@ extension DeleteAclsResponse: ChangeResponse {
 
 extension CreateTopicsResponse: ChangeResponse {
     package mutating func notStored(because reason: String) {
-        for index in topics.indices where topics[index].errorCode == 0 {
+        for index in topics.indices where topics[index].errorCode == .none {
             var row = CreatableTopicResult()
             row.name = topics[index].name
             row.errorCode = storageError

@@ -110,7 +110,7 @@ enum ListOffsetsHandler {
     private static func failed(_ partition: ListOffsetsRequest.ListOffsetsPartition, _ error: ErrorCode) -> Row {
         var row = Row()
         row.partitionIndex = partition.partitionIndex
-        row.errorCode = error.rawValue
+        row.errorCode = error
         return row
     }
 

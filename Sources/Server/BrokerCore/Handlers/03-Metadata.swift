@@ -69,7 +69,7 @@ enum MetadataHandler {
         _ topics: [MetadataRequest.MetadataRequestTopic], _ version: Int16
     ) -> MetadataResponse {
         var response = MetadataResponse()
-        if version >= 13 { response.errorCode = ErrorCode.invalidRequest.rawValue }
+        if version >= 13 { response.errorCode = .invalidRequest }
         response.topics = topics.map { topic in
             var row = failed(.invalidRequest, name: topic.name ?? "")
             row.topicId = topic.topicId
@@ -126,7 +126,7 @@ enum MetadataHandler {
 
     private static func failed(_ error: ErrorCode, name: String?) -> MetadataResponse.MetadataResponseTopic {
         var row = MetadataResponse.MetadataResponseTopic()
-        row.errorCode = error.rawValue
+        row.errorCode = error
         row.name = name
         row.isInternal = error != .topicAuthorizationFailed && name.map(TopicName.isInternal) ?? false
         return row
@@ -162,6 +162,6 @@ extension MetadataResponse.MetadataResponsePartition {
         let offline = offlineReplicas
         replicaNodes.removeAll(where: offline.contains)
         isrNodes.removeAll(where: offline.contains)
-        if errorCode == 0, !offline.isEmpty { errorCode = ErrorCode.replicaNotAvailable.rawValue }
+        if errorCode == .none, !offline.isEmpty { errorCode = .replicaNotAvailable }
     }
 }

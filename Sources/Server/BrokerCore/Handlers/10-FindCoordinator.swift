@@ -28,7 +28,7 @@ enum FindCoordinatorHandler {
                 return response
             }
             response.errorCode = row.errorCode
-            response.errorMessage = row.errorCode == 0 ? "NONE" : row.errorMessage
+            response.errorMessage = row.errorCode == .none ? "NONE" : row.errorMessage
             response.nodeId = row.nodeId
             response.host = row.host
             response.port = row.port
@@ -71,7 +71,7 @@ enum FindCoordinatorHandler {
     ) -> FindCoordinatorResponse.Coordinator {
         var row = FindCoordinatorResponse.Coordinator()
         row.key = key
-        row.errorCode = error.rawValue
+        row.errorCode = error
         row.errorMessage = message
         row.nodeId = -1
         row.port = -1

@@ -8,7 +8,7 @@ enum SaslHandshakeHandler {
         let body = try context.decode(SaslHandshakeRequest.self)
         if context.authenticator()?.handshake(body.mechanism, context.reply, context.session) == true { return }
         var response = SaslHandshakeResponse()
-        response.errorCode = ErrorCode.illegalSaslState.rawValue
+        response.errorCode = .illegalSaslState
         context.respond(response)
     }
 }

@@ -11,7 +11,7 @@ enum ApiVersionsHandler {
         if context.version >= 3,
             !isValidSoftware(body.clientSoftwareName) || !isValidSoftware(body.clientSoftwareVersion)
         {
-            response.errorCode = ErrorCode.invalidRequest.rawValue
+            response.errorCode = .invalidRequest
             context.respond(response)
             return
         }
@@ -26,7 +26,7 @@ enum ApiVersionsHandler {
     /// and names the versions that are served.
     static func refuse(_ head: RequestHead, _ session: ClientSession, _ dispatch: DispatchTable) {
         var response = ApiVersionsResponse()
-        response.errorCode = ErrorCode.unsupportedVersion.rawValue
+        response.errorCode = .unsupportedVersion
         response.apiKeys = table(dispatch, withOwnApis: false).filter { $0.apiKey == ApiKey.apiVersions.rawValue }
         session.respond(Reply(key: .apiVersions, version: 0, correlationID: head.correlationID), response)
     }

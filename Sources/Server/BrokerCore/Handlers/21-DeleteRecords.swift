@@ -64,7 +64,7 @@ enum DeleteRecordsHandler {
         var row = Row()
         row.partitionIndex = index
         row.lowWatermark = -1
-        row.errorCode = error.rawValue
+        row.errorCode = error
         return row
     }
 }

@@ -56,7 +56,7 @@ enum OffsetForLeaderEpochHandler {
     private static func failed(_ index: Int32, _ error: ErrorCode) -> Row {
         var row = Row()
         row.partition = index
-        row.errorCode = error.rawValue
+        row.errorCode = error
         return row
     }
 }

@@ -66,7 +66,7 @@ enum AlterReplicaLogDirsHandler {
     private static func row(_ index: Int32, _ error: ErrorCode) -> Row {
         var row = Row()
         row.partitionIndex = index
-        row.errorCode = error.rawValue
+        row.errorCode = error
         return row
     }
 }

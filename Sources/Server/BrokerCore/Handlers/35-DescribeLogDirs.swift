@@ -21,7 +21,7 @@ enum DescribeLogDirsHandler {
             DescribeLogDirsRequest.self, maximumElements: context.limits.partitions)
         if let denial = context.denial(.describe, .cluster) {
             var response = DescribeLogDirsResponse()
-            response.errorCode = denial.code.rawValue
+            response.errorCode = denial.code
             return context.respond(response)
         }
         try context.limits.check(body.topics ?? []) { ($0.topic, $0.partitions.count) }
@@ -51,7 +51,7 @@ enum DescribeLogDirsHandler {
             let directory = DirectoryIndex(index)
             var result = Result(partitions.lazy.joined().filter { $0.directory == directory })
             result.logDir = host.environment.directories[index].path
-            if host.isFailed(directory) { result.errorCode = ErrorCode.kafkaStorageError.rawValue }
+            if host.isFailed(directory) { result.errorCode = ErrorCode.kafkaStorageError }
             if let space = spaces[index] { (result.totalBytes, result.usableBytes) = space }
             result.isCordoned = host.isCordoned(directory)
             return result

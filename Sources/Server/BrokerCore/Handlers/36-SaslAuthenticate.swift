@@ -7,7 +7,7 @@ enum SaslAuthenticateHandler {
         let body = try context.decode(SaslAuthenticateRequest.self)
         if context.authenticator()?.authenticate(body.authBytes, context.reply, context.session) == true { return }
         var response = SaslAuthenticateResponse()
-        response.errorCode = ErrorCode.illegalSaslState.rawValue
+        response.errorCode = .illegalSaslState
         response.errorMessage = "SaslAuthenticate request received after successful authentication"
         context.respond(response)
     }

@@ -16,11 +16,11 @@ enum DescribeClusterHandler {
         switch body.endpointType {
         case brokers: break
         case controllers:
-            response.errorCode = ErrorCode.mismatchedEndpointType.rawValue
+            response.errorCode = .mismatchedEndpointType
             response.errorMessage = "this endpoint belongs to a broker, not to a controller"
             return context.respond(response)
         default:
-            response.errorCode = ErrorCode.unsupportedEndpointType.rawValue
+            response.errorCode = .unsupportedEndpointType
             response.errorMessage = "there is no endpoint type \(body.endpointType)"
             return context.respond(response)
         }

@@ -69,7 +69,7 @@ enum DescribeProducersHandler {
     private static func failed(_ index: Int32, _ error: ErrorCode, _ message: String? = nil) -> Row {
         var row = Row()
         row.partitionIndex = index
-        row.errorCode = error.rawValue
+        row.errorCode = error
         row.errorMessage = message
         return row
     }

@@ -117,7 +117,7 @@ enum DescribeTopicPartitionsHandler {
 
     private static func failed(_ name: String, _ error: ErrorCode) -> Topic {
         var topic = Topic()
-        (topic.name, topic.errorCode) = (name, error.rawValue)
+        (topic.name, topic.errorCode) = (name, error)
         return topic
     }
 }

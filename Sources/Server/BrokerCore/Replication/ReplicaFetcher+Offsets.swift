@@ -28,8 +28,8 @@ extension ReplicaFetcher {
                 return
             }
             let row = response?.topics.first?.partitions.first
-            if let row, row.errorCode == 0, row.offset >= 0 { return then(row.offset) }
-            let error = row.map { "\(ErrorCode(rawValue: $0.errorCode))" } ?? "no response"
+            if let row, row.errorCode == .none, row.offset >= 0 { return then(row.offset) }
+            let error = row.map { "\($0.errorCode)" } ?? "no response"
             carryOut(plan.failed(replica.key, at: now), replica, because: error)
             scheduleStep()
         }

@@ -105,7 +105,7 @@ final class SaslAuthenticator: RequestServer {
             state = .exchanging(SaslServer(mechanism, nonce: .secureRandom(count: 24)), isBare: reply.version == 0)
             session.respond(reply, response)
         } else {
-            response.errorCode = ErrorCode.unsupportedSaslMechanism.rawValue
+            response.errorCode = .unsupportedSaslMechanism
             refuse("the mechanism is not enabled", session) { session.respond(reply, response) }
         }
         return true
@@ -170,7 +170,7 @@ final class SaslAuthenticator: RequestServer {
 
     private func refuse(_ reason: String, telling text: String, _ reply: Reply?, _ session: ClientSession) {
         var response = SaslAuthenticateResponse()
-        (response.errorCode, response.errorMessage) = (ErrorCode.saslAuthenticationFailed.rawValue, text)
+        (response.errorCode, response.errorMessage) = (ErrorCode.saslAuthenticationFailed, text)
         refuse(reason, session) { if let reply { session.respond(reply, response) } }
     }
 

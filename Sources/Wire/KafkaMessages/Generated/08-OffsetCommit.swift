@@ -11,13 +11,30 @@ public struct OffsetCommitRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 2...10
     public static let flexibleVersions: Int16 = 8
 
-    public var groupId = ""
+    public var groupId: String = ""
     public var generationIdOrMemberEpoch: Int32 = -1
-    public var memberId = ""
-    public var groupInstanceId: String?
+    public var memberId: String = ""
+    public var groupInstanceId: String? = nil
     public var retentionTimeMs: Int64 = -1
     public var topics: [OffsetCommitRequestTopic] = []
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        generationIdOrMemberEpoch: Int32 = -1,
+        memberId: String = "",
+        groupInstanceId: String? = nil,
+        retentionTimeMs: Int64 = -1,
+        topics: [OffsetCommitRequestTopic] = [],
+    ) {
+        self.groupId = groupId
+        self.generationIdOrMemberEpoch = generationIdOrMemberEpoch
+        self.memberId = memberId
+        self.groupInstanceId = groupInstanceId
+        self.retentionTimeMs = retentionTimeMs
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -46,10 +63,21 @@ public struct OffsetCommitRequest: KafkaRequest {
     }
 
     public struct OffsetCommitRequestTopic: KafkaStructure {
-        public var name = ""
-        public var topicId = UUID.zero
+        public var name: String = ""
+        public var topicId: UUID = .zero
         public var partitions: [OffsetCommitRequestPartition] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            topicId: UUID = .zero,
+            partitions: [OffsetCommitRequestPartition] = [],
+        ) {
+            self.name = name
+            self.topicId = topicId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 8
@@ -75,7 +103,20 @@ public struct OffsetCommitRequest: KafkaRequest {
         public var committedOffset: Int64 = 0
         public var committedLeaderEpoch: Int32 = -1
         public var committedMetadata: String? = ""
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            committedOffset: Int64 = 0,
+            committedLeaderEpoch: Int32 = -1,
+            committedMetadata: String? = "",
+        ) {
+            self.partitionIndex = partitionIndex
+            self.committedOffset = committedOffset
+            self.committedLeaderEpoch = committedLeaderEpoch
+            self.committedMetadata = committedMetadata
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 8
@@ -106,7 +147,16 @@ public struct OffsetCommitResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var topics: [OffsetCommitResponseTopic] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        topics: [OffsetCommitResponseTopic] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -129,10 +179,21 @@ public struct OffsetCommitResponse: ThrottledResponse {
     }
 
     public struct OffsetCommitResponseTopic: KafkaStructure {
-        public var name = ""
-        public var topicId = UUID.zero
+        public var name: String = ""
+        public var topicId: UUID = .zero
         public var partitions: [OffsetCommitResponsePartition] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            topicId: UUID = .zero,
+            partitions: [OffsetCommitResponsePartition] = [],
+        ) {
+            self.name = name
+            self.topicId = topicId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 8
@@ -159,27 +220,36 @@ public struct OffsetCommitResponse: ThrottledResponse {
 
     public struct OffsetCommitResponsePartition: KafkaStructure {
         public var partitionIndex: Int32 = 0
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            errorCode: ErrorCode = .none,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.errorCode = errorCode
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 8
             partitionIndex = try cursor.int32()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             if compact { try cursor.skipTaggedFields() }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 8
             writer.write(partitionIndex)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
         package static func minimumSize(version: Int16) -> Int { version >= 8 ? 7 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

@@ -11,11 +11,24 @@ public struct OffsetFetchRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 1...10
     public static let flexibleVersions: Int16 = 6
 
-    public var groupId = ""
+    public var groupId: String = ""
     public var topics: [OffsetFetchRequestTopic]? = []
     public var groups: [OffsetFetchRequestGroup] = []
-    public var requireStable = false
+    public var requireStable: Bool = false
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        topics: [OffsetFetchRequestTopic]? = [],
+        groups: [OffsetFetchRequestGroup] = [],
+        requireStable: Bool = false,
+    ) {
+        self.groupId = groupId
+        self.topics = topics
+        self.groups = groups
+        self.requireStable = requireStable
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -44,9 +57,18 @@ public struct OffsetFetchRequest: KafkaRequest {
     }
 
     public struct OffsetFetchRequestTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitionIndexes: [Int32] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitionIndexes: [Int32] = [],
+        ) {
+            self.name = name
+            self.partitionIndexes = partitionIndexes
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
@@ -66,11 +88,24 @@ public struct OffsetFetchRequest: KafkaRequest {
     }
 
     public struct OffsetFetchRequestGroup: KafkaStructure {
-        public var groupId = ""
-        public var memberId: String?
+        public var groupId: String = ""
+        public var memberId: String? = nil
         public var memberEpoch: Int32 = -1
         public var topics: [OffsetFetchRequestTopics]? = []
+
         public init() {}
+
+        public init(
+            groupId: String = "",
+            memberId: String? = nil,
+            memberEpoch: Int32 = -1,
+            topics: [OffsetFetchRequestTopics]? = [],
+        ) {
+            self.groupId = groupId
+            self.memberId = memberId
+            self.memberEpoch = memberEpoch
+            self.topics = topics
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             groupId = try cursor.string(compact: true)
@@ -96,10 +131,21 @@ public struct OffsetFetchRequest: KafkaRequest {
     }
 
     public struct OffsetFetchRequestTopics: KafkaStructure {
-        public var name = ""
-        public var topicId = UUID.zero
+        public var name: String = ""
+        public var topicId: UUID = .zero
         public var partitionIndexes: [Int32] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            topicId: UUID = .zero,
+            partitionIndexes: [Int32] = [],
+        ) {
+            self.name = name
+            self.topicId = topicId
+            self.partitionIndexes = partitionIndexes
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             if version <= 9 { name = try cursor.string(compact: true) }
@@ -126,16 +172,29 @@ public struct OffsetFetchResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var topics: [OffsetFetchResponseTopic] = []
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var groups: [OffsetFetchResponseGroup] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        topics: [OffsetFetchResponseTopic] = [],
+        errorCode: ErrorCode = .none,
+        groups: [OffsetFetchResponseGroup] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.topics = topics
+        self.errorCode = errorCode
+        self.groups = groups
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 6
         if version >= 3 { throttleTimeMs = try cursor.int32() }
         if version <= 7 { topics = try cursor.array(compact: compact, version: version) }
-        if (2...7).contains(version) { errorCode = try cursor.int16() }
+        if (2...7).contains(version) { errorCode = ErrorCode(rawValue: try cursor.int16()) }
         if version >= 8 { groups = try cursor.array(compact: compact, version: version) }
         if compact { try cursor.skipTaggedFields() }
     }
@@ -147,7 +206,7 @@ public struct OffsetFetchResponse: ThrottledResponse {
         if version <= 7 {
             try writer.writeArray(topics, compact: compact, version: version)
         } else if !topics.isEmpty { throw .unsupportedField }
-        if (2...7).contains(version) { writer.write(errorCode) }
+        if (2...7).contains(version) { writer.write(errorCode.rawValue) }
         if version >= 8 {
             try writer.writeArray(groups, compact: compact, version: version)
         } else if !groups.isEmpty { throw .unsupportedField }
@@ -156,14 +215,23 @@ public struct OffsetFetchResponse: ThrottledResponse {
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
         if version <= 7 { for row in topics { row.forEachError(in: version, body) } }
-        if (2...7).contains(version) { body(ErrorCode(rawValue: errorCode)) }
+        if (2...7).contains(version) { body(errorCode) }
         if version >= 8 { for row in groups { row.forEachError(in: version, body) } }
     }
 
     public struct OffsetFetchResponseTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [OffsetFetchResponsePartition] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [OffsetFetchResponsePartition] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
@@ -191,8 +259,23 @@ public struct OffsetFetchResponse: ThrottledResponse {
         public var committedOffset: Int64 = 0
         public var committedLeaderEpoch: Int32 = -1
         public var metadata: String? = ""
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            committedOffset: Int64 = 0,
+            committedLeaderEpoch: Int32 = -1,
+            metadata: String? = "",
+            errorCode: ErrorCode = .none,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.committedOffset = committedOffset
+            self.committedLeaderEpoch = committedLeaderEpoch
+            self.metadata = metadata
+            self.errorCode = errorCode
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
@@ -200,7 +283,7 @@ public struct OffsetFetchResponse: ThrottledResponse {
             committedOffset = try cursor.int64()
             if version >= 5 { committedLeaderEpoch = try cursor.int32() }
             metadata = try cursor.nullableString(compact: compact)
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             if compact { try cursor.skipTaggedFields() }
         }
 
@@ -210,34 +293,45 @@ public struct OffsetFetchResponse: ThrottledResponse {
             writer.write(committedOffset)
             if version >= 5 { writer.write(committedLeaderEpoch) }
             try writer.write(metadata, compact: compact)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
         package static func minimumSize(version: Int16) -> Int { version >= 5 ? 20 : 16 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct OffsetFetchResponseGroup: KafkaStructure {
-        public var groupId = ""
+        public var groupId: String = ""
         public var topics: [OffsetFetchResponseTopics] = []
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
+
         public init() {}
+
+        public init(
+            groupId: String = "",
+            topics: [OffsetFetchResponseTopics] = [],
+            errorCode: ErrorCode = .none,
+        ) {
+            self.groupId = groupId
+            self.topics = topics
+            self.errorCode = errorCode
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             groupId = try cursor.string(compact: true)
             topics = try cursor.array(compact: true, version: version)
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             try cursor.skipTaggedFields()
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(groupId, compact: true)
             try writer.writeArray(topics, compact: true, version: version)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             writer.writeUnsignedVarint(0)
         }
 
@@ -245,15 +339,26 @@ public struct OffsetFetchResponse: ThrottledResponse {
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in topics { row.forEachError(in: version, body) }
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct OffsetFetchResponseTopics: KafkaStructure {
-        public var name = ""
-        public var topicId = UUID.zero
+        public var name: String = ""
+        public var topicId: UUID = .zero
         public var partitions: [OffsetFetchResponsePartitions] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            topicId: UUID = .zero,
+            partitions: [OffsetFetchResponsePartitions] = [],
+        ) {
+            self.name = name
+            self.topicId = topicId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             if version <= 9 { name = try cursor.string(compact: true) }
@@ -281,15 +386,30 @@ public struct OffsetFetchResponse: ThrottledResponse {
         public var committedOffset: Int64 = 0
         public var committedLeaderEpoch: Int32 = -1
         public var metadata: String? = ""
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            committedOffset: Int64 = 0,
+            committedLeaderEpoch: Int32 = -1,
+            metadata: String? = "",
+            errorCode: ErrorCode = .none,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.committedOffset = committedOffset
+            self.committedLeaderEpoch = committedLeaderEpoch
+            self.metadata = metadata
+            self.errorCode = errorCode
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
             committedOffset = try cursor.int64()
             committedLeaderEpoch = try cursor.int32()
             metadata = try cursor.nullableString(compact: true)
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             try cursor.skipTaggedFields()
         }
 
@@ -298,14 +418,14 @@ public struct OffsetFetchResponse: ThrottledResponse {
             writer.write(committedOffset)
             writer.write(committedLeaderEpoch)
             try writer.write(metadata, compact: true)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             writer.writeUnsignedVarint(0)
         }
 
         package static func minimumSize(version: Int16) -> Int { 20 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

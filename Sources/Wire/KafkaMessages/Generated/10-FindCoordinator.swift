@@ -11,10 +11,21 @@ public struct FindCoordinatorRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...6
     public static let flexibleVersions: Int16 = 3
 
-    public var key = ""
+    public var key: String = ""
     public var keyType: Int8 = 0
     public var coordinatorKeys: [String] = []
+
     public init() {}
+
+    public init(
+        key: String = "",
+        keyType: Int8 = 0,
+        coordinatorKeys: [String] = [],
+    ) {
+        self.key = key
+        self.keyType = keyType
+        self.coordinatorKeys = coordinatorKeys
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -43,19 +54,38 @@ public struct FindCoordinatorResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 3
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var errorMessage: String? = ""
     public var nodeId: Int32 = 0
-    public var host = ""
+    public var host: String = ""
     public var port: Int32 = 0
     public var coordinators: [Coordinator] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = "",
+        nodeId: Int32 = 0,
+        host: String = "",
+        port: Int32 = 0,
+        coordinators: [Coordinator] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.nodeId = nodeId
+        self.host = host
+        self.port = port
+        self.coordinators = coordinators
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 3
         if version >= 1 { throttleTimeMs = try cursor.int32() }
-        if version <= 3 { errorCode = try cursor.int16() }
+        if version <= 3 { errorCode = ErrorCode(rawValue: try cursor.int16()) }
         if (1...3).contains(version) { errorMessage = try cursor.nullableString(compact: compact) }
         if version <= 3 {
             nodeId = try cursor.int32()
@@ -70,7 +100,7 @@ public struct FindCoordinatorResponse: ThrottledResponse {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 3
         if version >= 1 { writer.write(throttleTimeMs) }
-        if version <= 3 { writer.write(errorCode) } else if errorCode != 0 { throw .unsupportedField }
+        if version <= 3 { writer.write(errorCode.rawValue) } else if errorCode != .none { throw .unsupportedField }
         if (1...3).contains(version) { try writer.write(errorMessage, compact: compact) }
         if version <= 3 {
             writer.write(nodeId)
@@ -84,25 +114,42 @@ public struct FindCoordinatorResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        if version <= 3 { body(ErrorCode(rawValue: errorCode)) }
+        if version <= 3 { body(errorCode) }
         if version >= 4 { for row in coordinators { row.forEachError(in: version, body) } }
     }
 
     public struct Coordinator: KafkaStructure {
-        public var key = ""
+        public var key: String = ""
         public var nodeId: Int32 = 0
-        public var host = ""
+        public var host: String = ""
         public var port: Int32 = 0
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
+
         public init() {}
+
+        public init(
+            key: String = "",
+            nodeId: Int32 = 0,
+            host: String = "",
+            port: Int32 = 0,
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = "",
+        ) {
+            self.key = key
+            self.nodeId = nodeId
+            self.host = host
+            self.port = port
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             key = try cursor.string(compact: true)
             nodeId = try cursor.int32()
             host = try cursor.string(compact: true)
             port = try cursor.int32()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             try cursor.skipTaggedFields()
         }
@@ -112,7 +159,7 @@ public struct FindCoordinatorResponse: ThrottledResponse {
             writer.write(nodeId)
             try writer.write(host, compact: true)
             writer.write(port)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             writer.writeUnsignedVarint(0)
         }
@@ -120,7 +167,7 @@ public struct FindCoordinatorResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 14 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

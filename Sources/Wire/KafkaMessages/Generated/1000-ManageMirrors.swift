@@ -12,11 +12,26 @@ public struct ManageMirrorsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var action: Int8 = 0
-    public var name = ""
+    public var name: String = ""
     public var topics: [String] = []
     public var settings: [MirrorSettingChange] = []
     public var offsets: [SourceOffset] = []
+
     public init() {}
+
+    public init(
+        action: Int8 = 0,
+        name: String = "",
+        topics: [String] = [],
+        settings: [MirrorSettingChange] = [],
+        offsets: [SourceOffset] = [],
+    ) {
+        self.action = action
+        self.name = name
+        self.topics = topics
+        self.settings = settings
+        self.offsets = offsets
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -39,9 +54,18 @@ public struct ManageMirrorsRequest: KafkaRequest {
     }
 
     public struct MirrorSettingChange: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var valueBytes: [UInt8]? = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            valueBytes: [UInt8]? = [],
+        ) {
+            self.name = name
+            self.valueBytes = valueBytes
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -59,12 +83,27 @@ public struct ManageMirrorsRequest: KafkaRequest {
     }
 
     public struct SourceOffset: KafkaStructure {
-        public var group = ""
-        public var topic = ""
+        public var group: String = ""
+        public var topic: String = ""
         public var partition: Int32 = 0
         public var offset: Int64 = 0
-        public var metadata = ""
+        public var metadata: String = ""
+
         public init() {}
+
+        public init(
+            group: String = "",
+            topic: String = "",
+            partition: Int32 = 0,
+            offset: Int64 = 0,
+            metadata: String = "",
+        ) {
+            self.group = group
+            self.topic = topic
+            self.partition = partition
+            self.offset = offset
+            self.metadata = metadata
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             group = try cursor.string(compact: true)
@@ -93,14 +132,25 @@ public struct ManageMirrorsResponse: KafkaResponse {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = 0
 
-    public var errorCode: Int16 = 0
-    public var errorMessage: String?
+    public var errorCode: ErrorCode = .none
+    public var errorMessage: String? = nil
     public var mirrors: [MirrorStatus] = []
+
     public init() {}
+
+    public init(
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = nil,
+        mirrors: [MirrorStatus] = [],
+    ) {
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.mirrors = mirrors
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: true)
         mirrors = try cursor.array(compact: true, version: version)
         try cursor.skipTaggedFields()
@@ -108,26 +158,47 @@ public struct ManageMirrorsResponse: KafkaResponse {
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: true)
         try writer.writeArray(mirrors, compact: true, version: version)
         writer.writeUnsignedVarint(0)
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 
     public struct MirrorStatus: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var settings: [MirrorSetting] = []
         public var roundAgeMs: Int64 = -1
-        public var problem: String?
+        public var problem: String? = nil
         public var remarks: [String] = []
         public var groups: Int32 = 0
         public var schemas: Int32 = 0
         public var topics: [MirroredTopicStatus] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            settings: [MirrorSetting] = [],
+            roundAgeMs: Int64 = -1,
+            problem: String? = nil,
+            remarks: [String] = [],
+            groups: Int32 = 0,
+            schemas: Int32 = 0,
+            topics: [MirroredTopicStatus] = [],
+        ) {
+            self.name = name
+            self.settings = settings
+            self.roundAgeMs = roundAgeMs
+            self.problem = problem
+            self.remarks = remarks
+            self.groups = groups
+            self.schemas = schemas
+            self.topics = topics
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -157,9 +228,18 @@ public struct ManageMirrorsResponse: KafkaResponse {
     }
 
     public struct MirrorSetting: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var valueBytes: [UInt8] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            valueBytes: [UInt8] = [],
+        ) {
+            self.name = name
+            self.valueBytes = valueBytes
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -177,10 +257,21 @@ public struct ManageMirrorsResponse: KafkaResponse {
     }
 
     public struct MirroredTopicStatus: KafkaStructure {
-        public var name = ""
-        public var sourceName = ""
+        public var name: String = ""
+        public var sourceName: String = ""
         public var partitions: [MirroredPartitionStatus] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            sourceName: String = "",
+            partitions: [MirroredPartitionStatus] = [],
+        ) {
+            self.name = name
+            self.sourceName = sourceName
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -202,7 +293,7 @@ public struct ManageMirrorsResponse: KafkaResponse {
     public struct MirroredPartitionStatus: KafkaStructure {
         public var index: Int32 = 0
         public var state: Int8 = 0
-        public var problem: String?
+        public var problem: String? = nil
         public var startOffset: Int64 = -1
         public var committedOffset: Int64 = -1
         public var verifiedOffset: Int64 = -1
@@ -213,7 +304,38 @@ public struct ManageMirrorsResponse: KafkaResponse {
         public var copiedBytes: Int64 = 0
         public var gaps: [MirrorGap] = []
         public var transactions: [UnfinishedTransaction] = []
+
         public init() {}
+
+        public init(
+            index: Int32 = 0,
+            state: Int8 = 0,
+            problem: String? = nil,
+            startOffset: Int64 = -1,
+            committedOffset: Int64 = -1,
+            verifiedOffset: Int64 = -1,
+            sourceEndOffset: Int64 = -1,
+            behindMs: Int64 = -1,
+            answerAgeMs: Int64 = -1,
+            quietMs: Int64 = -1,
+            copiedBytes: Int64 = 0,
+            gaps: [MirrorGap] = [],
+            transactions: [UnfinishedTransaction] = [],
+        ) {
+            self.index = index
+            self.state = state
+            self.problem = problem
+            self.startOffset = startOffset
+            self.committedOffset = committedOffset
+            self.verifiedOffset = verifiedOffset
+            self.sourceEndOffset = sourceEndOffset
+            self.behindMs = behindMs
+            self.answerAgeMs = answerAgeMs
+            self.quietMs = quietMs
+            self.copiedBytes = copiedBytes
+            self.gaps = gaps
+            self.transactions = transactions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             index = try cursor.int32()
@@ -255,7 +377,16 @@ public struct ManageMirrorsResponse: KafkaResponse {
     public struct MirrorGap: KafkaStructure {
         public var start: Int64 = 0
         public var end: Int64 = 0
+
         public init() {}
+
+        public init(
+            start: Int64 = 0,
+            end: Int64 = 0,
+        ) {
+            self.start = start
+            self.end = end
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             self.start = try cursor.int64()
@@ -276,7 +407,18 @@ public struct ManageMirrorsResponse: KafkaResponse {
         public var producerId: Int64 = 0
         public var producerEpoch: Int16 = 0
         public var firstOffset: Int64 = 0
+
         public init() {}
+
+        public init(
+            producerId: Int64 = 0,
+            producerEpoch: Int16 = 0,
+            firstOffset: Int64 = 0,
+        ) {
+            self.producerId = producerId
+            self.producerEpoch = producerEpoch
+            self.firstOffset = firstOffset
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             producerId = try cursor.int64()

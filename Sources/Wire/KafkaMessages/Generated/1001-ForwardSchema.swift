@@ -12,7 +12,14 @@ public struct ForwardSchemaRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var requestData: [UInt8] = []
+
     public init() {}
+
+    public init(
+        requestData: [UInt8] = [],
+    ) {
+        self.requestData = requestData
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -32,25 +39,34 @@ public struct ForwardSchemaResponse: KafkaResponse {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = 0
 
-    public var responseData: [UInt8]?
-    public var errorCode: Int16 = 0
+    public var responseData: [UInt8]? = nil
+    public var errorCode: ErrorCode = .none
+
     public init() {}
+
+    public init(
+        responseData: [UInt8]? = nil,
+        errorCode: ErrorCode = .none,
+    ) {
+        self.responseData = responseData
+        self.errorCode = errorCode
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         responseData = try cursor.nullableBytes(compact: true)
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         try cursor.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         try writer.write(responseData, compact: true)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         writer.writeUnsignedVarint(0)
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 }

@@ -12,10 +12,23 @@ public struct DescribeUsageRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var topics: [String]? = []
-    public var includePartitions = false
-    public var includeClients = false
-    public var includeBroker = false
+    public var includePartitions: Bool = false
+    public var includeClients: Bool = false
+    public var includeBroker: Bool = false
+
     public init() {}
+
+    public init(
+        topics: [String]? = [],
+        includePartitions: Bool = false,
+        includeClients: Bool = false,
+        includeBroker: Bool = false,
+    ) {
+        self.topics = topics
+        self.includePartitions = includePartitions
+        self.includeClients = includeClients
+        self.includeBroker = includeBroker
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -46,7 +59,22 @@ public struct DescribeUsageResponse: ThrottledResponse {
     public var clients: [ConnectedClient] = []
     public var history: [RateSample] = []
     public var disks: [DiskUsage] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        topics: [TopicUsage] = [],
+        clients: [ConnectedClient] = [],
+        history: [RateSample] = [],
+        disks: [DiskUsage] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.topics = topics
+        self.clients = clients
+        self.history = history
+        self.disks = disks
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -75,7 +103,18 @@ public struct DescribeUsageResponse: ThrottledResponse {
         public var recordsIn: Double = 0
         public var bytesIn: Double = 0
         public var bytesOut: Double = 0
+
         public init() {}
+
+        public init(
+            recordsIn: Double = 0,
+            bytesIn: Double = 0,
+            bytesOut: Double = 0,
+        ) {
+            self.recordsIn = recordsIn
+            self.bytesIn = bytesIn
+            self.bytesOut = bytesOut
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             recordsIn = try cursor.float64()
@@ -95,9 +134,9 @@ public struct DescribeUsageResponse: ThrottledResponse {
     }
 
     public struct TopicUsage: KafkaStructure {
-        public var name = ""
-        public var topicId = UUID.zero
-        public var isInternal = false
+        public var name: String = ""
+        public var topicId: UUID = .zero
+        public var isInternal: Bool = false
         public var partitionCount: Int32 = 0
         public var replicationFactor: Int32 = 0
         public var underReplicated: Int32 = 0
@@ -107,9 +146,42 @@ public struct DescribeUsageResponse: ThrottledResponse {
         public var leaderCount: Int32 = 0
         public var leaderBytes: Int64 = 0
         public var leaderRecords: Int64 = 0
-        public var rates = Rates()
+        public var rates: Rates = Rates()
         public var partitions: [PartitionUsage] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            topicId: UUID = .zero,
+            isInternal: Bool = false,
+            partitionCount: Int32 = 0,
+            replicationFactor: Int32 = 0,
+            underReplicated: Int32 = 0,
+            offline: Int32 = 0,
+            replicaCount: Int32 = 0,
+            replicaBytes: Int64 = 0,
+            leaderCount: Int32 = 0,
+            leaderBytes: Int64 = 0,
+            leaderRecords: Int64 = 0,
+            rates: Rates = Rates(),
+            partitions: [PartitionUsage] = [],
+        ) {
+            self.name = name
+            self.topicId = topicId
+            self.isInternal = isInternal
+            self.partitionCount = partitionCount
+            self.replicationFactor = replicationFactor
+            self.underReplicated = underReplicated
+            self.offline = offline
+            self.replicaCount = replicaCount
+            self.replicaBytes = replicaBytes
+            self.leaderCount = leaderCount
+            self.leaderBytes = leaderBytes
+            self.leaderRecords = leaderRecords
+            self.rates = rates
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -155,7 +227,20 @@ public struct DescribeUsageResponse: ThrottledResponse {
         public var size: Int64 = 0
         public var startOffset: Int64 = 0
         public var endOffset: Int64 = 0
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            size: Int64 = 0,
+            startOffset: Int64 = 0,
+            endOffset: Int64 = 0,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.size = size
+            self.startOffset = startOffset
+            self.endOffset = endOffset
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
@@ -177,20 +262,51 @@ public struct DescribeUsageResponse: ThrottledResponse {
     }
 
     public struct ConnectedClient: KafkaStructure {
-        public var clientId = ""
-        public var software: String?
-        public var principal = ""
-        public var host = ""
+        public var clientId: String = ""
+        public var software: String? = nil
+        public var principal: String = ""
+        public var host: String = ""
         public var port: UInt16 = 0
-        public var listener = ""
+        public var listener: String = ""
         public var connectedMs: Int64 = 0
         public var requests: Int64 = 0
         public var bytesIn: Int64 = 0
         public var bytesOut: Int64 = 0
-        public var rates = Rates()
+        public var rates: Rates = Rates()
         public var writes: [String] = []
         public var reads: [String] = []
+
         public init() {}
+
+        public init(
+            clientId: String = "",
+            software: String? = nil,
+            principal: String = "",
+            host: String = "",
+            port: UInt16 = 0,
+            listener: String = "",
+            connectedMs: Int64 = 0,
+            requests: Int64 = 0,
+            bytesIn: Int64 = 0,
+            bytesOut: Int64 = 0,
+            rates: Rates = Rates(),
+            writes: [String] = [],
+            reads: [String] = [],
+        ) {
+            self.clientId = clientId
+            self.software = software
+            self.principal = principal
+            self.host = host
+            self.port = port
+            self.listener = listener
+            self.connectedMs = connectedMs
+            self.requests = requests
+            self.bytesIn = bytesIn
+            self.bytesOut = bytesOut
+            self.rates = rates
+            self.writes = writes
+            self.reads = reads
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             clientId = try cursor.string(compact: true)
@@ -231,8 +347,17 @@ public struct DescribeUsageResponse: ThrottledResponse {
 
     public struct RateSample: KafkaStructure {
         public var timeMs: Int64 = 0
-        public var rates = Rates()
+        public var rates: Rates = Rates()
+
         public init() {}
+
+        public init(
+            timeMs: Int64 = 0,
+            rates: Rates = Rates(),
+        ) {
+            self.timeMs = timeMs
+            self.rates = rates
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             timeMs = try cursor.int64()
@@ -250,12 +375,27 @@ public struct DescribeUsageResponse: ThrottledResponse {
     }
 
     public struct DiskUsage: KafkaStructure {
-        public var path = ""
-        public var isFailed = false
+        public var path: String = ""
+        public var isFailed: Bool = false
         public var size: Int64 = 0
         public var totalBytes: Int64 = -1
         public var usableBytes: Int64 = -1
+
         public init() {}
+
+        public init(
+            path: String = "",
+            isFailed: Bool = false,
+            size: Int64 = 0,
+            totalBytes: Int64 = -1,
+            usableBytes: Int64 = -1,
+        ) {
+            self.path = path
+            self.isFailed = isFailed
+            self.size = size
+            self.totalBytes = totalBytes
+            self.usableBytes = usableBytes
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             path = try cursor.string(compact: true)

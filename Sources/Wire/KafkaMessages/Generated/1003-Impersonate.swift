@@ -11,8 +11,15 @@ public struct ImpersonateRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = 0
 
-    public var token = ""
+    public var token: String = ""
+
     public init() {}
+
+    public init(
+        token: String = "",
+    ) {
+        self.token = token
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -32,8 +39,15 @@ public struct ImpersonateResponse: KafkaResponse {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = 0
 
-    public var isAccepted = false
+    public var isAccepted: Bool = false
+
     public init() {}
+
+    public init(
+        isAccepted: Bool = false,
+    ) {
+        self.isAccepted = isAccepted
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }

@@ -12,7 +12,14 @@ public struct ShareStateRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var operations: [Operation] = []
+
     public init() {}
+
+    public init(
+        operations: [Operation] = [],
+    ) {
+        self.operations = operations
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -28,11 +35,26 @@ public struct ShareStateRequest: KafkaRequest {
 
     public struct Operation: KafkaStructure {
         public var kind: Int8 = 0
-        public var groupId = ""
-        public var topicId = UUID.zero
+        public var groupId: String = ""
+        public var topicId: UUID = .zero
         public var partition: Int32 = 0
         public var payload: [UInt8] = []
+
         public init() {}
+
+        public init(
+            kind: Int8 = 0,
+            groupId: String = "",
+            topicId: UUID = .zero,
+            partition: Int32 = 0,
+            payload: [UInt8] = [],
+        ) {
+            self.kind = kind
+            self.groupId = groupId
+            self.topicId = topicId
+            self.partition = partition
+            self.payload = payload
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             kind = try cursor.int8()
@@ -62,7 +84,14 @@ public struct ShareStateResponse: KafkaResponse {
     public static let flexibleVersions: Int16 = 0
 
     public var results: [OperationResult] = []
+
     public init() {}
+
+    public init(
+        results: [OperationResult] = [],
+    ) {
+        self.results = results
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -81,17 +110,36 @@ public struct ShareStateResponse: KafkaResponse {
     }
 
     public struct OperationResult: KafkaStructure {
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var payload: [UInt8] = []
         public var logStartOffset: Int64 = 0
         public var highWatermark: Int64 = 0
         public var holders: [Holder] = []
-        public var deadLetterProblem: String?
+        public var deadLetterProblem: String? = nil
         public var divergingOffset: Int64 = -1
+
         public init() {}
 
+        public init(
+            errorCode: ErrorCode = .none,
+            payload: [UInt8] = [],
+            logStartOffset: Int64 = 0,
+            highWatermark: Int64 = 0,
+            holders: [Holder] = [],
+            deadLetterProblem: String? = nil,
+            divergingOffset: Int64 = -1,
+        ) {
+            self.errorCode = errorCode
+            self.payload = payload
+            self.logStartOffset = logStartOffset
+            self.highWatermark = highWatermark
+            self.holders = holders
+            self.deadLetterProblem = deadLetterProblem
+            self.divergingOffset = divergingOffset
+        }
+
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             payload = try cursor.bytes(compact: true)
             logStartOffset = try cursor.int64()
             highWatermark = try cursor.int64()
@@ -107,7 +155,7 @@ public struct ShareStateResponse: KafkaResponse {
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(payload, compact: true)
             writer.write(logStartOffset)
             writer.write(highWatermark)
@@ -125,15 +173,26 @@ public struct ShareStateResponse: KafkaResponse {
         package static func minimumSize(version: Int16) -> Int { 22 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct Holder: KafkaStructure {
-        public var memberId = ""
+        public var memberId: String = ""
         public var firstOffset: Int64 = 0
         public var lastOffset: Int64 = 0
+
         public init() {}
+
+        public init(
+            memberId: String = "",
+            firstOffset: Int64 = 0,
+            lastOffset: Int64 = 0,
+        ) {
+            self.memberId = memberId
+            self.firstOffset = firstOffset
+            self.lastOffset = lastOffset
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             memberId = try cursor.string(compact: true)

@@ -11,15 +11,36 @@ public struct JoinGroupRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...9
     public static let flexibleVersions: Int16 = 6
 
-    public var groupId = ""
+    public var groupId: String = ""
     public var sessionTimeoutMs: Int32 = 0
     public var rebalanceTimeoutMs: Int32 = -1
-    public var memberId = ""
-    public var groupInstanceId: String?
-    public var protocolType = ""
+    public var memberId: String = ""
+    public var groupInstanceId: String? = nil
+    public var protocolType: String = ""
     public var protocols: [JoinGroupRequestProtocol] = []
-    public var reason: String?
+    public var reason: String? = nil
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        sessionTimeoutMs: Int32 = 0,
+        rebalanceTimeoutMs: Int32 = -1,
+        memberId: String = "",
+        groupInstanceId: String? = nil,
+        protocolType: String = "",
+        protocols: [JoinGroupRequestProtocol] = [],
+        reason: String? = nil,
+    ) {
+        self.groupId = groupId
+        self.sessionTimeoutMs = sessionTimeoutMs
+        self.rebalanceTimeoutMs = rebalanceTimeoutMs
+        self.memberId = memberId
+        self.groupInstanceId = groupInstanceId
+        self.protocolType = protocolType
+        self.protocols = protocols
+        self.reason = reason
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -52,9 +73,18 @@ public struct JoinGroupRequest: KafkaRequest {
     }
 
     public struct JoinGroupRequestProtocol: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var metadata: [UInt8] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            metadata: [UInt8] = [],
+        ) {
+            self.name = name
+            self.metadata = metadata
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
@@ -80,21 +110,44 @@ public struct JoinGroupResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 6
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var generationId: Int32 = -1
-    public var protocolType: String?
+    public var protocolType: String? = nil
     public var protocolName: String? = ""
-    public var leader = ""
-    public var skipAssignment = false
-    public var memberId = ""
+    public var leader: String = ""
+    public var skipAssignment: Bool = false
+    public var memberId: String = ""
     public var members: [JoinGroupResponseMember] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        generationId: Int32 = -1,
+        protocolType: String? = nil,
+        protocolName: String? = "",
+        leader: String = "",
+        skipAssignment: Bool = false,
+        memberId: String = "",
+        members: [JoinGroupResponseMember] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.generationId = generationId
+        self.protocolType = protocolType
+        self.protocolName = protocolName
+        self.leader = leader
+        self.skipAssignment = skipAssignment
+        self.memberId = memberId
+        self.members = members
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 6
         if version >= 2 { throttleTimeMs = try cursor.int32() }
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         generationId = try cursor.int32()
         if version >= 7 { protocolType = try cursor.nullableString(compact: compact) }
         protocolName = try cursor.nullableString(compact: compact, nullAllowed: version >= 7)
@@ -109,7 +162,7 @@ public struct JoinGroupResponse: ThrottledResponse {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 6
         if version >= 2 { writer.write(throttleTimeMs) }
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         writer.write(generationId)
         if version >= 7 { try writer.write(protocolType, compact: compact) }
         try writer.write(protocolName, compact: compact, nullAllowed: version >= 7)
@@ -121,14 +174,25 @@ public struct JoinGroupResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 
     public struct JoinGroupResponseMember: KafkaStructure {
-        public var memberId = ""
-        public var groupInstanceId: String?
+        public var memberId: String = ""
+        public var groupInstanceId: String? = nil
         public var metadata: [UInt8] = []
+
         public init() {}
+
+        public init(
+            memberId: String = "",
+            groupInstanceId: String? = nil,
+            metadata: [UInt8] = [],
+        ) {
+            self.memberId = memberId
+            self.groupInstanceId = groupInstanceId
+            self.metadata = metadata
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6

@@ -11,11 +11,24 @@ public struct HeartbeatRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...4
     public static let flexibleVersions: Int16 = 4
 
-    public var groupId = ""
+    public var groupId: String = ""
     public var generationId: Int32 = 0
-    public var memberId = ""
-    public var groupInstanceId: String?
+    public var memberId: String = ""
+    public var groupInstanceId: String? = nil
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        generationId: Int32 = 0,
+        memberId: String = "",
+        groupInstanceId: String? = nil,
+    ) {
+        self.groupId = groupId
+        self.generationId = generationId
+        self.memberId = memberId
+        self.groupInstanceId = groupInstanceId
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -46,14 +59,23 @@ public struct HeartbeatResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 4
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 4
         if version >= 1 { throttleTimeMs = try cursor.int32() }
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         if compact { try cursor.skipTaggedFields() }
     }
 
@@ -61,11 +83,11 @@ public struct HeartbeatResponse: ThrottledResponse {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 4
         if version >= 1 { writer.write(throttleTimeMs) }
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         if compact { writer.writeUnsignedVarint(0) }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 }

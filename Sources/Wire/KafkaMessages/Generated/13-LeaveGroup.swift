@@ -11,10 +11,21 @@ public struct LeaveGroupRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...5
     public static let flexibleVersions: Int16 = 4
 
-    public var groupId = ""
-    public var memberId = ""
+    public var groupId: String = ""
+    public var memberId: String = ""
     public var members: [MemberIdentity] = []
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        memberId: String = "",
+        members: [MemberIdentity] = [],
+    ) {
+        self.groupId = groupId
+        self.memberId = memberId
+        self.members = members
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -39,10 +50,21 @@ public struct LeaveGroupRequest: KafkaRequest {
     }
 
     public struct MemberIdentity: KafkaStructure {
-        public var memberId = ""
-        public var groupInstanceId: String?
-        public var reason: String?
+        public var memberId: String = ""
+        public var groupInstanceId: String? = nil
+        public var reason: String? = nil
+
         public init() {}
+
+        public init(
+            memberId: String = "",
+            groupInstanceId: String? = nil,
+            reason: String? = nil,
+        ) {
+            self.memberId = memberId
+            self.groupInstanceId = groupInstanceId
+            self.reason = reason
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
@@ -70,15 +92,26 @@ public struct LeaveGroupResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 4
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var members: [MemberResponse] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        members: [MemberResponse] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.members = members
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 4
         if version >= 1 { throttleTimeMs = try cursor.int32() }
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         if version >= 3 { members = try cursor.array(compact: compact, version: version) }
         if compact { try cursor.skipTaggedFields() }
     }
@@ -87,7 +120,7 @@ public struct LeaveGroupResponse: ThrottledResponse {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 4
         if version >= 1 { writer.write(throttleTimeMs) }
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         if version >= 3 {
             try writer.writeArray(members, compact: compact, version: version)
         } else if !members.isEmpty { throw .unsupportedField }
@@ -95,21 +128,32 @@ public struct LeaveGroupResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
         if version >= 3 { for row in members { row.forEachError(in: version, body) } }
     }
 
     public struct MemberResponse: KafkaStructure {
-        public var memberId = ""
+        public var memberId: String = ""
         public var groupInstanceId: String? = ""
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
+
         public init() {}
+
+        public init(
+            memberId: String = "",
+            groupInstanceId: String? = "",
+            errorCode: ErrorCode = .none,
+        ) {
+            self.memberId = memberId
+            self.groupInstanceId = groupInstanceId
+            self.errorCode = errorCode
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             memberId = try cursor.string(compact: compact)
             groupInstanceId = try cursor.nullableString(compact: compact)
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             if compact { try cursor.skipTaggedFields() }
         }
 
@@ -117,14 +161,14 @@ public struct LeaveGroupResponse: ThrottledResponse {
             let compact = version >= 4
             try writer.write(memberId, compact: compact)
             try writer.write(groupInstanceId, compact: compact)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
         package static func minimumSize(version: Int16) -> Int { version >= 4 ? 5 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

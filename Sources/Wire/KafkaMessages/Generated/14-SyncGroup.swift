@@ -11,14 +11,33 @@ public struct SyncGroupRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...5
     public static let flexibleVersions: Int16 = 4
 
-    public var groupId = ""
+    public var groupId: String = ""
     public var generationId: Int32 = 0
-    public var memberId = ""
-    public var groupInstanceId: String?
-    public var protocolType: String?
-    public var protocolName: String?
+    public var memberId: String = ""
+    public var groupInstanceId: String? = nil
+    public var protocolType: String? = nil
+    public var protocolName: String? = nil
     public var assignments: [SyncGroupRequestAssignment] = []
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        generationId: Int32 = 0,
+        memberId: String = "",
+        groupInstanceId: String? = nil,
+        protocolType: String? = nil,
+        protocolName: String? = nil,
+        assignments: [SyncGroupRequestAssignment] = [],
+    ) {
+        self.groupId = groupId
+        self.generationId = generationId
+        self.memberId = memberId
+        self.groupInstanceId = groupInstanceId
+        self.protocolType = protocolType
+        self.protocolName = protocolName
+        self.assignments = assignments
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -53,9 +72,18 @@ public struct SyncGroupRequest: KafkaRequest {
     }
 
     public struct SyncGroupRequestAssignment: KafkaStructure {
-        public var memberId = ""
+        public var memberId: String = ""
         public var assignment: [UInt8] = []
+
         public init() {}
+
+        public init(
+            memberId: String = "",
+            assignment: [UInt8] = [],
+        ) {
+            self.memberId = memberId
+            self.assignment = assignment
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
@@ -81,17 +109,32 @@ public struct SyncGroupResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 4
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
-    public var protocolType: String?
-    public var protocolName: String?
+    public var errorCode: ErrorCode = .none
+    public var protocolType: String? = nil
+    public var protocolName: String? = nil
     public var assignment: [UInt8] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        protocolType: String? = nil,
+        protocolName: String? = nil,
+        assignment: [UInt8] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.protocolType = protocolType
+        self.protocolName = protocolName
+        self.assignment = assignment
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 4
         if version >= 1 { throttleTimeMs = try cursor.int32() }
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         if version >= 5 {
             protocolType = try cursor.nullableString(compact: compact)
             protocolName = try cursor.nullableString(compact: compact)
@@ -104,7 +147,7 @@ public struct SyncGroupResponse: ThrottledResponse {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 4
         if version >= 1 { writer.write(throttleTimeMs) }
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         if version >= 5 {
             try writer.write(protocolType, compact: compact)
             try writer.write(protocolName, compact: compact)
@@ -114,6 +157,6 @@ public struct SyncGroupResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 }

@@ -12,9 +12,20 @@ public struct DescribeGroupsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 5
 
     public var groups: [String] = []
-    public var includeAuthorizedOperations = false
-    public var includeHistory = false
+    public var includeAuthorizedOperations: Bool = false
+    public var includeHistory: Bool = false
+
     public init() {}
+
+    public init(
+        groups: [String] = [],
+        includeAuthorizedOperations: Bool = false,
+        includeHistory: Bool = false,
+    ) {
+        self.groups = groups
+        self.includeAuthorizedOperations = includeAuthorizedOperations
+        self.includeHistory = includeHistory
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -58,7 +69,16 @@ public struct DescribeGroupsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var groups: [DescribedGroup] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        groups: [DescribedGroup] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.groups = groups
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -81,23 +101,52 @@ public struct DescribeGroupsResponse: ThrottledResponse {
     }
 
     public struct DescribedGroup: KafkaStructure {
-        public var errorCode: Int16 = 0
-        public var errorMessage: String?
-        public var groupId = ""
-        public var groupState = ""
-        public var protocolType = ""
-        public var protocolData = ""
+        public var errorCode: ErrorCode = .none
+        public var errorMessage: String? = nil
+        public var groupId: String = ""
+        public var groupState: String = ""
+        public var protocolType: String = ""
+        public var protocolData: String = ""
         public var members: [DescribedGroupMember] = []
         public var authorizedOperations: Int32 = -2147483648
         public var historySince: Int64 = -1
         public var history: [GroupEvent] = []
         public var awaited: [AwaitedMember] = []
         public var awaitedUntil: Int64 = -1
+
         public init() {}
+
+        public init(
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = nil,
+            groupId: String = "",
+            groupState: String = "",
+            protocolType: String = "",
+            protocolData: String = "",
+            members: [DescribedGroupMember] = [],
+            authorizedOperations: Int32 = -2147483648,
+            historySince: Int64 = -1,
+            history: [GroupEvent] = [],
+            awaited: [AwaitedMember] = [],
+            awaitedUntil: Int64 = -1,
+        ) {
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.groupId = groupId
+            self.groupState = groupState
+            self.protocolType = protocolType
+            self.protocolData = protocolData
+            self.members = members
+            self.authorizedOperations = authorizedOperations
+            self.historySince = historySince
+            self.history = history
+            self.awaited = awaited
+            self.awaitedUntil = awaitedUntil
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 5
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             if version >= 6 { errorMessage = try cursor.nullableString(compact: compact) }
             groupId = try cursor.string(compact: compact)
             groupState = try cursor.string(compact: compact)
@@ -121,7 +170,7 @@ public struct DescribeGroupsResponse: ThrottledResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 5
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             if version >= 6 {
                 try writer.write(errorMessage, compact: compact)
             } else if errorMessage != nil { throw .unsupportedField }
@@ -165,18 +214,35 @@ public struct DescribeGroupsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 6 ? 13 : version >= 5 ? 12 : version >= 3 ? 18 : 14 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct DescribedGroupMember: KafkaStructure {
-        public var memberId = ""
-        public var groupInstanceId: String?
-        public var clientId = ""
-        public var clientHost = ""
+        public var memberId: String = ""
+        public var groupInstanceId: String? = nil
+        public var clientId: String = ""
+        public var clientHost: String = ""
         public var memberMetadata: [UInt8] = []
         public var memberAssignment: [UInt8] = []
+
         public init() {}
+
+        public init(
+            memberId: String = "",
+            groupInstanceId: String? = nil,
+            clientId: String = "",
+            clientHost: String = "",
+            memberMetadata: [UInt8] = [],
+            memberAssignment: [UInt8] = [],
+        ) {
+            self.memberId = memberId
+            self.groupInstanceId = groupInstanceId
+            self.clientId = clientId
+            self.clientHost = clientHost
+            self.memberMetadata = memberMetadata
+            self.memberAssignment = memberAssignment
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 5
@@ -206,15 +272,40 @@ public struct DescribeGroupsResponse: ThrottledResponse {
     public struct GroupEvent: KafkaStructure {
         public var time: Int64 = 0
         public var generation: Int32 = 0
-        public var kind = ""
-        public var memberId = ""
-        public var reason = ""
-        public var clientId = ""
-        public var clientHost = ""
-        public var instanceId: String?
+        public var kind: String = ""
+        public var memberId: String = ""
+        public var reason: String = ""
+        public var clientId: String = ""
+        public var clientHost: String = ""
+        public var instanceId: String? = nil
         public var count: Int32 = 1
         public var firstTime: Int64 = -1
+
         public init() {}
+
+        public init(
+            time: Int64 = 0,
+            generation: Int32 = 0,
+            kind: String = "",
+            memberId: String = "",
+            reason: String = "",
+            clientId: String = "",
+            clientHost: String = "",
+            instanceId: String? = nil,
+            count: Int32 = 1,
+            firstTime: Int64 = -1,
+        ) {
+            self.time = time
+            self.generation = generation
+            self.kind = kind
+            self.memberId = memberId
+            self.reason = reason
+            self.clientId = clientId
+            self.clientHost = clientHost
+            self.instanceId = instanceId
+            self.count = count
+            self.firstTime = firstTime
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             time = try cursor.int64()
@@ -278,16 +369,39 @@ public struct DescribeGroupsResponse: ThrottledResponse {
     }
 
     public struct AwaitedMember: KafkaStructure {
-        public var memberId = ""
+        public var memberId: String = ""
         public var instanceId: String? = ""
-        public var clientId = ""
-        public var clientHost = ""
-        public var task = ""
+        public var clientId: String = ""
+        public var clientHost: String = ""
+        public var task: String = ""
         public var since: Int64 = 0
         public var deadline: Int64 = 0
         public var lastHeard: Int64 = 0
         public var sessionEnd: Int64 = 0
+
         public init() {}
+
+        public init(
+            memberId: String = "",
+            instanceId: String? = "",
+            clientId: String = "",
+            clientHost: String = "",
+            task: String = "",
+            since: Int64 = 0,
+            deadline: Int64 = 0,
+            lastHeard: Int64 = 0,
+            sessionEnd: Int64 = 0,
+        ) {
+            self.memberId = memberId
+            self.instanceId = instanceId
+            self.clientId = clientId
+            self.clientHost = clientHost
+            self.task = task
+            self.since = since
+            self.deadline = deadline
+            self.lastHeard = lastHeard
+            self.sessionEnd = sessionEnd
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             memberId = try cursor.string(compact: true)

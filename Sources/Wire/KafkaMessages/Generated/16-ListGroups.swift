@@ -13,7 +13,16 @@ public struct ListGroupsRequest: KafkaRequest {
 
     public var statesFilter: [String] = []
     public var typesFilter: [String] = []
+
     public init() {}
+
+    public init(
+        statesFilter: [String] = [],
+        typesFilter: [String] = [],
+    ) {
+        self.statesFilter = statesFilter
+        self.typesFilter = typesFilter
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -42,15 +51,26 @@ public struct ListGroupsResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 3
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var groups: [ListedGroup] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        groups: [ListedGroup] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.groups = groups
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 3
         if version >= 1 { throttleTimeMs = try cursor.int32() }
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         groups = try cursor.array(compact: compact, version: version)
         if compact { try cursor.skipTaggedFields() }
     }
@@ -59,21 +79,34 @@ public struct ListGroupsResponse: ThrottledResponse {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 3
         if version >= 1 { writer.write(throttleTimeMs) }
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.writeArray(groups, compact: compact, version: version)
         if compact { writer.writeUnsignedVarint(0) }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 
     public struct ListedGroup: KafkaStructure {
-        public var groupId = ""
-        public var protocolType = ""
-        public var groupState = ""
-        public var groupType = ""
+        public var groupId: String = ""
+        public var protocolType: String = ""
+        public var groupState: String = ""
+        public var groupType: String = ""
+
         public init() {}
+
+        public init(
+            groupId: String = "",
+            protocolType: String = "",
+            groupState: String = "",
+            groupType: String = "",
+        ) {
+            self.groupId = groupId
+            self.protocolType = protocolType
+            self.groupState = groupState
+            self.groupType = groupType
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3

@@ -11,8 +11,15 @@ public struct SaslHandshakeRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...1
     public static let flexibleVersions: Int16 = .max
 
-    public var mechanism = ""
+    public var mechanism: String = ""
+
     public init() {}
+
+    public init(
+        mechanism: String = "",
+    ) {
+        self.mechanism = mechanism
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -30,23 +37,32 @@ public struct SaslHandshakeResponse: KafkaResponse {
     public static let versions: ClosedRange<Int16> = 0...1
     public static let flexibleVersions: Int16 = .max
 
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var mechanisms: [String] = []
+
     public init() {}
+
+    public init(
+        errorCode: ErrorCode = .none,
+        mechanisms: [String] = [],
+    ) {
+        self.errorCode = errorCode
+        self.mechanisms = mechanisms
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         mechanisms = try cursor.array(compact: false)
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.writeArray(mechanisms, compact: false)
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 }

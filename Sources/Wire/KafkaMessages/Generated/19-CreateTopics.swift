@@ -13,8 +13,19 @@ public struct CreateTopicsRequest: KafkaRequest {
 
     public var topics: [CreatableTopic] = []
     public var timeoutMs: Int32 = 60000
-    public var validateOnly = false
+    public var validateOnly: Bool = false
+
     public init() {}
+
+    public init(
+        topics: [CreatableTopic] = [],
+        timeoutMs: Int32 = 60000,
+        validateOnly: Bool = false,
+    ) {
+        self.topics = topics
+        self.timeoutMs = timeoutMs
+        self.validateOnly = validateOnly
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -35,12 +46,27 @@ public struct CreateTopicsRequest: KafkaRequest {
     }
 
     public struct CreatableTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var numPartitions: Int32 = 0
         public var replicationFactor: Int16 = 0
         public var assignments: [CreatableReplicaAssignment] = []
         public var configs: [CreatableTopicConfig] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            numPartitions: Int32 = 0,
+            replicationFactor: Int16 = 0,
+            assignments: [CreatableReplicaAssignment] = [],
+            configs: [CreatableTopicConfig] = [],
+        ) {
+            self.name = name
+            self.numPartitions = numPartitions
+            self.replicationFactor = replicationFactor
+            self.assignments = assignments
+            self.configs = configs
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 5
@@ -68,7 +94,16 @@ public struct CreateTopicsRequest: KafkaRequest {
     public struct CreatableReplicaAssignment: KafkaStructure {
         public var partitionIndex: Int32 = 0
         public var brokerIds: [Int32] = []
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            brokerIds: [Int32] = [],
+        ) {
+            self.partitionIndex = partitionIndex
+            self.brokerIds = brokerIds
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 5
@@ -88,9 +123,18 @@ public struct CreateTopicsRequest: KafkaRequest {
     }
 
     public struct CreatableTopicConfig: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var value: String? = ""
+
         public init() {}
+
+        public init(
+            name: String = "",
+            value: String? = "",
+        ) {
+            self.name = name
+            self.value = value
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 5
@@ -117,7 +161,16 @@ public struct CreateTopicsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var topics: [CreatableTopicResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        topics: [CreatableTopicResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -140,21 +193,42 @@ public struct CreateTopicsResponse: ThrottledResponse {
     }
 
     public struct CreatableTopicResult: KafkaStructure {
-        public var name = ""
-        public var topicId = UUID.zero
-        public var errorCode: Int16 = 0
+        public var name: String = ""
+        public var topicId: UUID = .zero
+        public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
-        public var topicConfigErrorCode: Int16 = 0
+        public var topicConfigErrorCode: ErrorCode = .none
         public var numPartitions: Int32 = -1
         public var replicationFactor: Int16 = -1
         public var configs: [CreatableTopicConfigs]? = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            topicId: UUID = .zero,
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = "",
+            topicConfigErrorCode: ErrorCode = .none,
+            numPartitions: Int32 = -1,
+            replicationFactor: Int16 = -1,
+            configs: [CreatableTopicConfigs]? = [],
+        ) {
+            self.name = name
+            self.topicId = topicId
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.topicConfigErrorCode = topicConfigErrorCode
+            self.numPartitions = numPartitions
+            self.replicationFactor = replicationFactor
+            self.configs = configs
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 5
             name = try cursor.string(compact: compact)
             if version >= 7 { topicId = try cursor.uuid() }
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
             if version >= 5 {
                 numPartitions = try cursor.int32()
@@ -164,7 +238,7 @@ public struct CreateTopicsResponse: ThrottledResponse {
             if compact {
                 try cursor.taggedFields { (tag, field) throws(DecodeError) in
                     switch tag {
-                    case 0: topicConfigErrorCode = try field.int16()
+                    case 0: topicConfigErrorCode = ErrorCode(rawValue: try field.int16())
                     default: return false
                     }
                     return true
@@ -176,7 +250,7 @@ public struct CreateTopicsResponse: ThrottledResponse {
             let compact = version >= 5
             try writer.write(name, compact: compact)
             if version >= 7 { writer.write(topicId) }
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
             if version >= 5 {
                 writer.write(numPartitions)
@@ -184,11 +258,11 @@ public struct CreateTopicsResponse: ThrottledResponse {
                 try writer.writeArray(configs, compact: compact, version: version)
             }
             if compact {
-                let hasTopicConfigErrorCode = topicConfigErrorCode != 0
+                let hasTopicConfigErrorCode = topicConfigErrorCode != .none
                 writer.writeTagCount(hasTopicConfigErrorCode)
                 if hasTopicConfigErrorCode {
                     let start = writer.beginTaggedField(0)
-                    writer.write(topicConfigErrorCode)
+                    writer.write(topicConfigErrorCode.rawValue)
                     writer.insertSize(at: start)
                 }
             }
@@ -197,17 +271,32 @@ public struct CreateTopicsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 7 ? 28 : version >= 5 ? 12 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct CreatableTopicConfigs: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var value: String? = ""
-        public var readOnly = false
+        public var readOnly: Bool = false
         public var configSource: Int8 = -1
-        public var isSensitive = false
+        public var isSensitive: Bool = false
+
         public init() {}
+
+        public init(
+            name: String = "",
+            value: String? = "",
+            readOnly: Bool = false,
+            configSource: Int8 = -1,
+            isSensitive: Bool = false,
+        ) {
+            self.name = name
+            self.value = value
+            self.readOnly = readOnly
+            self.configSource = configSource
+            self.isSensitive = isSensitive
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)

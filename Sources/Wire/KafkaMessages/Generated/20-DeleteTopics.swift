@@ -14,7 +14,18 @@ public struct DeleteTopicsRequest: KafkaRequest {
     public var topics: [DeleteTopicState] = []
     public var topicNames: [String] = []
     public var timeoutMs: Int32 = 0
+
     public init() {}
+
+    public init(
+        topics: [DeleteTopicState] = [],
+        topicNames: [String] = [],
+        timeoutMs: Int32 = 0,
+    ) {
+        self.topics = topics
+        self.topicNames = topicNames
+        self.timeoutMs = timeoutMs
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -37,9 +48,18 @@ public struct DeleteTopicsRequest: KafkaRequest {
     }
 
     public struct DeleteTopicState: KafkaStructure {
-        public var name: String?
-        public var topicId = UUID.zero
+        public var name: String? = nil
+        public var topicId: UUID = .zero
+
         public init() {}
+
+        public init(
+            name: String? = nil,
+            topicId: UUID = .zero,
+        ) {
+            self.name = name
+            self.topicId = topicId
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.nullableString(compact: true)
@@ -64,7 +84,16 @@ public struct DeleteTopicsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var responses: [DeletableTopicResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        responses: [DeletableTopicResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.responses = responses
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -88,16 +117,29 @@ public struct DeleteTopicsResponse: ThrottledResponse {
 
     public struct DeletableTopicResult: KafkaStructure {
         public var name: String? = ""
-        public var topicId = UUID.zero
-        public var errorCode: Int16 = 0
-        public var errorMessage: String?
+        public var topicId: UUID = .zero
+        public var errorCode: ErrorCode = .none
+        public var errorMessage: String? = nil
+
         public init() {}
+
+        public init(
+            name: String? = "",
+            topicId: UUID = .zero,
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = nil,
+        ) {
+            self.name = name
+            self.topicId = topicId
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             name = try cursor.nullableString(compact: compact, nullAllowed: version >= 6)
             if version >= 6 { topicId = try cursor.uuid() }
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             if version >= 5 { errorMessage = try cursor.nullableString(compact: compact) }
             if compact { try cursor.skipTaggedFields() }
         }
@@ -106,7 +148,7 @@ public struct DeleteTopicsResponse: ThrottledResponse {
             let compact = version >= 4
             try writer.write(name, compact: compact, nullAllowed: version >= 6)
             if version >= 6 { writer.write(topicId) }
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             if version >= 5 { try writer.write(errorMessage, compact: compact) }
             if compact { writer.writeUnsignedVarint(0) }
         }
@@ -114,7 +156,7 @@ public struct DeleteTopicsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 6 ? 21 : version >= 5 ? 5 : 4 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

@@ -13,7 +13,16 @@ public struct DeleteRecordsRequest: KafkaRequest {
 
     public var topics: [DeleteRecordsTopic] = []
     public var timeoutMs: Int32 = 0
+
     public init() {}
+
+    public init(
+        topics: [DeleteRecordsTopic] = [],
+        timeoutMs: Int32 = 0,
+    ) {
+        self.topics = topics
+        self.timeoutMs = timeoutMs
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -32,9 +41,18 @@ public struct DeleteRecordsRequest: KafkaRequest {
     }
 
     public struct DeleteRecordsTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [DeleteRecordsPartition] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [DeleteRecordsPartition] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -56,7 +74,16 @@ public struct DeleteRecordsRequest: KafkaRequest {
     public struct DeleteRecordsPartition: KafkaStructure {
         public var partitionIndex: Int32 = 0
         public var offset: Int64 = 0
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            offset: Int64 = 0,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.offset = offset
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -83,7 +110,16 @@ public struct DeleteRecordsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var topics: [DeleteRecordsTopicResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        topics: [DeleteRecordsTopicResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -106,9 +142,18 @@ public struct DeleteRecordsResponse: ThrottledResponse {
     }
 
     public struct DeleteRecordsTopicResult: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [DeleteRecordsPartitionResult] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [DeleteRecordsPartitionResult] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -134,14 +179,25 @@ public struct DeleteRecordsResponse: ThrottledResponse {
     public struct DeleteRecordsPartitionResult: KafkaStructure {
         public var partitionIndex: Int32 = 0
         public var lowWatermark: Int64 = 0
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            lowWatermark: Int64 = 0,
+            errorCode: ErrorCode = .none,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.lowWatermark = lowWatermark
+            self.errorCode = errorCode
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             partitionIndex = try cursor.int32()
             lowWatermark = try cursor.int64()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             if compact { try cursor.skipTaggedFields() }
         }
 
@@ -149,14 +205,14 @@ public struct DeleteRecordsResponse: ThrottledResponse {
             let compact = version >= 2
             writer.write(partitionIndex)
             writer.write(lowWatermark)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
         package static func minimumSize(version: Int16) -> Int { version >= 2 ? 15 : 14 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

@@ -13,7 +13,16 @@ public struct OffsetForLeaderEpochRequest: KafkaRequest {
 
     public var replicaId: Int32 = -2
     public var topics: [OffsetForLeaderTopic] = []
+
     public init() {}
+
+    public init(
+        replicaId: Int32 = -2,
+        topics: [OffsetForLeaderTopic] = [],
+    ) {
+        self.replicaId = replicaId
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -32,9 +41,18 @@ public struct OffsetForLeaderEpochRequest: KafkaRequest {
     }
 
     public struct OffsetForLeaderTopic: KafkaStructure {
-        public var topic = ""
+        public var topic: String = ""
         public var partitions: [OffsetForLeaderPartition] = []
+
         public init() {}
+
+        public init(
+            topic: String = "",
+            partitions: [OffsetForLeaderPartition] = [],
+        ) {
+            self.topic = topic
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
@@ -57,7 +75,18 @@ public struct OffsetForLeaderEpochRequest: KafkaRequest {
         public var partition: Int32 = 0
         public var currentLeaderEpoch: Int32 = -1
         public var leaderEpoch: Int32 = 0
+
         public init() {}
+
+        public init(
+            partition: Int32 = 0,
+            currentLeaderEpoch: Int32 = -1,
+            leaderEpoch: Int32 = 0,
+        ) {
+            self.partition = partition
+            self.currentLeaderEpoch = currentLeaderEpoch
+            self.leaderEpoch = leaderEpoch
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
@@ -86,7 +115,16 @@ public struct OffsetForLeaderEpochResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var topics: [OffsetForLeaderTopicResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        topics: [OffsetForLeaderTopicResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -109,9 +147,18 @@ public struct OffsetForLeaderEpochResponse: ThrottledResponse {
     }
 
     public struct OffsetForLeaderTopicResult: KafkaStructure {
-        public var topic = ""
+        public var topic: String = ""
         public var partitions: [EpochEndOffset] = []
+
         public init() {}
+
+        public init(
+            topic: String = "",
+            partitions: [EpochEndOffset] = [],
+        ) {
+            self.topic = topic
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
@@ -135,15 +182,28 @@ public struct OffsetForLeaderEpochResponse: ThrottledResponse {
     }
 
     public struct EpochEndOffset: KafkaStructure {
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var partition: Int32 = 0
         public var leaderEpoch: Int32 = -1
         public var endOffset: Int64 = -1
+
         public init() {}
+
+        public init(
+            errorCode: ErrorCode = .none,
+            partition: Int32 = 0,
+            leaderEpoch: Int32 = -1,
+            endOffset: Int64 = -1,
+        ) {
+            self.errorCode = errorCode
+            self.partition = partition
+            self.leaderEpoch = leaderEpoch
+            self.endOffset = endOffset
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             partition = try cursor.int32()
             leaderEpoch = try cursor.int32()
             endOffset = try cursor.int64()
@@ -152,7 +212,7 @@ public struct OffsetForLeaderEpochResponse: ThrottledResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             writer.write(partition)
             writer.write(leaderEpoch)
             writer.write(endOffset)
@@ -162,7 +222,7 @@ public struct OffsetForLeaderEpochResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 4 ? 19 : 18 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

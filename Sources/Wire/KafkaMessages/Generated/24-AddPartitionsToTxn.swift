@@ -12,11 +12,26 @@ public struct AddPartitionsToTxnRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 3
 
     public var transactions: [AddPartitionsToTxnTransaction] = []
-    public var v3AndBelowTransactionalId = ""
+    public var v3AndBelowTransactionalId: String = ""
     public var v3AndBelowProducerId: Int64 = 0
     public var v3AndBelowProducerEpoch: Int16 = 0
     public var v3AndBelowTopics: [AddPartitionsToTxnTopic] = []
+
     public init() {}
+
+    public init(
+        transactions: [AddPartitionsToTxnTransaction] = [],
+        v3AndBelowTransactionalId: String = "",
+        v3AndBelowProducerId: Int64 = 0,
+        v3AndBelowProducerEpoch: Int16 = 0,
+        v3AndBelowTopics: [AddPartitionsToTxnTopic] = [],
+    ) {
+        self.transactions = transactions
+        self.v3AndBelowTransactionalId = v3AndBelowTransactionalId
+        self.v3AndBelowProducerId = v3AndBelowProducerId
+        self.v3AndBelowProducerEpoch = v3AndBelowProducerEpoch
+        self.v3AndBelowTopics = v3AndBelowTopics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -47,9 +62,18 @@ public struct AddPartitionsToTxnRequest: KafkaRequest {
     }
 
     public struct AddPartitionsToTxnTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [Int32] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
@@ -69,12 +93,27 @@ public struct AddPartitionsToTxnRequest: KafkaRequest {
     }
 
     public struct AddPartitionsToTxnTransaction: KafkaStructure {
-        public var transactionalId = ""
+        public var transactionalId: String = ""
         public var producerId: Int64 = 0
         public var producerEpoch: Int16 = 0
-        public var verifyOnly = false
+        public var verifyOnly: Bool = false
         public var topics: [AddPartitionsToTxnTopic] = []
+
         public init() {}
+
+        public init(
+            transactionalId: String = "",
+            producerId: Int64 = 0,
+            producerEpoch: Int16 = 0,
+            verifyOnly: Bool = false,
+            topics: [AddPartitionsToTxnTopic] = [],
+        ) {
+            self.transactionalId = transactionalId
+            self.producerId = producerId
+            self.producerEpoch = producerEpoch
+            self.verifyOnly = verifyOnly
+            self.topics = topics
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             transactionalId = try cursor.string(compact: true)
@@ -104,17 +143,30 @@ public struct AddPartitionsToTxnResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 3
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var resultsByTransaction: [AddPartitionsToTxnResult] = []
     public var resultsByTopicV3AndBelow: [AddPartitionsToTxnTopicResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        resultsByTransaction: [AddPartitionsToTxnResult] = [],
+        resultsByTopicV3AndBelow: [AddPartitionsToTxnTopicResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.resultsByTransaction = resultsByTransaction
+        self.resultsByTopicV3AndBelow = resultsByTopicV3AndBelow
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 3
         throttleTimeMs = try cursor.int32()
         if version >= 4 {
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             resultsByTransaction = try cursor.array(compact: compact, version: version)
         }
         if version <= 3 { resultsByTopicV3AndBelow = try cursor.array(compact: compact, version: version) }
@@ -126,7 +178,7 @@ public struct AddPartitionsToTxnResponse: ThrottledResponse {
         let compact = version >= 3
         writer.write(throttleTimeMs)
         if version >= 4 {
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.writeArray(resultsByTransaction, compact: compact, version: version)
         } else if !resultsByTransaction.isEmpty { throw .unsupportedField }
         if version <= 3 {
@@ -136,41 +188,59 @@ public struct AddPartitionsToTxnResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        if version >= 4 { body(ErrorCode(rawValue: errorCode)) }
+        if version >= 4 { body(errorCode) }
         if version >= 4 { for row in resultsByTransaction { row.forEachError(in: version, body) } }
         if version <= 3 { for row in resultsByTopicV3AndBelow { row.forEachError(in: version, body) } }
     }
 
     public struct AddPartitionsToTxnPartitionResult: KafkaStructure {
         public var partitionIndex: Int32 = 0
-        public var partitionErrorCode: Int16 = 0
+        public var partitionErrorCode: ErrorCode = .none
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            partitionErrorCode: ErrorCode = .none,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.partitionErrorCode = partitionErrorCode
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
             partitionIndex = try cursor.int32()
-            partitionErrorCode = try cursor.int16()
+            partitionErrorCode = ErrorCode(rawValue: try cursor.int16())
             if compact { try cursor.skipTaggedFields() }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 3
             writer.write(partitionIndex)
-            writer.write(partitionErrorCode)
+            writer.write(partitionErrorCode.rawValue)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
         package static func minimumSize(version: Int16) -> Int { version >= 3 ? 7 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: partitionErrorCode))
+            body(partitionErrorCode)
         }
     }
 
     public struct AddPartitionsToTxnTopicResult: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var resultsByPartition: [AddPartitionsToTxnPartitionResult] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            resultsByPartition: [AddPartitionsToTxnPartitionResult] = [],
+        ) {
+            self.name = name
+            self.resultsByPartition = resultsByPartition
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
@@ -194,9 +264,18 @@ public struct AddPartitionsToTxnResponse: ThrottledResponse {
     }
 
     public struct AddPartitionsToTxnResult: KafkaStructure {
-        public var transactionalId = ""
+        public var transactionalId: String = ""
         public var topicResults: [AddPartitionsToTxnTopicResult] = []
+
         public init() {}
+
+        public init(
+            transactionalId: String = "",
+            topicResults: [AddPartitionsToTxnTopicResult] = [],
+        ) {
+            self.transactionalId = transactionalId
+            self.topicResults = topicResults
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             transactionalId = try cursor.string(compact: true)

@@ -11,11 +11,24 @@ public struct AddOffsetsToTxnRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...4
     public static let flexibleVersions: Int16 = 3
 
-    public var transactionalId = ""
+    public var transactionalId: String = ""
     public var producerId: Int64 = 0
     public var producerEpoch: Int16 = 0
-    public var groupId = ""
+    public var groupId: String = ""
+
     public init() {}
+
+    public init(
+        transactionalId: String = "",
+        producerId: Int64 = 0,
+        producerEpoch: Int16 = 0,
+        groupId: String = "",
+    ) {
+        self.transactionalId = transactionalId
+        self.producerId = producerId
+        self.producerEpoch = producerEpoch
+        self.groupId = groupId
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -44,14 +57,23 @@ public struct AddOffsetsToTxnResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 3
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 3
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         if compact { try cursor.skipTaggedFields() }
     }
 
@@ -59,11 +81,11 @@ public struct AddOffsetsToTxnResponse: ThrottledResponse {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 3
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         if compact { writer.writeUnsignedVarint(0) }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 }

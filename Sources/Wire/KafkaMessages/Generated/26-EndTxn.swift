@@ -11,11 +11,24 @@ public struct EndTxnRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...5
     public static let flexibleVersions: Int16 = 3
 
-    public var transactionalId = ""
+    public var transactionalId: String = ""
     public var producerId: Int64 = 0
     public var producerEpoch: Int16 = 0
-    public var committed = false
+    public var committed: Bool = false
+
     public init() {}
+
+    public init(
+        transactionalId: String = "",
+        producerId: Int64 = 0,
+        producerEpoch: Int16 = 0,
+        committed: Bool = false,
+    ) {
+        self.transactionalId = transactionalId
+        self.producerId = producerId
+        self.producerEpoch = producerEpoch
+        self.committed = committed
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -44,16 +57,29 @@ public struct EndTxnResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 3
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var producerId: Int64 = -1
     public var producerEpoch: Int16 = -1
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        producerId: Int64 = -1,
+        producerEpoch: Int16 = -1,
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.producerId = producerId
+        self.producerEpoch = producerEpoch
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 3
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         if version >= 5 {
             producerId = try cursor.int64()
             producerEpoch = try cursor.int16()
@@ -65,7 +91,7 @@ public struct EndTxnResponse: ThrottledResponse {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 3
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         if version >= 5 {
             writer.write(producerId)
             writer.write(producerEpoch)
@@ -74,6 +100,6 @@ public struct EndTxnResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 }

@@ -12,7 +12,14 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 1
 
     public var markers: [WritableTxnMarker] = []
+
     public init() {}
+
+    public init(
+        markers: [WritableTxnMarker] = [],
+    ) {
+        self.markers = markers
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -29,12 +36,31 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
     public struct WritableTxnMarker: KafkaStructure {
         public var producerId: Int64 = 0
         public var producerEpoch: Int16 = 0
-        public var transactionResult = false
+        public var transactionResult: Bool = false
         public var topics: [WritableTxnMarkerTopic] = []
         public var coordinatorEpoch: Int32 = 0
         public var transactionVersion: Int8 = 0
         public var decisionOffset: Int64 = -1
+
         public init() {}
+
+        public init(
+            producerId: Int64 = 0,
+            producerEpoch: Int16 = 0,
+            transactionResult: Bool = false,
+            topics: [WritableTxnMarkerTopic] = [],
+            coordinatorEpoch: Int32 = 0,
+            transactionVersion: Int8 = 0,
+            decisionOffset: Int64 = -1,
+        ) {
+            self.producerId = producerId
+            self.producerEpoch = producerEpoch
+            self.transactionResult = transactionResult
+            self.topics = topics
+            self.coordinatorEpoch = coordinatorEpoch
+            self.transactionVersion = transactionVersion
+            self.decisionOffset = decisionOffset
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             producerId = try cursor.int64()
@@ -72,10 +98,21 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
     }
 
     public struct WritableTxnMarkerTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitionIndexes: [Int32] = []
         public var leaderEpochs: [Int32] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitionIndexes: [Int32] = [],
+            leaderEpochs: [Int32] = [],
+        ) {
+            self.name = name
+            self.partitionIndexes = partitionIndexes
+            self.leaderEpochs = leaderEpochs
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -111,7 +148,14 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
     public static let flexibleVersions: Int16 = 1
 
     public var markers: [WritableTxnMarkerResult] = []
+
     public init() {}
+
+    public init(
+        markers: [WritableTxnMarkerResult] = [],
+    ) {
+        self.markers = markers
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -132,7 +176,16 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
     public struct WritableTxnMarkerResult: KafkaStructure {
         public var producerId: Int64 = 0
         public var topics: [WritableTxnMarkerTopicResult] = []
+
         public init() {}
+
+        public init(
+            producerId: Int64 = 0,
+            topics: [WritableTxnMarkerTopicResult] = [],
+        ) {
+            self.producerId = producerId
+            self.topics = topics
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             producerId = try cursor.int64()
@@ -154,9 +207,18 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
     }
 
     public struct WritableTxnMarkerTopicResult: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [WritableTxnMarkerPartitionResult] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [WritableTxnMarkerPartitionResult] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -179,25 +241,34 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
 
     public struct WritableTxnMarkerPartitionResult: KafkaStructure {
         public var partitionIndex: Int32 = 0
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            errorCode: ErrorCode = .none,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.errorCode = errorCode
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             try cursor.skipTaggedFields()
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             writer.writeUnsignedVarint(0)
         }
 
         package static func minimumSize(version: Int16) -> Int { 7 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

@@ -11,15 +11,36 @@ public struct TxnOffsetCommitRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...5
     public static let flexibleVersions: Int16 = 3
 
-    public var transactionalId = ""
-    public var groupId = ""
+    public var transactionalId: String = ""
+    public var groupId: String = ""
     public var producerId: Int64 = 0
     public var producerEpoch: Int16 = 0
     public var generationId: Int32 = -1
-    public var memberId = ""
-    public var groupInstanceId: String?
+    public var memberId: String = ""
+    public var groupInstanceId: String? = nil
     public var topics: [TxnOffsetCommitRequestTopic] = []
+
     public init() {}
+
+    public init(
+        transactionalId: String = "",
+        groupId: String = "",
+        producerId: Int64 = 0,
+        producerEpoch: Int16 = 0,
+        generationId: Int32 = -1,
+        memberId: String = "",
+        groupInstanceId: String? = nil,
+        topics: [TxnOffsetCommitRequestTopic] = [],
+    ) {
+        self.transactionalId = transactionalId
+        self.groupId = groupId
+        self.producerId = producerId
+        self.producerEpoch = producerEpoch
+        self.generationId = generationId
+        self.memberId = memberId
+        self.groupInstanceId = groupInstanceId
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -54,9 +75,18 @@ public struct TxnOffsetCommitRequest: KafkaRequest {
     }
 
     public struct TxnOffsetCommitRequestTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [TxnOffsetCommitRequestPartition] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [TxnOffsetCommitRequestPartition] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
@@ -80,7 +110,20 @@ public struct TxnOffsetCommitRequest: KafkaRequest {
         public var committedOffset: Int64 = 0
         public var committedLeaderEpoch: Int32 = -1
         public var committedMetadata: String? = ""
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            committedOffset: Int64 = 0,
+            committedLeaderEpoch: Int32 = -1,
+            committedMetadata: String? = "",
+        ) {
+            self.partitionIndex = partitionIndex
+            self.committedOffset = committedOffset
+            self.committedLeaderEpoch = committedLeaderEpoch
+            self.committedMetadata = committedMetadata
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
@@ -111,7 +154,16 @@ public struct TxnOffsetCommitResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var topics: [TxnOffsetCommitResponseTopic] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        topics: [TxnOffsetCommitResponseTopic] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -134,9 +186,18 @@ public struct TxnOffsetCommitResponse: ThrottledResponse {
     }
 
     public struct TxnOffsetCommitResponseTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [TxnOffsetCommitResponsePartition] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [TxnOffsetCommitResponsePartition] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
@@ -161,27 +222,36 @@ public struct TxnOffsetCommitResponse: ThrottledResponse {
 
     public struct TxnOffsetCommitResponsePartition: KafkaStructure {
         public var partitionIndex: Int32 = 0
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            errorCode: ErrorCode = .none,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.errorCode = errorCode
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
             partitionIndex = try cursor.int32()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             if compact { try cursor.skipTaggedFields() }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 3
             writer.write(partitionIndex)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
         package static func minimumSize(version: Int16) -> Int { version >= 3 ? 7 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

@@ -18,9 +18,32 @@ public struct DescribeAclsRequest: KafkaRequest {
     public var hostFilter: String? = ""
     public var operation: Int8 = 0
     public var permissionType: Int8 = 0
-    public var suggested = false
-    public var asksForOrigins = false
+    public var suggested: Bool = false
+    public var asksForOrigins: Bool = false
+
     public init() {}
+
+    public init(
+        resourceTypeFilter: Int8 = 0,
+        resourceNameFilter: String? = "",
+        patternTypeFilter: Int8 = 3,
+        principalFilter: String? = "",
+        hostFilter: String? = "",
+        operation: Int8 = 0,
+        permissionType: Int8 = 0,
+        suggested: Bool = false,
+        asksForOrigins: Bool = false,
+    ) {
+        self.resourceTypeFilter = resourceTypeFilter
+        self.resourceNameFilter = resourceNameFilter
+        self.patternTypeFilter = patternTypeFilter
+        self.principalFilter = principalFilter
+        self.hostFilter = hostFilter
+        self.operation = operation
+        self.permissionType = permissionType
+        self.suggested = suggested
+        self.asksForOrigins = asksForOrigins
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -78,16 +101,29 @@ public struct DescribeAclsResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 2
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var errorMessage: String? = ""
     public var resources: [DescribeAclsResource] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = "",
+        resources: [DescribeAclsResource] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.resources = resources
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: compact)
         resources = try cursor.array(compact: compact, version: version)
         if compact { try cursor.skipTaggedFields() }
@@ -97,22 +133,35 @@ public struct DescribeAclsResponse: ThrottledResponse {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: compact)
         try writer.writeArray(resources, compact: compact, version: version)
         if compact { writer.writeUnsignedVarint(0) }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 
     public struct DescribeAclsResource: KafkaStructure {
         public var resourceType: Int8 = 0
-        public var resourceName = ""
+        public var resourceName: String = ""
         public var patternType: Int8 = 3
         public var acls: [AclDescription] = []
+
         public init() {}
+
+        public init(
+            resourceType: Int8 = 0,
+            resourceName: String = "",
+            patternType: Int8 = 3,
+            acls: [AclDescription] = [],
+        ) {
+            self.resourceType = resourceType
+            self.resourceName = resourceName
+            self.patternType = patternType
+            self.acls = acls
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -136,12 +185,27 @@ public struct DescribeAclsResponse: ThrottledResponse {
     }
 
     public struct AclDescription: KafkaStructure {
-        public var principal = ""
-        public var host = ""
+        public var principal: String = ""
+        public var host: String = ""
         public var operation: Int8 = 0
         public var permissionType: Int8 = 0
-        public var origins = ""
+        public var origins: String = ""
+
         public init() {}
+
+        public init(
+            principal: String = "",
+            host: String = "",
+            operation: Int8 = 0,
+            permissionType: Int8 = 0,
+            origins: String = "",
+        ) {
+            self.principal = principal
+            self.host = host
+            self.operation = operation
+            self.permissionType = permissionType
+            self.origins = origins
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2

@@ -12,7 +12,14 @@ public struct CreateAclsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 2
 
     public var creations: [AclCreation] = []
+
     public init() {}
+
+    public init(
+        creations: [AclCreation] = [],
+    ) {
+        self.creations = creations
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -30,13 +37,32 @@ public struct CreateAclsRequest: KafkaRequest {
 
     public struct AclCreation: KafkaStructure {
         public var resourceType: Int8 = 0
-        public var resourceName = ""
+        public var resourceName: String = ""
         public var resourcePatternType: Int8 = 3
-        public var principal = ""
-        public var host = ""
+        public var principal: String = ""
+        public var host: String = ""
         public var operation: Int8 = 0
         public var permissionType: Int8 = 0
+
         public init() {}
+
+        public init(
+            resourceType: Int8 = 0,
+            resourceName: String = "",
+            resourcePatternType: Int8 = 3,
+            principal: String = "",
+            host: String = "",
+            operation: Int8 = 0,
+            permissionType: Int8 = 0,
+        ) {
+            self.resourceType = resourceType
+            self.resourceName = resourceName
+            self.resourcePatternType = resourcePatternType
+            self.principal = principal
+            self.host = host
+            self.operation = operation
+            self.permissionType = permissionType
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -73,7 +99,16 @@ public struct CreateAclsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var results: [AclCreationResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        results: [AclCreationResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.results = results
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -96,20 +131,29 @@ public struct CreateAclsResponse: ThrottledResponse {
     }
 
     public struct AclCreationResult: KafkaStructure {
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
+
         public init() {}
+
+        public init(
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = "",
+        ) {
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
@@ -117,7 +161,7 @@ public struct CreateAclsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 4 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

@@ -12,7 +12,14 @@ public struct DeleteAclsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 2
 
     public var filters: [DeleteAclsFilter] = []
+
     public init() {}
+
+    public init(
+        filters: [DeleteAclsFilter] = [],
+    ) {
+        self.filters = filters
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -36,7 +43,26 @@ public struct DeleteAclsRequest: KafkaRequest {
         public var hostFilter: String? = ""
         public var operation: Int8 = 0
         public var permissionType: Int8 = 0
+
         public init() {}
+
+        public init(
+            resourceTypeFilter: Int8 = 0,
+            resourceNameFilter: String? = "",
+            patternTypeFilter: Int8 = 3,
+            principalFilter: String? = "",
+            hostFilter: String? = "",
+            operation: Int8 = 0,
+            permissionType: Int8 = 0,
+        ) {
+            self.resourceTypeFilter = resourceTypeFilter
+            self.resourceNameFilter = resourceNameFilter
+            self.patternTypeFilter = patternTypeFilter
+            self.principalFilter = principalFilter
+            self.hostFilter = hostFilter
+            self.operation = operation
+            self.permissionType = permissionType
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -73,7 +99,16 @@ public struct DeleteAclsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var filterResults: [DeleteAclsFilterResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        filterResults: [DeleteAclsFilterResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.filterResults = filterResults
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -96,14 +131,25 @@ public struct DeleteAclsResponse: ThrottledResponse {
     }
 
     public struct DeleteAclsFilterResult: KafkaStructure {
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
         public var matchingAcls: [DeleteAclsMatchingAcl] = []
+
         public init() {}
+
+        public init(
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = "",
+            matchingAcls: [DeleteAclsMatchingAcl] = [],
+        ) {
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.matchingAcls = matchingAcls
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
             matchingAcls = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
@@ -111,7 +157,7 @@ public struct DeleteAclsResponse: ThrottledResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
             try writer.writeArray(matchingAcls, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
@@ -120,26 +166,49 @@ public struct DeleteAclsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 2 ? 5 : 8 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
             for row in matchingAcls { row.forEachError(in: version, body) }
         }
     }
 
     public struct DeleteAclsMatchingAcl: KafkaStructure {
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
         public var resourceType: Int8 = 0
-        public var resourceName = ""
+        public var resourceName: String = ""
         public var patternType: Int8 = 3
-        public var principal = ""
-        public var host = ""
+        public var principal: String = ""
+        public var host: String = ""
         public var operation: Int8 = 0
         public var permissionType: Int8 = 0
+
         public init() {}
+
+        public init(
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = "",
+            resourceType: Int8 = 0,
+            resourceName: String = "",
+            patternType: Int8 = 3,
+            principal: String = "",
+            host: String = "",
+            operation: Int8 = 0,
+            permissionType: Int8 = 0,
+        ) {
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.resourceType = resourceType
+            self.resourceName = resourceName
+            self.patternType = patternType
+            self.principal = principal
+            self.host = host
+            self.operation = operation
+            self.permissionType = permissionType
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
             resourceType = try cursor.int8()
             resourceName = try cursor.string(compact: compact)
@@ -153,7 +222,7 @@ public struct DeleteAclsResponse: ThrottledResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
             writer.write(resourceType)
             try writer.write(resourceName, compact: compact)
@@ -168,7 +237,7 @@ public struct DeleteAclsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 2 ? 11 : 14 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

@@ -12,9 +12,20 @@ public struct DescribeConfigsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 4
 
     public var resources: [DescribeConfigsResource] = []
-    public var includeSynonyms = false
-    public var includeDocumentation = false
+    public var includeSynonyms: Bool = false
+    public var includeDocumentation: Bool = false
+
     public init() {}
+
+    public init(
+        resources: [DescribeConfigsResource] = [],
+        includeSynonyms: Bool = false,
+        includeDocumentation: Bool = false,
+    ) {
+        self.resources = resources
+        self.includeSynonyms = includeSynonyms
+        self.includeDocumentation = includeDocumentation
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -36,9 +47,20 @@ public struct DescribeConfigsRequest: KafkaRequest {
 
     public struct DescribeConfigsResource: KafkaStructure {
         public var resourceType: Int8 = 0
-        public var resourceName = ""
+        public var resourceName: String = ""
         public var configurationKeys: [String]? = []
+
         public init() {}
+
+        public init(
+            resourceType: Int8 = 0,
+            resourceName: String = "",
+            configurationKeys: [String]? = [],
+        ) {
+            self.resourceType = resourceType
+            self.resourceName = resourceName
+            self.configurationKeys = configurationKeys
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
@@ -67,7 +89,16 @@ public struct DescribeConfigsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var results: [DescribeConfigsResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        results: [DescribeConfigsResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.results = results
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -90,16 +121,31 @@ public struct DescribeConfigsResponse: ThrottledResponse {
     }
 
     public struct DescribeConfigsResult: KafkaStructure {
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
         public var resourceType: Int8 = 0
-        public var resourceName = ""
+        public var resourceName: String = ""
         public var configs: [DescribeConfigsResourceResult] = []
+
         public init() {}
+
+        public init(
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = "",
+            resourceType: Int8 = 0,
+            resourceName: String = "",
+            configs: [DescribeConfigsResourceResult] = [],
+        ) {
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.resourceType = resourceType
+            self.resourceName = resourceName
+            self.configs = configs
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
             resourceType = try cursor.int8()
             resourceName = try cursor.string(compact: compact)
@@ -109,7 +155,7 @@ public struct DescribeConfigsResponse: ThrottledResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
             writer.write(resourceType)
             try writer.write(resourceName, compact: compact)
@@ -120,20 +166,41 @@ public struct DescribeConfigsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 4 ? 7 : 11 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct DescribeConfigsResourceResult: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var value: String? = ""
-        public var readOnly = false
+        public var readOnly: Bool = false
         public var configSource: Int8 = -1
-        public var isSensitive = false
+        public var isSensitive: Bool = false
         public var synonyms: [DescribeConfigsSynonym] = []
         public var configType: Int8 = 0
         public var documentation: String? = ""
+
         public init() {}
+
+        public init(
+            name: String = "",
+            value: String? = "",
+            readOnly: Bool = false,
+            configSource: Int8 = -1,
+            isSensitive: Bool = false,
+            synonyms: [DescribeConfigsSynonym] = [],
+            configType: Int8 = 0,
+            documentation: String? = "",
+        ) {
+            self.name = name
+            self.value = value
+            self.readOnly = readOnly
+            self.configSource = configSource
+            self.isSensitive = isSensitive
+            self.synonyms = synonyms
+            self.configType = configType
+            self.documentation = documentation
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
@@ -169,10 +236,21 @@ public struct DescribeConfigsResponse: ThrottledResponse {
     }
 
     public struct DescribeConfigsSynonym: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var value: String? = ""
         public var source: Int8 = 0
+
         public init() {}
+
+        public init(
+            name: String = "",
+            value: String? = "",
+            source: Int8 = 0,
+        ) {
+            self.name = name
+            self.value = value
+            self.source = source
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4

@@ -12,7 +12,14 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 2
 
     public var dirs: [AlterReplicaLogDir] = []
+
     public init() {}
+
+    public init(
+        dirs: [AlterReplicaLogDir] = [],
+    ) {
+        self.dirs = dirs
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -29,9 +36,18 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest {
     }
 
     public struct AlterReplicaLogDir: KafkaStructure {
-        public var path = ""
+        public var path: String = ""
         public var topics: [AlterReplicaLogDirTopic] = []
+
         public init() {}
+
+        public init(
+            path: String = "",
+            topics: [AlterReplicaLogDirTopic] = [],
+        ) {
+            self.path = path
+            self.topics = topics
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -51,9 +67,18 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest {
     }
 
     public struct AlterReplicaLogDirTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [Int32] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -80,7 +105,16 @@ public struct AlterReplicaLogDirsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var results: [AlterReplicaLogDirTopicResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        results: [AlterReplicaLogDirTopicResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.results = results
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -103,9 +137,18 @@ public struct AlterReplicaLogDirsResponse: ThrottledResponse {
     }
 
     public struct AlterReplicaLogDirTopicResult: KafkaStructure {
-        public var topicName = ""
+        public var topicName: String = ""
         public var partitions: [AlterReplicaLogDirPartitionResult] = []
+
         public init() {}
+
+        public init(
+            topicName: String = "",
+            partitions: [AlterReplicaLogDirPartitionResult] = [],
+        ) {
+            self.topicName = topicName
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -130,27 +173,36 @@ public struct AlterReplicaLogDirsResponse: ThrottledResponse {
 
     public struct AlterReplicaLogDirPartitionResult: KafkaStructure {
         public var partitionIndex: Int32 = 0
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            errorCode: ErrorCode = .none,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.errorCode = errorCode
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             partitionIndex = try cursor.int32()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             if compact { try cursor.skipTaggedFields() }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             writer.write(partitionIndex)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
         package static func minimumSize(version: Int16) -> Int { version >= 2 ? 7 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

@@ -12,7 +12,14 @@ public struct DescribeLogDirsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 2
 
     public var topics: [DescribableLogDirTopic]? = []
+
     public init() {}
+
+    public init(
+        topics: [DescribableLogDirTopic]? = [],
+    ) {
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -29,9 +36,18 @@ public struct DescribeLogDirsRequest: KafkaRequest {
     }
 
     public struct DescribableLogDirTopic: KafkaStructure {
-        public var topic = ""
+        public var topic: String = ""
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            topic: String = "",
+            partitions: [Int32] = [],
+        ) {
+            self.topic = topic
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -57,15 +73,26 @@ public struct DescribeLogDirsResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 2
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var results: [DescribeLogDirsResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        results: [DescribeLogDirsResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.results = results
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
         throttleTimeMs = try cursor.int32()
-        if version >= 3 { errorCode = try cursor.int16() }
+        if version >= 3 { errorCode = ErrorCode(rawValue: try cursor.int16()) }
         results = try cursor.array(compact: compact, version: version)
         if compact { try cursor.skipTaggedFields() }
     }
@@ -74,28 +101,45 @@ public struct DescribeLogDirsResponse: ThrottledResponse {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
         writer.write(throttleTimeMs)
-        if version >= 3 { writer.write(errorCode) }
+        if version >= 3 { writer.write(errorCode.rawValue) }
         try writer.writeArray(results, compact: compact, version: version)
         if compact { writer.writeUnsignedVarint(0) }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        if version >= 3 { body(ErrorCode(rawValue: errorCode)) }
+        if version >= 3 { body(errorCode) }
         for row in results { row.forEachError(in: version, body) }
     }
 
     public struct DescribeLogDirsResult: KafkaStructure {
-        public var errorCode: Int16 = 0
-        public var logDir = ""
+        public var errorCode: ErrorCode = .none
+        public var logDir: String = ""
         public var topics: [DescribeLogDirsTopic] = []
         public var totalBytes: Int64 = -1
         public var usableBytes: Int64 = -1
-        public var isCordoned = false
+        public var isCordoned: Bool = false
+
         public init() {}
+
+        public init(
+            errorCode: ErrorCode = .none,
+            logDir: String = "",
+            topics: [DescribeLogDirsTopic] = [],
+            totalBytes: Int64 = -1,
+            usableBytes: Int64 = -1,
+            isCordoned: Bool = false,
+        ) {
+            self.errorCode = errorCode
+            self.logDir = logDir
+            self.topics = topics
+            self.totalBytes = totalBytes
+            self.usableBytes = usableBytes
+            self.isCordoned = isCordoned
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             logDir = try cursor.string(compact: compact)
             topics = try cursor.array(compact: compact, version: version)
             if version >= 4 {
@@ -108,7 +152,7 @@ public struct DescribeLogDirsResponse: ThrottledResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(logDir, compact: compact)
             try writer.writeArray(topics, compact: compact, version: version)
             if version >= 4 {
@@ -122,14 +166,23 @@ public struct DescribeLogDirsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 5 ? 22 : version >= 4 ? 21 : version >= 2 ? 5 : 8 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct DescribeLogDirsTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [DescribeLogDirsPartition] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [DescribeLogDirsPartition] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -152,10 +205,27 @@ public struct DescribeLogDirsResponse: ThrottledResponse {
         public var partitionIndex: Int32 = 0
         public var partitionSize: Int64 = 0
         public var offsetLag: Int64 = 0
-        public var isFutureKey = false
+        public var isFutureKey: Bool = false
         public var corruptOffsets: [OffsetRange] = []
-        public var isUncleanable = false
+        public var isUncleanable: Bool = false
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            partitionSize: Int64 = 0,
+            offsetLag: Int64 = 0,
+            isFutureKey: Bool = false,
+            corruptOffsets: [OffsetRange] = [],
+            isUncleanable: Bool = false,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.partitionSize = partitionSize
+            self.offsetLag = offsetLag
+            self.isFutureKey = isFutureKey
+            self.corruptOffsets = corruptOffsets
+            self.isUncleanable = isUncleanable
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -204,7 +274,16 @@ public struct DescribeLogDirsResponse: ThrottledResponse {
     public struct OffsetRange: KafkaStructure {
         public var first: Int64 = 0
         public var last: Int64 = 0
+
         public init() {}
+
+        public init(
+            first: Int64 = 0,
+            last: Int64 = 0,
+        ) {
+            self.first = first
+            self.last = last
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             first = try cursor.int64()

@@ -12,7 +12,14 @@ public struct SaslAuthenticateRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 2
 
     public var authBytes: [UInt8] = []
+
     public init() {}
+
+    public init(
+        authBytes: [UInt8] = [],
+    ) {
+        self.authBytes = authBytes
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -34,16 +41,29 @@ public struct SaslAuthenticateResponse: KafkaResponse {
     public static let versions: ClosedRange<Int16> = 0...2
     public static let flexibleVersions: Int16 = 2
 
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var errorMessage: String? = ""
     public var authBytes: [UInt8] = []
     public var sessionLifetimeMs: Int64 = 0
+
     public init() {}
+
+    public init(
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = "",
+        authBytes: [UInt8] = [],
+        sessionLifetimeMs: Int64 = 0,
+    ) {
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.authBytes = authBytes
+        self.sessionLifetimeMs = sessionLifetimeMs
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: compact)
         authBytes = try cursor.bytes(compact: compact)
         if version >= 1 { sessionLifetimeMs = try cursor.int64() }
@@ -53,7 +73,7 @@ public struct SaslAuthenticateResponse: KafkaResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: compact)
         try writer.write(authBytes, compact: compact)
         if version >= 1 { writer.write(sessionLifetimeMs) }
@@ -61,6 +81,6 @@ public struct SaslAuthenticateResponse: KafkaResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 }

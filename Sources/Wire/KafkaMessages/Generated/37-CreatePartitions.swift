@@ -13,8 +13,19 @@ public struct CreatePartitionsRequest: KafkaRequest {
 
     public var topics: [CreatePartitionsTopic] = []
     public var timeoutMs: Int32 = 0
-    public var validateOnly = false
+    public var validateOnly: Bool = false
+
     public init() {}
+
+    public init(
+        topics: [CreatePartitionsTopic] = [],
+        timeoutMs: Int32 = 0,
+        validateOnly: Bool = false,
+    ) {
+        self.topics = topics
+        self.timeoutMs = timeoutMs
+        self.validateOnly = validateOnly
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -35,10 +46,21 @@ public struct CreatePartitionsRequest: KafkaRequest {
     }
 
     public struct CreatePartitionsTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var count: Int32 = 0
         public var assignments: [CreatePartitionsAssignment]? = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            count: Int32 = 0,
+            assignments: [CreatePartitionsAssignment]? = [],
+        ) {
+            self.name = name
+            self.count = count
+            self.assignments = assignments
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -61,7 +83,14 @@ public struct CreatePartitionsRequest: KafkaRequest {
 
     public struct CreatePartitionsAssignment: KafkaStructure {
         public var brokerIds: [Int32] = []
+
         public init() {}
+
+        public init(
+            brokerIds: [Int32] = [],
+        ) {
+            self.brokerIds = brokerIds
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -86,7 +115,16 @@ public struct CreatePartitionsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var results: [CreatePartitionsTopicResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        results: [CreatePartitionsTopicResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.results = results
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -109,15 +147,26 @@ public struct CreatePartitionsResponse: ThrottledResponse {
     }
 
     public struct CreatePartitionsTopicResult: KafkaStructure {
-        public var name = ""
-        public var errorCode: Int16 = 0
-        public var errorMessage: String?
+        public var name: String = ""
+        public var errorCode: ErrorCode = .none
+        public var errorMessage: String? = nil
+
         public init() {}
+
+        public init(
+            name: String = "",
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = nil,
+        ) {
+            self.name = name
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             name = try cursor.string(compact: compact)
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
@@ -125,7 +174,7 @@ public struct CreatePartitionsResponse: ThrottledResponse {
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             try writer.write(name, compact: compact)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
@@ -133,7 +182,7 @@ public struct CreatePartitionsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 2 ? 5 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

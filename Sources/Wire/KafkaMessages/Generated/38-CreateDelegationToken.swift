@@ -15,7 +15,20 @@ public struct CreateDelegationTokenRequest: KafkaRequest {
     public var ownerPrincipalName: String? = ""
     public var renewers: [CreatableRenewers] = []
     public var maxLifetimeMs: Int64 = 0
+
     public init() {}
+
+    public init(
+        ownerPrincipalType: String? = "",
+        ownerPrincipalName: String? = "",
+        renewers: [CreatableRenewers] = [],
+        maxLifetimeMs: Int64 = 0,
+    ) {
+        self.ownerPrincipalType = ownerPrincipalType
+        self.ownerPrincipalName = ownerPrincipalName
+        self.renewers = renewers
+        self.maxLifetimeMs = maxLifetimeMs
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -42,9 +55,18 @@ public struct CreateDelegationTokenRequest: KafkaRequest {
     }
 
     public struct CreatableRenewers: KafkaStructure {
-        public var principalType = ""
-        public var principalName = ""
+        public var principalType: String = ""
+        public var principalName: String = ""
+
         public init() {}
+
+        public init(
+            principalType: String = "",
+            principalName: String = "",
+        ) {
+            self.principalType = principalType
+            self.principalName = principalName
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -69,23 +91,50 @@ public struct CreateDelegationTokenResponse: ThrottledResponse {
     public static let versions: ClosedRange<Int16> = 1...3
     public static let flexibleVersions: Int16 = 2
 
-    public var errorCode: Int16 = 0
-    public var principalType = ""
-    public var principalName = ""
-    public var tokenRequesterPrincipalType = ""
-    public var tokenRequesterPrincipalName = ""
+    public var errorCode: ErrorCode = .none
+    public var principalType: String = ""
+    public var principalName: String = ""
+    public var tokenRequesterPrincipalType: String = ""
+    public var tokenRequesterPrincipalName: String = ""
     public var issueTimestampMs: Int64 = 0
     public var expiryTimestampMs: Int64 = 0
     public var maxTimestampMs: Int64 = 0
-    public var tokenId = ""
+    public var tokenId: String = ""
     public var hmac: [UInt8] = []
     public var throttleTimeMs: Int32 = 0
+
     public init() {}
+
+    public init(
+        errorCode: ErrorCode = .none,
+        principalType: String = "",
+        principalName: String = "",
+        tokenRequesterPrincipalType: String = "",
+        tokenRequesterPrincipalName: String = "",
+        issueTimestampMs: Int64 = 0,
+        expiryTimestampMs: Int64 = 0,
+        maxTimestampMs: Int64 = 0,
+        tokenId: String = "",
+        hmac: [UInt8] = [],
+        throttleTimeMs: Int32 = 0,
+    ) {
+        self.errorCode = errorCode
+        self.principalType = principalType
+        self.principalName = principalName
+        self.tokenRequesterPrincipalType = tokenRequesterPrincipalType
+        self.tokenRequesterPrincipalName = tokenRequesterPrincipalName
+        self.issueTimestampMs = issueTimestampMs
+        self.expiryTimestampMs = expiryTimestampMs
+        self.maxTimestampMs = maxTimestampMs
+        self.tokenId = tokenId
+        self.hmac = hmac
+        self.throttleTimeMs = throttleTimeMs
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         principalType = try cursor.string(compact: compact)
         principalName = try cursor.string(compact: compact)
         if version >= 3 {
@@ -104,7 +153,7 @@ public struct CreateDelegationTokenResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(principalType, compact: compact)
         try writer.write(principalName, compact: compact)
         if version >= 3 {
@@ -121,6 +170,6 @@ public struct CreateDelegationTokenResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 }

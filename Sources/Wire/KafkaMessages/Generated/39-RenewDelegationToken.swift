@@ -13,7 +13,16 @@ public struct RenewDelegationTokenRequest: KafkaRequest {
 
     public var hmac: [UInt8] = []
     public var renewPeriodMs: Int64 = 0
+
     public init() {}
+
+    public init(
+        hmac: [UInt8] = [],
+        renewPeriodMs: Int64 = 0,
+    ) {
+        self.hmac = hmac
+        self.renewPeriodMs = renewPeriodMs
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -37,15 +46,26 @@ public struct RenewDelegationTokenResponse: ThrottledResponse {
     public static let versions: ClosedRange<Int16> = 1...2
     public static let flexibleVersions: Int16 = 2
 
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var expiryTimestampMs: Int64 = 0
     public var throttleTimeMs: Int32 = 0
+
     public init() {}
+
+    public init(
+        errorCode: ErrorCode = .none,
+        expiryTimestampMs: Int64 = 0,
+        throttleTimeMs: Int32 = 0,
+    ) {
+        self.errorCode = errorCode
+        self.expiryTimestampMs = expiryTimestampMs
+        self.throttleTimeMs = throttleTimeMs
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         expiryTimestampMs = try cursor.int64()
         throttleTimeMs = try cursor.int32()
         if compact { try cursor.skipTaggedFields() }
@@ -54,13 +74,13 @@ public struct RenewDelegationTokenResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         writer.write(expiryTimestampMs)
         writer.write(throttleTimeMs)
         if compact { writer.writeUnsignedVarint(0) }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 }

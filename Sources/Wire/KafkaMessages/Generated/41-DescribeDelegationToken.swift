@@ -12,7 +12,14 @@ public struct DescribeDelegationTokenRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 2
 
     public var owners: [DescribeDelegationTokenOwner]? = []
+
     public init() {}
+
+    public init(
+        owners: [DescribeDelegationTokenOwner]? = [],
+    ) {
+        self.owners = owners
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -29,9 +36,18 @@ public struct DescribeDelegationTokenRequest: KafkaRequest {
     }
 
     public struct DescribeDelegationTokenOwner: KafkaStructure {
-        public var principalType = ""
-        public var principalName = ""
+        public var principalType: String = ""
+        public var principalName: String = ""
+
         public init() {}
+
+        public init(
+            principalType: String = "",
+            principalName: String = "",
+        ) {
+            self.principalType = principalType
+            self.principalName = principalName
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -56,15 +72,26 @@ public struct DescribeDelegationTokenResponse: ThrottledResponse {
     public static let versions: ClosedRange<Int16> = 1...3
     public static let flexibleVersions: Int16 = 2
 
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var tokens: [DescribedDelegationToken] = []
     public var throttleTimeMs: Int32 = 0
+
     public init() {}
+
+    public init(
+        errorCode: ErrorCode = .none,
+        tokens: [DescribedDelegationToken] = [],
+        throttleTimeMs: Int32 = 0,
+    ) {
+        self.errorCode = errorCode
+        self.tokens = tokens
+        self.throttleTimeMs = throttleTimeMs
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         tokens = try cursor.array(compact: compact, version: version)
         throttleTimeMs = try cursor.int32()
         if compact { try cursor.skipTaggedFields() }
@@ -73,28 +100,53 @@ public struct DescribeDelegationTokenResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.writeArray(tokens, compact: compact, version: version)
         writer.write(throttleTimeMs)
         if compact { writer.writeUnsignedVarint(0) }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 
     public struct DescribedDelegationToken: KafkaStructure {
-        public var principalType = ""
-        public var principalName = ""
-        public var tokenRequesterPrincipalType = ""
-        public var tokenRequesterPrincipalName = ""
+        public var principalType: String = ""
+        public var principalName: String = ""
+        public var tokenRequesterPrincipalType: String = ""
+        public var tokenRequesterPrincipalName: String = ""
         public var issueTimestamp: Int64 = 0
         public var expiryTimestamp: Int64 = 0
         public var maxTimestamp: Int64 = 0
-        public var tokenId = ""
+        public var tokenId: String = ""
         public var hmac: [UInt8] = []
         public var renewers: [DescribedDelegationTokenRenewer] = []
+
         public init() {}
+
+        public init(
+            principalType: String = "",
+            principalName: String = "",
+            tokenRequesterPrincipalType: String = "",
+            tokenRequesterPrincipalName: String = "",
+            issueTimestamp: Int64 = 0,
+            expiryTimestamp: Int64 = 0,
+            maxTimestamp: Int64 = 0,
+            tokenId: String = "",
+            hmac: [UInt8] = [],
+            renewers: [DescribedDelegationTokenRenewer] = [],
+        ) {
+            self.principalType = principalType
+            self.principalName = principalName
+            self.tokenRequesterPrincipalType = tokenRequesterPrincipalType
+            self.tokenRequesterPrincipalName = tokenRequesterPrincipalName
+            self.issueTimestamp = issueTimestamp
+            self.expiryTimestamp = expiryTimestamp
+            self.maxTimestamp = maxTimestamp
+            self.tokenId = tokenId
+            self.hmac = hmac
+            self.renewers = renewers
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -134,9 +186,18 @@ public struct DescribeDelegationTokenResponse: ThrottledResponse {
     }
 
     public struct DescribedDelegationTokenRenewer: KafkaStructure {
-        public var principalType = ""
-        public var principalName = ""
+        public var principalType: String = ""
+        public var principalName: String = ""
+
         public init() {}
+
+        public init(
+            principalType: String = "",
+            principalName: String = "",
+        ) {
+            self.principalType = principalType
+            self.principalName = principalName
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2

@@ -12,7 +12,14 @@ public struct DeleteGroupsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 2
 
     public var groupsNames: [String] = []
+
     public init() {}
+
+    public init(
+        groupsNames: [String] = [],
+    ) {
+        self.groupsNames = groupsNames
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -36,7 +43,16 @@ public struct DeleteGroupsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var results: [DeletableGroupResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        results: [DeletableGroupResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.results = results
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -59,28 +75,37 @@ public struct DeleteGroupsResponse: ThrottledResponse {
     }
 
     public struct DeletableGroupResult: KafkaStructure {
-        public var groupId = ""
-        public var errorCode: Int16 = 0
+        public var groupId: String = ""
+        public var errorCode: ErrorCode = .none
+
         public init() {}
+
+        public init(
+            groupId: String = "",
+            errorCode: ErrorCode = .none,
+        ) {
+            self.groupId = groupId
+            self.errorCode = errorCode
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             groupId = try cursor.string(compact: compact)
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             if compact { try cursor.skipTaggedFields() }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             try writer.write(groupId, compact: compact)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
         package static func minimumSize(version: Int16) -> Int { 4 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

@@ -14,7 +14,18 @@ public struct ElectLeadersRequest: KafkaRequest {
     public var electionType: Int8 = 0
     public var topicPartitions: [TopicPartitions]? = []
     public var timeoutMs: Int32 = 60000
+
     public init() {}
+
+    public init(
+        electionType: Int8 = 0,
+        topicPartitions: [TopicPartitions]? = [],
+        timeoutMs: Int32 = 60000,
+    ) {
+        self.electionType = electionType
+        self.topicPartitions = topicPartitions
+        self.timeoutMs = timeoutMs
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -35,9 +46,18 @@ public struct ElectLeadersRequest: KafkaRequest {
     }
 
     public struct TopicPartitions: KafkaStructure {
-        public var topic = ""
+        public var topic: String = ""
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            topic: String = "",
+            partitions: [Int32] = [],
+        ) {
+            self.topic = topic
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -63,15 +83,26 @@ public struct ElectLeadersResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 2
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var replicaElectionResults: [ReplicaElectionResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        replicaElectionResults: [ReplicaElectionResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.replicaElectionResults = replicaElectionResults
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
         throttleTimeMs = try cursor.int32()
-        if version >= 1 { errorCode = try cursor.int16() }
+        if version >= 1 { errorCode = ErrorCode(rawValue: try cursor.int16()) }
         replicaElectionResults = try cursor.array(compact: compact, version: version)
         if compact { try cursor.skipTaggedFields() }
     }
@@ -80,20 +111,29 @@ public struct ElectLeadersResponse: ThrottledResponse {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
         writer.write(throttleTimeMs)
-        if version >= 1 { writer.write(errorCode) } else if errorCode != 0 { throw .unsupportedField }
+        if version >= 1 { writer.write(errorCode.rawValue) } else if errorCode != .none { throw .unsupportedField }
         try writer.writeArray(replicaElectionResults, compact: compact, version: version)
         if compact { writer.writeUnsignedVarint(0) }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        if version >= 1 { body(ErrorCode(rawValue: errorCode)) }
+        if version >= 1 { body(errorCode) }
         for row in replicaElectionResults { row.forEachError(in: version, body) }
     }
 
     public struct ReplicaElectionResult: KafkaStructure {
-        public var topic = ""
+        public var topic: String = ""
         public var partitionResult: [PartitionResult] = []
+
         public init() {}
+
+        public init(
+            topic: String = "",
+            partitionResult: [PartitionResult] = [],
+        ) {
+            self.topic = topic
+            self.partitionResult = partitionResult
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
@@ -118,14 +158,25 @@ public struct ElectLeadersResponse: ThrottledResponse {
 
     public struct PartitionResult: KafkaStructure {
         public var partitionId: Int32 = 0
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
+
         public init() {}
+
+        public init(
+            partitionId: Int32 = 0,
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = "",
+        ) {
+            self.partitionId = partitionId
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             partitionId = try cursor.int32()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
@@ -133,7 +184,7 @@ public struct ElectLeadersResponse: ThrottledResponse {
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             writer.write(partitionId)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
@@ -141,7 +192,7 @@ public struct ElectLeadersResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 8 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

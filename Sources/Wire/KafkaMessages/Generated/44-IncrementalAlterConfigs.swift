@@ -12,8 +12,17 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 1
 
     public var resources: [AlterConfigsResource] = []
-    public var validateOnly = false
+    public var validateOnly: Bool = false
+
     public init() {}
+
+    public init(
+        resources: [AlterConfigsResource] = [],
+        validateOnly: Bool = false,
+    ) {
+        self.resources = resources
+        self.validateOnly = validateOnly
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -33,9 +42,20 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest {
 
     public struct AlterConfigsResource: KafkaStructure {
         public var resourceType: Int8 = 0
-        public var resourceName = ""
+        public var resourceName: String = ""
         public var configs: [AlterableConfig] = []
+
         public init() {}
+
+        public init(
+            resourceType: Int8 = 0,
+            resourceName: String = "",
+            configs: [AlterableConfig] = [],
+        ) {
+            self.resourceType = resourceType
+            self.resourceName = resourceName
+            self.configs = configs
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
@@ -57,10 +77,21 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest {
     }
 
     public struct AlterableConfig: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var configOperation: Int8 = 0
         public var value: String? = ""
+
         public init() {}
+
+        public init(
+            name: String = "",
+            configOperation: Int8 = 0,
+            value: String? = "",
+        ) {
+            self.name = name
+            self.configOperation = configOperation
+            self.value = value
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
@@ -89,7 +120,16 @@ public struct IncrementalAlterConfigsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var responses: [AlterConfigsResourceResponse] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        responses: [AlterConfigsResourceResponse] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.responses = responses
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -112,15 +152,28 @@ public struct IncrementalAlterConfigsResponse: ThrottledResponse {
     }
 
     public struct AlterConfigsResourceResponse: KafkaStructure {
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
         public var resourceType: Int8 = 0
-        public var resourceName = ""
+        public var resourceName: String = ""
+
         public init() {}
+
+        public init(
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = "",
+            resourceType: Int8 = 0,
+            resourceName: String = "",
+        ) {
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.resourceType = resourceType
+            self.resourceName = resourceName
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
             resourceType = try cursor.int8()
             resourceName = try cursor.string(compact: compact)
@@ -129,7 +182,7 @@ public struct IncrementalAlterConfigsResponse: ThrottledResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
             writer.write(resourceType)
             try writer.write(resourceName, compact: compact)
@@ -139,7 +192,7 @@ public struct IncrementalAlterConfigsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 1 ? 6 : 7 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

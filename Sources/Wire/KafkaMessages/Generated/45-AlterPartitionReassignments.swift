@@ -12,9 +12,20 @@ public struct AlterPartitionReassignmentsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var timeoutMs: Int32 = 60000
-    public var allowReplicationFactorChange = true
+    public var allowReplicationFactorChange: Bool = true
     public var topics: [ReassignableTopic] = []
+
     public init() {}
+
+    public init(
+        timeoutMs: Int32 = 60000,
+        allowReplicationFactorChange: Bool = true,
+        topics: [ReassignableTopic] = [],
+    ) {
+        self.timeoutMs = timeoutMs
+        self.allowReplicationFactorChange = allowReplicationFactorChange
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -35,9 +46,18 @@ public struct AlterPartitionReassignmentsRequest: KafkaRequest {
     }
 
     public struct ReassignableTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [ReassignablePartition] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [ReassignablePartition] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -56,8 +76,17 @@ public struct AlterPartitionReassignmentsRequest: KafkaRequest {
 
     public struct ReassignablePartition: KafkaStructure {
         public var partitionIndex: Int32 = 0
-        public var replicas: [Int32]?
+        public var replicas: [Int32]? = nil
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            replicas: [Int32]? = nil,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.replicas = replicas
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
@@ -81,17 +110,32 @@ public struct AlterPartitionReassignmentsResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 0
 
     public var throttleTimeMs: Int32 = 0
-    public var allowReplicationFactorChange = true
-    public var errorCode: Int16 = 0
+    public var allowReplicationFactorChange: Bool = true
+    public var errorCode: ErrorCode = .none
     public var errorMessage: String? = ""
     public var responses: [ReassignableTopicResponse] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        allowReplicationFactorChange: Bool = true,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = "",
+        responses: [ReassignableTopicResponse] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.allowReplicationFactorChange = allowReplicationFactorChange
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.responses = responses
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         throttleTimeMs = try cursor.int32()
         if version >= 1 { allowReplicationFactorChange = try cursor.bool() }
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: true)
         responses = try cursor.array(compact: true, version: version)
         try cursor.skipTaggedFields()
@@ -101,21 +145,30 @@ public struct AlterPartitionReassignmentsResponse: ThrottledResponse {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(throttleTimeMs)
         if version >= 1 { writer.write(allowReplicationFactorChange) }
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: true)
         try writer.writeArray(responses, compact: true, version: version)
         writer.writeUnsignedVarint(0)
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
         for row in responses { row.forEachError(in: version, body) }
     }
 
     public struct ReassignableTopicResponse: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [ReassignablePartitionResponse] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [ReassignablePartitionResponse] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -138,20 +191,31 @@ public struct AlterPartitionReassignmentsResponse: ThrottledResponse {
 
     public struct ReassignablePartitionResponse: KafkaStructure {
         public var partitionIndex: Int32 = 0
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = "",
+        ) {
+            self.partitionIndex = partitionIndex
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             try cursor.skipTaggedFields()
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             writer.writeUnsignedVarint(0)
         }
@@ -159,7 +223,7 @@ public struct AlterPartitionReassignmentsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 8 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

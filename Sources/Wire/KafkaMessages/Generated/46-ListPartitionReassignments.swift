@@ -12,8 +12,17 @@ public struct ListPartitionReassignmentsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var timeoutMs: Int32 = 60000
-    public var topics: [ListPartitionReassignmentsTopics]?
+    public var topics: [ListPartitionReassignmentsTopics]? = nil
+
     public init() {}
+
+    public init(
+        timeoutMs: Int32 = 60000,
+        topics: [ListPartitionReassignmentsTopics]? = nil,
+    ) {
+        self.timeoutMs = timeoutMs
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -30,9 +39,18 @@ public struct ListPartitionReassignmentsRequest: KafkaRequest {
     }
 
     public struct ListPartitionReassignmentsTopics: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitionIndexes: [Int32] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitionIndexes: [Int32] = [],
+        ) {
+            self.name = name
+            self.partitionIndexes = partitionIndexes
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -56,15 +74,28 @@ public struct ListPartitionReassignmentsResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 0
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var errorMessage: String? = ""
     public var topics: [OngoingTopicReassignment] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = "",
+        topics: [OngoingTopicReassignment] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: true)
         topics = try cursor.array(compact: true, version: version)
         try cursor.skipTaggedFields()
@@ -73,20 +104,29 @@ public struct ListPartitionReassignmentsResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: true)
         try writer.writeArray(topics, compact: true, version: version)
         writer.writeUnsignedVarint(0)
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 
     public struct OngoingTopicReassignment: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [OngoingPartitionReassignment] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [OngoingPartitionReassignment] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -108,7 +148,20 @@ public struct ListPartitionReassignmentsResponse: ThrottledResponse {
         public var replicas: [Int32] = []
         public var addingReplicas: [Int32] = []
         public var removingReplicas: [Int32] = []
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            replicas: [Int32] = [],
+            addingReplicas: [Int32] = [],
+            removingReplicas: [Int32] = [],
+        ) {
+            self.partitionIndex = partitionIndex
+            self.replicas = replicas
+            self.addingReplicas = addingReplicas
+            self.removingReplicas = removingReplicas
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()

@@ -11,9 +11,18 @@ public struct OffsetDeleteRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var groupId = ""
+    public var groupId: String = ""
     public var topics: [OffsetDeleteRequestTopic] = []
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        topics: [OffsetDeleteRequestTopic] = [],
+    ) {
+        self.groupId = groupId
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -28,9 +37,18 @@ public struct OffsetDeleteRequest: KafkaRequest {
     }
 
     public struct OffsetDeleteRequestTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [OffsetDeleteRequestPartition] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [OffsetDeleteRequestPartition] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: false)
@@ -47,7 +65,14 @@ public struct OffsetDeleteRequest: KafkaRequest {
 
     public struct OffsetDeleteRequestPartition: KafkaStructure {
         public var partitionIndex: Int32 = 0
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+        ) {
+            self.partitionIndex = partitionIndex
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
@@ -66,34 +91,54 @@ public struct OffsetDeleteResponse: ThrottledResponse {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var throttleTimeMs: Int32 = 0
     public var topics: [OffsetDeleteResponseTopic] = []
+
     public init() {}
+
+    public init(
+        errorCode: ErrorCode = .none,
+        throttleTimeMs: Int32 = 0,
+        topics: [OffsetDeleteResponseTopic] = [],
+    ) {
+        self.errorCode = errorCode
+        self.throttleTimeMs = throttleTimeMs
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         throttleTimeMs = try cursor.int32()
         topics = try cursor.array(compact: false, version: version)
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         writer.write(throttleTimeMs)
         try writer.writeArray(topics, compact: false, version: version)
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
         for row in topics { row.forEachError(in: version, body) }
     }
 
     public struct OffsetDeleteResponseTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [OffsetDeleteResponsePartition] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [OffsetDeleteResponsePartition] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: false)
@@ -114,23 +159,32 @@ public struct OffsetDeleteResponse: ThrottledResponse {
 
     public struct OffsetDeleteResponsePartition: KafkaStructure {
         public var partitionIndex: Int32 = 0
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            errorCode: ErrorCode = .none,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.errorCode = errorCode
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
         }
 
         package static func minimumSize(version: Int16) -> Int { 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

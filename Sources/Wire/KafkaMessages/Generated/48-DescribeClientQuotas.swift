@@ -12,9 +12,20 @@ public struct DescribeClientQuotasRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 1
 
     public var components: [ComponentData] = []
-    public var strict = false
-    public var asksForOrigins = false
+    public var strict: Bool = false
+    public var asksForOrigins: Bool = false
+
     public init() {}
+
+    public init(
+        components: [ComponentData] = [],
+        strict: Bool = false,
+        asksForOrigins: Bool = false,
+    ) {
+        self.components = components
+        self.strict = strict
+        self.asksForOrigins = asksForOrigins
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -49,10 +60,21 @@ public struct DescribeClientQuotasRequest: KafkaRequest {
     }
 
     public struct ComponentData: KafkaStructure {
-        public var entityType = ""
+        public var entityType: String = ""
         public var matchType: Int8 = 0
         public var match: String? = ""
+
         public init() {}
+
+        public init(
+            entityType: String = "",
+            matchType: Int8 = 0,
+            match: String? = "",
+        ) {
+            self.entityType = entityType
+            self.matchType = matchType
+            self.match = match
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
@@ -80,16 +102,29 @@ public struct DescribeClientQuotasResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 1
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var errorMessage: String? = ""
     public var entries: [EntryData]? = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = "",
+        entries: [EntryData]? = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.entries = entries
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 1
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: compact)
         entries = try cursor.nullableArray(compact: compact, version: version)
         if compact { try cursor.skipTaggedFields() }
@@ -99,20 +134,29 @@ public struct DescribeClientQuotasResponse: ThrottledResponse {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 1
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: compact)
         try writer.writeArray(entries, compact: compact, version: version)
         if compact { writer.writeUnsignedVarint(0) }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 
     public struct EntryData: KafkaStructure {
         public var entity: [EntityData] = []
         public var values: [ValueData] = []
+
         public init() {}
+
+        public init(
+            entity: [EntityData] = [],
+            values: [ValueData] = [],
+        ) {
+            self.entity = entity
+            self.values = values
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
@@ -132,9 +176,18 @@ public struct DescribeClientQuotasResponse: ThrottledResponse {
     }
 
     public struct EntityData: KafkaStructure {
-        public var entityType = ""
+        public var entityType: String = ""
         public var entityName: String? = ""
+
         public init() {}
+
+        public init(
+            entityType: String = "",
+            entityName: String? = "",
+        ) {
+            self.entityType = entityType
+            self.entityName = entityName
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
@@ -154,10 +207,21 @@ public struct DescribeClientQuotasResponse: ThrottledResponse {
     }
 
     public struct ValueData: KafkaStructure {
-        public var key = ""
+        public var key: String = ""
         public var value: Double = 0
-        public var origins = ""
+        public var origins: String = ""
+
         public init() {}
+
+        public init(
+            key: String = "",
+            value: Double = 0,
+            origins: String = "",
+        ) {
+            self.key = key
+            self.value = value
+            self.origins = origins
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1

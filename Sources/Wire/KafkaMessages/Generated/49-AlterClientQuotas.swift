@@ -12,8 +12,17 @@ public struct AlterClientQuotasRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 1
 
     public var entries: [EntryData] = []
-    public var validateOnly = false
+    public var validateOnly: Bool = false
+
     public init() {}
+
+    public init(
+        entries: [EntryData] = [],
+        validateOnly: Bool = false,
+    ) {
+        self.entries = entries
+        self.validateOnly = validateOnly
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -34,7 +43,16 @@ public struct AlterClientQuotasRequest: KafkaRequest {
     public struct EntryData: KafkaStructure {
         public var entity: [EntityData] = []
         public var ops: [OpData] = []
+
         public init() {}
+
+        public init(
+            entity: [EntityData] = [],
+            ops: [OpData] = [],
+        ) {
+            self.entity = entity
+            self.ops = ops
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
@@ -54,9 +72,18 @@ public struct AlterClientQuotasRequest: KafkaRequest {
     }
 
     public struct EntityData: KafkaStructure {
-        public var entityType = ""
+        public var entityType: String = ""
         public var entityName: String? = ""
+
         public init() {}
+
+        public init(
+            entityType: String = "",
+            entityName: String? = "",
+        ) {
+            self.entityType = entityType
+            self.entityName = entityName
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
@@ -76,10 +103,21 @@ public struct AlterClientQuotasRequest: KafkaRequest {
     }
 
     public struct OpData: KafkaStructure {
-        public var key = ""
+        public var key: String = ""
         public var value: Double = 0
-        public var remove = false
+        public var remove: Bool = false
+
         public init() {}
+
+        public init(
+            key: String = "",
+            value: Double = 0,
+            remove: Bool = false,
+        ) {
+            self.key = key
+            self.value = value
+            self.remove = remove
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
@@ -108,7 +146,16 @@ public struct AlterClientQuotasResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var entries: [EntryData] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        entries: [EntryData] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.entries = entries
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -131,14 +178,25 @@ public struct AlterClientQuotasResponse: ThrottledResponse {
     }
 
     public struct EntryData: KafkaStructure {
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
         public var entity: [EntityData] = []
+
         public init() {}
+
+        public init(
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = "",
+            entity: [EntityData] = [],
+        ) {
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.entity = entity
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
             entity = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
@@ -146,7 +204,7 @@ public struct AlterClientQuotasResponse: ThrottledResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
             try writer.writeArray(entity, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
@@ -155,14 +213,23 @@ public struct AlterClientQuotasResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 1 ? 5 : 8 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct EntityData: KafkaStructure {
-        public var entityType = ""
+        public var entityType: String = ""
         public var entityName: String? = ""
+
         public init() {}
+
+        public init(
+            entityType: String = "",
+            entityName: String? = "",
+        ) {
+            self.entityType = entityType
+            self.entityName = entityName
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1

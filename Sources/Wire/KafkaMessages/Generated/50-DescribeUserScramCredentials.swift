@@ -12,7 +12,14 @@ public struct DescribeUserScramCredentialsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var users: [UserName]? = []
+
     public init() {}
+
+    public init(
+        users: [UserName]? = [],
+    ) {
+        self.users = users
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -27,8 +34,15 @@ public struct DescribeUserScramCredentialsRequest: KafkaRequest {
     }
 
     public struct UserName: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
+
         public init() {}
+
+        public init(
+            name: String = "",
+        ) {
+            self.name = name
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -50,15 +64,28 @@ public struct DescribeUserScramCredentialsResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 0
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var errorMessage: String? = ""
     public var results: [DescribeUserScramCredentialsResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = "",
+        results: [DescribeUserScramCredentialsResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.results = results
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: true)
         results = try cursor.array(compact: true, version: version)
         try cursor.skipTaggedFields()
@@ -67,27 +94,40 @@ public struct DescribeUserScramCredentialsResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: true)
         try writer.writeArray(results, compact: true, version: version)
         writer.writeUnsignedVarint(0)
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
         for row in results { row.forEachError(in: version, body) }
     }
 
     public struct DescribeUserScramCredentialsResult: KafkaStructure {
-        public var user = ""
-        public var errorCode: Int16 = 0
+        public var user: String = ""
+        public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
         public var credentialInfos: [CredentialInfo] = []
+
         public init() {}
+
+        public init(
+            user: String = "",
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = "",
+            credentialInfos: [CredentialInfo] = [],
+        ) {
+            self.user = user
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.credentialInfos = credentialInfos
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             user = try cursor.string(compact: true)
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             credentialInfos = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
@@ -95,7 +135,7 @@ public struct DescribeUserScramCredentialsResponse: ThrottledResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(user, compact: true)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             try writer.writeArray(credentialInfos, compact: true, version: version)
             writer.writeUnsignedVarint(0)
@@ -104,14 +144,23 @@ public struct DescribeUserScramCredentialsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct CredentialInfo: KafkaStructure {
         public var mechanism: Int8 = 0
         public var iterations: Int32 = 0
+
         public init() {}
+
+        public init(
+            mechanism: Int8 = 0,
+            iterations: Int32 = 0,
+        ) {
+            self.mechanism = mechanism
+            self.iterations = iterations
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             mechanism = try cursor.int8()

@@ -13,7 +13,16 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
 
     public var deletions: [ScramCredentialDeletion] = []
     public var upsertions: [ScramCredentialUpsertion] = []
+
     public init() {}
+
+    public init(
+        deletions: [ScramCredentialDeletion] = [],
+        upsertions: [ScramCredentialUpsertion] = [],
+    ) {
+        self.deletions = deletions
+        self.upsertions = upsertions
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -30,9 +39,18 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
     }
 
     public struct ScramCredentialDeletion: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var mechanism: Int8 = 0
+
         public init() {}
+
+        public init(
+            name: String = "",
+            mechanism: Int8 = 0,
+        ) {
+            self.name = name
+            self.mechanism = mechanism
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -50,12 +68,27 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
     }
 
     public struct ScramCredentialUpsertion: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var mechanism: Int8 = 0
         public var iterations: Int32 = 0
         public var salt: [UInt8] = []
         public var saltedPassword: [UInt8] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            mechanism: Int8 = 0,
+            iterations: Int32 = 0,
+            salt: [UInt8] = [],
+            saltedPassword: [UInt8] = [],
+        ) {
+            self.name = name
+            self.mechanism = mechanism
+            self.iterations = iterations
+            self.salt = salt
+            self.saltedPassword = saltedPassword
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -86,7 +119,16 @@ public struct AlterUserScramCredentialsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var results: [AlterUserScramCredentialsResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        results: [AlterUserScramCredentialsResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.results = results
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -107,21 +149,32 @@ public struct AlterUserScramCredentialsResponse: ThrottledResponse {
     }
 
     public struct AlterUserScramCredentialsResult: KafkaStructure {
-        public var user = ""
-        public var errorCode: Int16 = 0
+        public var user: String = ""
+        public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
+
         public init() {}
+
+        public init(
+            user: String = "",
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = "",
+        ) {
+            self.user = user
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             user = try cursor.string(compact: true)
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             try cursor.skipTaggedFields()
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(user, compact: true)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             writer.writeUnsignedVarint(0)
         }
@@ -129,7 +182,7 @@ public struct AlterUserScramCredentialsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 5 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

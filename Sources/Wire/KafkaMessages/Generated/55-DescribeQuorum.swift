@@ -12,7 +12,14 @@ public struct DescribeQuorumRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var topics: [TopicData] = []
+
     public init() {}
+
+    public init(
+        topics: [TopicData] = [],
+    ) {
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -27,9 +34,18 @@ public struct DescribeQuorumRequest: KafkaRequest {
     }
 
     public struct TopicData: KafkaStructure {
-        public var topicName = ""
+        public var topicName: String = ""
         public var partitions: [PartitionData] = []
+
         public init() {}
+
+        public init(
+            topicName: String = "",
+            partitions: [PartitionData] = [],
+        ) {
+            self.topicName = topicName
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
@@ -48,7 +64,14 @@ public struct DescribeQuorumRequest: KafkaRequest {
 
     public struct PartitionData: KafkaStructure {
         public var partitionIndex: Int32 = 0
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+        ) {
+            self.partitionIndex = partitionIndex
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
@@ -69,15 +92,28 @@ public struct DescribeQuorumResponse: KafkaResponse {
     public static let versions: ClosedRange<Int16> = 0...2
     public static let flexibleVersions: Int16 = 0
 
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var errorMessage: String? = ""
     public var topics: [TopicData] = []
     public var nodes: [Node] = []
+
     public init() {}
+
+    public init(
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = "",
+        topics: [TopicData] = [],
+        nodes: [Node] = [],
+    ) {
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.topics = topics
+        self.nodes = nodes
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         if version >= 2 { errorMessage = try cursor.nullableString(compact: true) }
         topics = try cursor.array(compact: true, version: version)
         if version >= 2 { nodes = try cursor.array(compact: true, version: version) }
@@ -86,7 +122,7 @@ public struct DescribeQuorumResponse: KafkaResponse {
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         if version >= 2 { try writer.write(errorMessage, compact: true) }
         try writer.writeArray(topics, compact: true, version: version)
         if version >= 2 {
@@ -96,17 +132,32 @@ public struct DescribeQuorumResponse: KafkaResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
         for row in topics { row.forEachError(in: version, body) }
     }
 
     public struct ReplicaState: KafkaStructure {
         public var replicaId: Int32 = 0
-        public var replicaDirectoryId = UUID.zero
+        public var replicaDirectoryId: UUID = .zero
         public var logEndOffset: Int64 = 0
         public var lastFetchTimestamp: Int64 = -1
         public var lastCaughtUpTimestamp: Int64 = -1
+
         public init() {}
+
+        public init(
+            replicaId: Int32 = 0,
+            replicaDirectoryId: UUID = .zero,
+            logEndOffset: Int64 = 0,
+            lastFetchTimestamp: Int64 = -1,
+            lastCaughtUpTimestamp: Int64 = -1,
+        ) {
+            self.replicaId = replicaId
+            self.replicaDirectoryId = replicaDirectoryId
+            self.logEndOffset = logEndOffset
+            self.lastFetchTimestamp = lastFetchTimestamp
+            self.lastCaughtUpTimestamp = lastCaughtUpTimestamp
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             replicaId = try cursor.int32()
@@ -136,9 +187,18 @@ public struct DescribeQuorumResponse: KafkaResponse {
     }
 
     public struct TopicData: KafkaStructure {
-        public var topicName = ""
+        public var topicName: String = ""
         public var partitions: [PartitionData] = []
+
         public init() {}
+
+        public init(
+            topicName: String = "",
+            partitions: [PartitionData] = [],
+        ) {
+            self.topicName = topicName
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
@@ -161,18 +221,39 @@ public struct DescribeQuorumResponse: KafkaResponse {
 
     public struct PartitionData: KafkaStructure {
         public var partitionIndex: Int32 = 0
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
         public var leaderId: Int32 = 0
         public var leaderEpoch: Int32 = 0
         public var highWatermark: Int64 = 0
         public var currentVoters: [ReplicaState] = []
         public var observers: [ReplicaState] = []
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = "",
+            leaderId: Int32 = 0,
+            leaderEpoch: Int32 = 0,
+            highWatermark: Int64 = 0,
+            currentVoters: [ReplicaState] = [],
+            observers: [ReplicaState] = [],
+        ) {
+            self.partitionIndex = partitionIndex
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.leaderId = leaderId
+            self.leaderEpoch = leaderEpoch
+            self.highWatermark = highWatermark
+            self.currentVoters = currentVoters
+            self.observers = observers
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             if version >= 2 { errorMessage = try cursor.nullableString(compact: true) }
             leaderId = try cursor.int32()
             leaderEpoch = try cursor.int32()
@@ -184,7 +265,7 @@ public struct DescribeQuorumResponse: KafkaResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             if version >= 2 { try writer.write(errorMessage, compact: true) }
             writer.write(leaderId)
             writer.write(leaderEpoch)
@@ -197,14 +278,23 @@ public struct DescribeQuorumResponse: KafkaResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 2 ? 26 : 25 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct Node: KafkaStructure {
         public var nodeId: Int32 = 0
         public var listeners: [Listener] = []
+
         public init() {}
+
+        public init(
+            nodeId: Int32 = 0,
+            listeners: [Listener] = [],
+        ) {
+            self.nodeId = nodeId
+            self.listeners = listeners
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             nodeId = try cursor.int32()
@@ -222,10 +312,21 @@ public struct DescribeQuorumResponse: KafkaResponse {
     }
 
     public struct Listener: KafkaStructure {
-        public var name = ""
-        public var host = ""
+        public var name: String = ""
+        public var host: String = ""
         public var port: UInt16 = 0
+
         public init() {}
+
+        public init(
+            name: String = "",
+            host: String = "",
+            port: UInt16 = 0,
+        ) {
+            self.name = name
+            self.host = host
+            self.port = port
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)

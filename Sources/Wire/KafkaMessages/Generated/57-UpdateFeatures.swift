@@ -13,8 +13,19 @@ public struct UpdateFeaturesRequest: KafkaRequest {
 
     public var timeoutMs: Int32 = 60000
     public var featureUpdates: [FeatureUpdateKey] = []
-    public var validateOnly = false
+    public var validateOnly: Bool = false
+
     public init() {}
+
+    public init(
+        timeoutMs: Int32 = 60000,
+        featureUpdates: [FeatureUpdateKey] = [],
+        validateOnly: Bool = false,
+    ) {
+        self.timeoutMs = timeoutMs
+        self.featureUpdates = featureUpdates
+        self.validateOnly = validateOnly
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -33,11 +44,24 @@ public struct UpdateFeaturesRequest: KafkaRequest {
     }
 
     public struct FeatureUpdateKey: KafkaStructure {
-        public var feature = ""
+        public var feature: String = ""
         public var maxVersionLevel: Int16 = 0
-        public var allowDowngrade = false
+        public var allowDowngrade: Bool = false
         public var upgradeType: Int8 = 1
+
         public init() {}
+
+        public init(
+            feature: String = "",
+            maxVersionLevel: Int16 = 0,
+            allowDowngrade: Bool = false,
+            upgradeType: Int8 = 1,
+        ) {
+            self.feature = feature
+            self.maxVersionLevel = maxVersionLevel
+            self.allowDowngrade = allowDowngrade
+            self.upgradeType = upgradeType
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             feature = try cursor.string(compact: true)
@@ -65,15 +89,28 @@ public struct UpdateFeaturesResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 0
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var errorMessage: String? = ""
     public var results: [UpdatableFeatureResult] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = "",
+        results: [UpdatableFeatureResult] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.results = results
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: true)
         if version <= 1 { results = try cursor.array(compact: true, version: version) }
         try cursor.skipTaggedFields()
@@ -82,33 +119,44 @@ public struct UpdateFeaturesResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: true)
         if version <= 1 { try writer.writeArray(results, compact: true, version: version) }
         writer.writeUnsignedVarint(0)
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
         if version <= 1 { for row in results { row.forEachError(in: version, body) } }
     }
 
     public struct UpdatableFeatureResult: KafkaStructure {
-        public var feature = ""
-        public var errorCode: Int16 = 0
+        public var feature: String = ""
+        public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
+
         public init() {}
+
+        public init(
+            feature: String = "",
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = "",
+        ) {
+            self.feature = feature
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             feature = try cursor.string(compact: true)
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             try cursor.skipTaggedFields()
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(feature, compact: true)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             writer.writeUnsignedVarint(0)
         }
@@ -116,7 +164,7 @@ public struct UpdateFeaturesResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 5 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

@@ -11,11 +11,24 @@ public struct DescribeClusterRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...2
     public static let flexibleVersions: Int16 = 0
 
-    public var includeClusterAuthorizedOperations = false
+    public var includeClusterAuthorizedOperations: Bool = false
     public var endpointType: Int8 = 1
-    public var includeFencedBrokers = false
-    public var asksForMirrors = false
+    public var includeFencedBrokers: Bool = false
+    public var asksForMirrors: Bool = false
+
     public init() {}
+
+    public init(
+        includeClusterAuthorizedOperations: Bool = false,
+        endpointType: Int8 = 1,
+        includeFencedBrokers: Bool = false,
+        asksForMirrors: Bool = false,
+    ) {
+        self.includeClusterAuthorizedOperations = includeClusterAuthorizedOperations
+        self.endpointType = endpointType
+        self.includeFencedBrokers = includeFencedBrokers
+        self.asksForMirrors = asksForMirrors
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -52,21 +65,46 @@ public struct DescribeClusterResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 0
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
-    public var errorMessage: String?
+    public var errorCode: ErrorCode = .none
+    public var errorMessage: String? = nil
     public var endpointType: Int8 = 1
-    public var clusterId = ""
+    public var clusterId: String = ""
     public var controllerId: Int32 = -1
     public var brokers: [DescribeClusterBroker] = []
     public var clusterAuthorizedOperations: Int32 = -2147483648
-    public var hasMirrors = false
-    public var registryOrigins = ""
+    public var hasMirrors: Bool = false
+    public var registryOrigins: String = ""
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = nil,
+        endpointType: Int8 = 1,
+        clusterId: String = "",
+        controllerId: Int32 = -1,
+        brokers: [DescribeClusterBroker] = [],
+        clusterAuthorizedOperations: Int32 = -2147483648,
+        hasMirrors: Bool = false,
+        registryOrigins: String = "",
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.endpointType = endpointType
+        self.clusterId = clusterId
+        self.controllerId = controllerId
+        self.brokers = brokers
+        self.clusterAuthorizedOperations = clusterAuthorizedOperations
+        self.hasMirrors = hasMirrors
+        self.registryOrigins = registryOrigins
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: true)
         if version >= 1 { endpointType = try cursor.int8() }
         clusterId = try cursor.string(compact: true)
@@ -86,7 +124,7 @@ public struct DescribeClusterResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: true)
         if version >= 1 { writer.write(endpointType) } else if endpointType != 1 { throw .unsupportedField }
         try writer.write(clusterId, compact: true)
@@ -109,16 +147,31 @@ public struct DescribeClusterResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 
     public struct DescribeClusterBroker: KafkaStructure {
         public var brokerId: Int32 = 0
-        public var host = ""
+        public var host: String = ""
         public var port: Int32 = 0
-        public var rack: String?
-        public var isFenced = false
+        public var rack: String? = nil
+        public var isFenced: Bool = false
+
         public init() {}
+
+        public init(
+            brokerId: Int32 = 0,
+            host: String = "",
+            port: Int32 = 0,
+            rack: String? = nil,
+            isFenced: Bool = false,
+        ) {
+            self.brokerId = brokerId
+            self.host = host
+            self.port = port
+            self.rack = rack
+            self.isFenced = isFenced
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             brokerId = try cursor.int32()

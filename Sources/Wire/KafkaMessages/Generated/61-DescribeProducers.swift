@@ -12,7 +12,14 @@ public struct DescribeProducersRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var topics: [TopicRequest] = []
+
     public init() {}
+
+    public init(
+        topics: [TopicRequest] = [],
+    ) {
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -27,9 +34,18 @@ public struct DescribeProducersRequest: KafkaRequest {
     }
 
     public struct TopicRequest: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitionIndexes: [Int32] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitionIndexes: [Int32] = [],
+        ) {
+            self.name = name
+            self.partitionIndexes = partitionIndexes
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -54,7 +70,16 @@ public struct DescribeProducersResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var topics: [TopicResponse] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        topics: [TopicResponse] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -75,9 +100,18 @@ public struct DescribeProducersResponse: ThrottledResponse {
     }
 
     public struct TopicResponse: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [PartitionResponse] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [PartitionResponse] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -100,14 +134,27 @@ public struct DescribeProducersResponse: ThrottledResponse {
 
     public struct PartitionResponse: KafkaStructure {
         public var partitionIndex: Int32 = 0
-        public var errorCode: Int16 = 0
-        public var errorMessage: String?
+        public var errorCode: ErrorCode = .none
+        public var errorMessage: String? = nil
         public var activeProducers: [ProducerState] = []
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = nil,
+            activeProducers: [ProducerState] = [],
+        ) {
+            self.partitionIndex = partitionIndex
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.activeProducers = activeProducers
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             activeProducers = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
@@ -115,7 +162,7 @@ public struct DescribeProducersResponse: ThrottledResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             try writer.writeArray(activeProducers, compact: true, version: version)
             writer.writeUnsignedVarint(0)
@@ -124,7 +171,7 @@ public struct DescribeProducersResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 9 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
@@ -135,7 +182,24 @@ public struct DescribeProducersResponse: ThrottledResponse {
         public var lastTimestamp: Int64 = -1
         public var coordinatorEpoch: Int32 = 0
         public var currentTxnStartOffset: Int64 = -1
+
         public init() {}
+
+        public init(
+            producerId: Int64 = 0,
+            producerEpoch: Int32 = 0,
+            lastSequence: Int32 = -1,
+            lastTimestamp: Int64 = -1,
+            coordinatorEpoch: Int32 = 0,
+            currentTxnStartOffset: Int64 = -1,
+        ) {
+            self.producerId = producerId
+            self.producerEpoch = producerEpoch
+            self.lastSequence = lastSequence
+            self.lastTimestamp = lastTimestamp
+            self.coordinatorEpoch = coordinatorEpoch
+            self.currentTxnStartOffset = currentTxnStartOffset
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             producerId = try cursor.int64()

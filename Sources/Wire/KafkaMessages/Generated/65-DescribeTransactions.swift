@@ -12,8 +12,17 @@ public struct DescribeTransactionsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var transactionalIds: [String] = []
-    public var includeClients = false
+    public var includeClients: Bool = false
+
     public init() {}
+
+    public init(
+        transactionalIds: [String] = [],
+        includeClients: Bool = false,
+    ) {
+        self.transactionalIds = transactionalIds
+        self.includeClients = includeClients
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -47,7 +56,16 @@ public struct DescribeTransactionsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var transactionStates: [TransactionState] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        transactionStates: [TransactionState] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.transactionStates = transactionStates
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -68,20 +86,45 @@ public struct DescribeTransactionsResponse: ThrottledResponse {
     }
 
     public struct TransactionState: KafkaStructure {
-        public var errorCode: Int16 = 0
-        public var transactionalId = ""
-        public var transactionState = ""
+        public var errorCode: ErrorCode = .none
+        public var transactionalId: String = ""
+        public var transactionState: String = ""
         public var transactionTimeoutMs: Int32 = 0
         public var transactionStartTimeMs: Int64 = 0
         public var producerId: Int64 = 0
         public var producerEpoch: Int16 = 0
         public var topics: [TopicData] = []
-        public var clientId = ""
-        public var clientHost = ""
+        public var clientId: String = ""
+        public var clientHost: String = ""
+
         public init() {}
 
+        public init(
+            errorCode: ErrorCode = .none,
+            transactionalId: String = "",
+            transactionState: String = "",
+            transactionTimeoutMs: Int32 = 0,
+            transactionStartTimeMs: Int64 = 0,
+            producerId: Int64 = 0,
+            producerEpoch: Int16 = 0,
+            topics: [TopicData] = [],
+            clientId: String = "",
+            clientHost: String = "",
+        ) {
+            self.errorCode = errorCode
+            self.transactionalId = transactionalId
+            self.transactionState = transactionState
+            self.transactionTimeoutMs = transactionTimeoutMs
+            self.transactionStartTimeMs = transactionStartTimeMs
+            self.producerId = producerId
+            self.producerEpoch = producerEpoch
+            self.topics = topics
+            self.clientId = clientId
+            self.clientHost = clientHost
+        }
+
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             transactionalId = try cursor.string(compact: true)
             transactionState = try cursor.string(compact: true)
             transactionTimeoutMs = try cursor.int32()
@@ -100,7 +143,7 @@ public struct DescribeTransactionsResponse: ThrottledResponse {
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(transactionalId, compact: true)
             try writer.write(transactionState, compact: true)
             writer.write(transactionTimeoutMs)
@@ -126,14 +169,23 @@ public struct DescribeTransactionsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 28 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct TopicData: KafkaStructure {
-        public var topic = ""
+        public var topic: String = ""
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            topic: String = "",
+            partitions: [Int32] = [],
+        ) {
+            self.topic = topic
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topic = try cursor.string(compact: true)

@@ -14,8 +14,21 @@ public struct ListTransactionsRequest: KafkaRequest {
     public var stateFilters: [String] = []
     public var producerIdFilters: [Int64] = []
     public var durationFilter: Int64 = -1
-    public var transactionalIdPattern: String?
+    public var transactionalIdPattern: String? = nil
+
     public init() {}
+
+    public init(
+        stateFilters: [String] = [],
+        producerIdFilters: [Int64] = [],
+        durationFilter: Int64 = -1,
+        transactionalIdPattern: String? = nil,
+    ) {
+        self.stateFilters = stateFilters
+        self.producerIdFilters = producerIdFilters
+        self.durationFilter = durationFilter
+        self.transactionalIdPattern = transactionalIdPattern
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -44,15 +57,28 @@ public struct ListTransactionsResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 0
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var unknownStateFilters: [String] = []
     public var transactionStates: [TransactionState] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        unknownStateFilters: [String] = [],
+        transactionStates: [TransactionState] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.unknownStateFilters = unknownStateFilters
+        self.transactionStates = transactionStates
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         unknownStateFilters = try cursor.array(compact: true)
         transactionStates = try cursor.array(compact: true, version: version)
         try cursor.skipTaggedFields()
@@ -61,21 +87,32 @@ public struct ListTransactionsResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.writeArray(unknownStateFilters, compact: true)
         try writer.writeArray(transactionStates, compact: true, version: version)
         writer.writeUnsignedVarint(0)
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 
     public struct TransactionState: KafkaStructure {
-        public var transactionalId = ""
+        public var transactionalId: String = ""
         public var producerId: Int64 = 0
-        public var transactionState = ""
+        public var transactionState: String = ""
+
         public init() {}
+
+        public init(
+            transactionalId: String = "",
+            producerId: Int64 = 0,
+            transactionState: String = "",
+        ) {
+            self.transactionalId = transactionalId
+            self.producerId = producerId
+            self.transactionState = transactionState
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             transactionalId = try cursor.string(compact: true)

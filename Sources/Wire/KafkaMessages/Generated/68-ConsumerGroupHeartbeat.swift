@@ -11,17 +11,42 @@ public struct ConsumerGroupHeartbeatRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...1
     public static let flexibleVersions: Int16 = 0
 
-    public var groupId = ""
-    public var memberId = ""
+    public var groupId: String = ""
+    public var memberId: String = ""
     public var memberEpoch: Int32 = 0
-    public var instanceId: String?
-    public var rackId: String?
+    public var instanceId: String? = nil
+    public var rackId: String? = nil
     public var rebalanceTimeoutMs: Int32 = -1
-    public var subscribedTopicNames: [String]?
-    public var subscribedTopicRegex: String?
-    public var serverAssignor: String?
-    public var topicPartitions: [TopicPartitions]?
+    public var subscribedTopicNames: [String]? = nil
+    public var subscribedTopicRegex: String? = nil
+    public var serverAssignor: String? = nil
+    public var topicPartitions: [TopicPartitions]? = nil
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        memberId: String = "",
+        memberEpoch: Int32 = 0,
+        instanceId: String? = nil,
+        rackId: String? = nil,
+        rebalanceTimeoutMs: Int32 = -1,
+        subscribedTopicNames: [String]? = nil,
+        subscribedTopicRegex: String? = nil,
+        serverAssignor: String? = nil,
+        topicPartitions: [TopicPartitions]? = nil,
+    ) {
+        self.groupId = groupId
+        self.memberId = memberId
+        self.memberEpoch = memberEpoch
+        self.instanceId = instanceId
+        self.rackId = rackId
+        self.rebalanceTimeoutMs = rebalanceTimeoutMs
+        self.subscribedTopicNames = subscribedTopicNames
+        self.subscribedTopicRegex = subscribedTopicRegex
+        self.serverAssignor = serverAssignor
+        self.topicPartitions = topicPartitions
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -56,9 +81,18 @@ public struct ConsumerGroupHeartbeatRequest: KafkaRequest {
     }
 
     public struct TopicPartitions: KafkaStructure {
-        public var topicId = UUID.zero
+        public var topicId: UUID = .zero
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            partitions: [Int32] = [],
+        ) {
+            self.topicId = topicId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
@@ -82,18 +116,37 @@ public struct ConsumerGroupHeartbeatResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 0
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
-    public var errorMessage: String?
-    public var memberId: String?
+    public var errorCode: ErrorCode = .none
+    public var errorMessage: String? = nil
+    public var memberId: String? = nil
     public var memberEpoch: Int32 = 0
     public var heartbeatIntervalMs: Int32 = 0
-    public var assignment: Assignment?
+    public var assignment: Assignment? = nil
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = nil,
+        memberId: String? = nil,
+        memberEpoch: Int32 = 0,
+        heartbeatIntervalMs: Int32 = 0,
+        assignment: Assignment? = nil,
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.memberId = memberId
+        self.memberEpoch = memberEpoch
+        self.heartbeatIntervalMs = heartbeatIntervalMs
+        self.assignment = assignment
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: true)
         memberId = try cursor.nullableString(compact: true)
         memberEpoch = try cursor.int32()
@@ -105,7 +158,7 @@ public struct ConsumerGroupHeartbeatResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: true)
         try writer.write(memberId, compact: true)
         writer.write(memberEpoch)
@@ -115,13 +168,22 @@ public struct ConsumerGroupHeartbeatResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 
     public struct TopicPartitions: KafkaStructure {
-        public var topicId = UUID.zero
+        public var topicId: UUID = .zero
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            partitions: [Int32] = [],
+        ) {
+            self.topicId = topicId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
@@ -140,7 +202,14 @@ public struct ConsumerGroupHeartbeatResponse: ThrottledResponse {
 
     public struct Assignment: KafkaStructure {
         public var topicPartitions: [TopicPartitions] = []
+
         public init() {}
+
+        public init(
+            topicPartitions: [TopicPartitions] = [],
+        ) {
+            self.topicPartitions = topicPartitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicPartitions = try cursor.array(compact: true, version: version)

@@ -12,8 +12,17 @@ public struct ConsumerGroupDescribeRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var groupIds: [String] = []
-    public var includeAuthorizedOperations = false
+    public var includeAuthorizedOperations: Bool = false
+
     public init() {}
+
+    public init(
+        groupIds: [String] = [],
+        includeAuthorizedOperations: Bool = false,
+    ) {
+        self.groupIds = groupIds
+        self.includeAuthorizedOperations = includeAuthorizedOperations
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -37,7 +46,16 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var groups: [DescribedGroup] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        groups: [DescribedGroup] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.groups = groups
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -58,10 +76,21 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse {
     }
 
     public struct TopicPartitions: KafkaStructure {
-        public var topicId = UUID.zero
-        public var topicName = ""
+        public var topicId: UUID = .zero
+        public var topicName: String = ""
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            topicName: String = "",
+            partitions: [Int32] = [],
+        ) {
+            self.topicId = topicId
+            self.topicName = topicName
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
@@ -82,7 +111,14 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse {
 
     public struct Assignment: KafkaStructure {
         public var topicPartitions: [TopicPartitions] = []
+
         public init() {}
+
+        public init(
+            topicPartitions: [TopicPartitions] = [],
+        ) {
+            self.topicPartitions = topicPartitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicPartitions = try cursor.array(compact: true, version: version)
@@ -98,19 +134,42 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse {
     }
 
     public struct DescribedGroup: KafkaStructure {
-        public var errorCode: Int16 = 0
-        public var errorMessage: String?
-        public var groupId = ""
-        public var groupState = ""
+        public var errorCode: ErrorCode = .none
+        public var errorMessage: String? = nil
+        public var groupId: String = ""
+        public var groupState: String = ""
         public var groupEpoch: Int32 = 0
         public var assignmentEpoch: Int32 = 0
-        public var assignorName = ""
+        public var assignorName: String = ""
         public var members: [Member] = []
         public var authorizedOperations: Int32 = -2147483648
+
         public init() {}
 
+        public init(
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = nil,
+            groupId: String = "",
+            groupState: String = "",
+            groupEpoch: Int32 = 0,
+            assignmentEpoch: Int32 = 0,
+            assignorName: String = "",
+            members: [Member] = [],
+            authorizedOperations: Int32 = -2147483648,
+        ) {
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.groupId = groupId
+            self.groupState = groupState
+            self.groupEpoch = groupEpoch
+            self.assignmentEpoch = assignmentEpoch
+            self.assignorName = assignorName
+            self.members = members
+            self.authorizedOperations = authorizedOperations
+        }
+
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             groupId = try cursor.string(compact: true)
             groupState = try cursor.string(compact: true)
@@ -123,7 +182,7 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse {
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             try writer.write(groupId, compact: true)
             try writer.write(groupState, compact: true)
@@ -138,23 +197,50 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 20 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct Member: KafkaStructure {
-        public var memberId = ""
-        public var instanceId: String?
-        public var rackId: String?
+        public var memberId: String = ""
+        public var instanceId: String? = nil
+        public var rackId: String? = nil
         public var memberEpoch: Int32 = 0
-        public var clientId = ""
-        public var clientHost = ""
+        public var clientId: String = ""
+        public var clientHost: String = ""
         public var subscribedTopicNames: [String] = []
-        public var subscribedTopicRegex: String?
-        public var assignment = Assignment()
-        public var targetAssignment = Assignment()
+        public var subscribedTopicRegex: String? = nil
+        public var assignment: Assignment = Assignment()
+        public var targetAssignment: Assignment = Assignment()
         public var memberType: Int8 = -1
+
         public init() {}
+
+        public init(
+            memberId: String = "",
+            instanceId: String? = nil,
+            rackId: String? = nil,
+            memberEpoch: Int32 = 0,
+            clientId: String = "",
+            clientHost: String = "",
+            subscribedTopicNames: [String] = [],
+            subscribedTopicRegex: String? = nil,
+            assignment: Assignment = Assignment(),
+            targetAssignment: Assignment = Assignment(),
+            memberType: Int8 = -1,
+        ) {
+            self.memberId = memberId
+            self.instanceId = instanceId
+            self.rackId = rackId
+            self.memberEpoch = memberEpoch
+            self.clientId = clientId
+            self.clientHost = clientHost
+            self.subscribedTopicNames = subscribedTopicNames
+            self.subscribedTopicRegex = subscribedTopicRegex
+            self.assignment = assignment
+            self.targetAssignment = targetAssignment
+            self.memberType = memberType
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             memberId = try cursor.string(compact: true)

@@ -12,7 +12,14 @@ public struct ListConfigResourcesRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var resourceTypes: [Int8] = []
+
     public init() {}
+
+    public init(
+        resourceTypes: [Int8] = [],
+    ) {
+        self.resourceTypes = resourceTypes
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -35,14 +42,25 @@ public struct ListConfigResourcesResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 0
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var configResources: [ConfigResource] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        configResources: [ConfigResource] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.configResources = configResources
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         configResources = try cursor.array(compact: true, version: version)
         try cursor.skipTaggedFields()
     }
@@ -50,19 +68,28 @@ public struct ListConfigResourcesResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.writeArray(configResources, compact: true, version: version)
         writer.writeUnsignedVarint(0)
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 
     public struct ConfigResource: KafkaStructure {
-        public var resourceName = ""
+        public var resourceName: String = ""
         public var resourceType: Int8 = 16
+
         public init() {}
+
+        public init(
+            resourceName: String = "",
+            resourceType: Int8 = 16,
+        ) {
+            self.resourceName = resourceName
+            self.resourceType = resourceType
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             resourceName = try cursor.string(compact: true)

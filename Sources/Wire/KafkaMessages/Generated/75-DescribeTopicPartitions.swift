@@ -13,8 +13,19 @@ public struct DescribeTopicPartitionsRequest: KafkaRequest {
 
     public var topics: [TopicRequest] = []
     public var responsePartitionLimit: Int32 = 2000
-    public var cursor: Cursor?
+    public var cursor: Cursor? = nil
+
     public init() {}
+
+    public init(
+        topics: [TopicRequest] = [],
+        responsePartitionLimit: Int32 = 2000,
+        cursor: Cursor? = nil,
+    ) {
+        self.topics = topics
+        self.responsePartitionLimit = responsePartitionLimit
+        self.cursor = cursor
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -33,8 +44,15 @@ public struct DescribeTopicPartitionsRequest: KafkaRequest {
     }
 
     public struct TopicRequest: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
+
         public init() {}
+
+        public init(
+            name: String = "",
+        ) {
+            self.name = name
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -50,9 +68,18 @@ public struct DescribeTopicPartitionsRequest: KafkaRequest {
     }
 
     public struct Cursor: KafkaStructure {
-        public var topicName = ""
+        public var topicName: String = ""
         public var partitionIndex: Int32 = 0
+
         public init() {}
+
+        public init(
+            topicName: String = "",
+            partitionIndex: Int32 = 0,
+        ) {
+            self.topicName = topicName
+            self.partitionIndex = partitionIndex
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
@@ -77,8 +104,19 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var topics: [DescribeTopicPartitionsResponseTopic] = []
-    public var nextCursor: Cursor?
+    public var nextCursor: Cursor? = nil
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        topics: [DescribeTopicPartitionsResponseTopic] = [],
+        nextCursor: Cursor? = nil,
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.topics = topics
+        self.nextCursor = nextCursor
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -101,16 +139,33 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse {
     }
 
     public struct DescribeTopicPartitionsResponseTopic: KafkaStructure {
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var name: String? = ""
-        public var topicId = UUID.zero
-        public var isInternal = false
+        public var topicId: UUID = .zero
+        public var isInternal: Bool = false
         public var partitions: [DescribeTopicPartitionsResponsePartition] = []
         public var topicAuthorizedOperations: Int32 = -2147483648
+
         public init() {}
 
+        public init(
+            errorCode: ErrorCode = .none,
+            name: String? = "",
+            topicId: UUID = .zero,
+            isInternal: Bool = false,
+            partitions: [DescribeTopicPartitionsResponsePartition] = [],
+            topicAuthorizedOperations: Int32 = -2147483648,
+        ) {
+            self.errorCode = errorCode
+            self.name = name
+            self.topicId = topicId
+            self.isInternal = isInternal
+            self.partitions = partitions
+            self.topicAuthorizedOperations = topicAuthorizedOperations
+        }
+
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             name = try cursor.nullableString(compact: true)
             topicId = try cursor.uuid()
             isInternal = try cursor.bool()
@@ -120,7 +175,7 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse {
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(name, compact: true)
             writer.write(topicId)
             writer.write(isInternal)
@@ -132,25 +187,48 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 26 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
             for row in partitions { row.forEachError(in: version, body) }
         }
     }
 
     public struct DescribeTopicPartitionsResponsePartition: KafkaStructure {
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var partitionIndex: Int32 = 0
         public var leaderId: Int32 = 0
         public var leaderEpoch: Int32 = -1
         public var replicaNodes: [Int32] = []
         public var isrNodes: [Int32] = []
-        public var eligibleLeaderReplicas: [Int32]?
-        public var lastKnownElr: [Int32]?
+        public var eligibleLeaderReplicas: [Int32]? = nil
+        public var lastKnownElr: [Int32]? = nil
         public var offlineReplicas: [Int32] = []
+
         public init() {}
 
+        public init(
+            errorCode: ErrorCode = .none,
+            partitionIndex: Int32 = 0,
+            leaderId: Int32 = 0,
+            leaderEpoch: Int32 = -1,
+            replicaNodes: [Int32] = [],
+            isrNodes: [Int32] = [],
+            eligibleLeaderReplicas: [Int32]? = nil,
+            lastKnownElr: [Int32]? = nil,
+            offlineReplicas: [Int32] = [],
+        ) {
+            self.errorCode = errorCode
+            self.partitionIndex = partitionIndex
+            self.leaderId = leaderId
+            self.leaderEpoch = leaderEpoch
+            self.replicaNodes = replicaNodes
+            self.isrNodes = isrNodes
+            self.eligibleLeaderReplicas = eligibleLeaderReplicas
+            self.lastKnownElr = lastKnownElr
+            self.offlineReplicas = offlineReplicas
+        }
+
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             partitionIndex = try cursor.int32()
             leaderId = try cursor.int32()
             leaderEpoch = try cursor.int32()
@@ -163,7 +241,7 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse {
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             writer.write(partitionIndex)
             writer.write(leaderId)
             writer.write(leaderEpoch)
@@ -178,14 +256,23 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 20 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct Cursor: KafkaStructure {
-        public var topicName = ""
+        public var topicName: String = ""
         public var partitionIndex: Int32 = 0
+
         public init() {}
+
+        public init(
+            topicName: String = "",
+            partitionIndex: Int32 = 0,
+        ) {
+            self.topicName = topicName
+            self.partitionIndex = partitionIndex
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)

@@ -11,12 +11,27 @@ public struct ShareGroupHeartbeatRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 1...1
     public static let flexibleVersions: Int16 = 1
 
-    public var groupId = ""
-    public var memberId = ""
+    public var groupId: String = ""
+    public var memberId: String = ""
     public var memberEpoch: Int32 = 0
-    public var rackId: String?
-    public var subscribedTopicNames: [String]?
+    public var rackId: String? = nil
+    public var subscribedTopicNames: [String]? = nil
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        memberId: String = "",
+        memberEpoch: Int32 = 0,
+        rackId: String? = nil,
+        subscribedTopicNames: [String]? = nil,
+    ) {
+        self.groupId = groupId
+        self.memberId = memberId
+        self.memberEpoch = memberEpoch
+        self.rackId = rackId
+        self.subscribedTopicNames = subscribedTopicNames
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -45,18 +60,37 @@ public struct ShareGroupHeartbeatResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 1
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
-    public var errorMessage: String?
-    public var memberId: String?
+    public var errorCode: ErrorCode = .none
+    public var errorMessage: String? = nil
+    public var memberId: String? = nil
     public var memberEpoch: Int32 = 0
     public var heartbeatIntervalMs: Int32 = 0
-    public var assignment: Assignment?
+    public var assignment: Assignment? = nil
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = nil,
+        memberId: String? = nil,
+        memberEpoch: Int32 = 0,
+        heartbeatIntervalMs: Int32 = 0,
+        assignment: Assignment? = nil,
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.memberId = memberId
+        self.memberEpoch = memberEpoch
+        self.heartbeatIntervalMs = heartbeatIntervalMs
+        self.assignment = assignment
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: true)
         memberId = try cursor.nullableString(compact: true)
         memberEpoch = try cursor.int32()
@@ -68,7 +102,7 @@ public struct ShareGroupHeartbeatResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: true)
         try writer.write(memberId, compact: true)
         writer.write(memberEpoch)
@@ -78,13 +112,22 @@ public struct ShareGroupHeartbeatResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 
     public struct TopicPartitions: KafkaStructure {
-        public var topicId = UUID.zero
+        public var topicId: UUID = .zero
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            partitions: [Int32] = [],
+        ) {
+            self.topicId = topicId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
@@ -103,7 +146,14 @@ public struct ShareGroupHeartbeatResponse: ThrottledResponse {
 
     public struct Assignment: KafkaStructure {
         public var topicPartitions: [TopicPartitions] = []
+
         public init() {}
+
+        public init(
+            topicPartitions: [TopicPartitions] = [],
+        ) {
+            self.topicPartitions = topicPartitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicPartitions = try cursor.array(compact: true, version: version)

@@ -11,7 +11,7 @@ public struct ShareFetchRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 1...2
     public static let flexibleVersions: Int16 = 1
 
-    public var groupId: String?
+    public var groupId: String? = nil
     public var memberId: String? = ""
     public var shareSessionEpoch: Int32 = 0
     public var maxWaitMs: Int32 = 0
@@ -20,12 +20,45 @@ public struct ShareFetchRequest: KafkaRequest {
     public var maxRecords: Int32 = 0
     public var batchSize: Int32 = 0
     public var shareAcquireMode: Int8 = 0
-    public var isRenewAck = false
+    public var isRenewAck: Bool = false
     public var topics: [FetchTopic] = []
     public var forgottenTopicsData: [ForgottenTopic] = []
-    public var isSessionless = false
-    public var skipsGaps = false
+    public var isSessionless: Bool = false
+    public var skipsGaps: Bool = false
+
     public init() {}
+
+    public init(
+        groupId: String? = nil,
+        memberId: String? = "",
+        shareSessionEpoch: Int32 = 0,
+        maxWaitMs: Int32 = 0,
+        minBytes: Int32 = 0,
+        maxBytes: Int32 = 2147483647,
+        maxRecords: Int32 = 0,
+        batchSize: Int32 = 0,
+        shareAcquireMode: Int8 = 0,
+        isRenewAck: Bool = false,
+        topics: [FetchTopic] = [],
+        forgottenTopicsData: [ForgottenTopic] = [],
+        isSessionless: Bool = false,
+        skipsGaps: Bool = false,
+    ) {
+        self.groupId = groupId
+        self.memberId = memberId
+        self.shareSessionEpoch = shareSessionEpoch
+        self.maxWaitMs = maxWaitMs
+        self.minBytes = minBytes
+        self.maxBytes = maxBytes
+        self.maxRecords = maxRecords
+        self.batchSize = batchSize
+        self.shareAcquireMode = shareAcquireMode
+        self.isRenewAck = isRenewAck
+        self.topics = topics
+        self.forgottenTopicsData = forgottenTopicsData
+        self.isSessionless = isSessionless
+        self.skipsGaps = skipsGaps
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -85,9 +118,18 @@ public struct ShareFetchRequest: KafkaRequest {
     }
 
     public struct FetchTopic: KafkaStructure {
-        public var topicId = UUID.zero
+        public var topicId: UUID = .zero
         public var partitions: [FetchPartition] = []
+
         public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            partitions: [FetchPartition] = [],
+        ) {
+            self.topicId = topicId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
@@ -107,7 +149,16 @@ public struct ShareFetchRequest: KafkaRequest {
     public struct FetchPartition: KafkaStructure {
         public var partitionIndex: Int32 = 0
         public var acknowledgementBatches: [AcknowledgementBatch] = []
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            acknowledgementBatches: [AcknowledgementBatch] = [],
+        ) {
+            self.partitionIndex = partitionIndex
+            self.acknowledgementBatches = acknowledgementBatches
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
@@ -128,7 +179,18 @@ public struct ShareFetchRequest: KafkaRequest {
         public var firstOffset: Int64 = 0
         public var lastOffset: Int64 = 0
         public var acknowledgeTypes: [Int8] = []
+
         public init() {}
+
+        public init(
+            firstOffset: Int64 = 0,
+            lastOffset: Int64 = 0,
+            acknowledgeTypes: [Int8] = [],
+        ) {
+            self.firstOffset = firstOffset
+            self.lastOffset = lastOffset
+            self.acknowledgeTypes = acknowledgeTypes
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             firstOffset = try cursor.int64()
@@ -148,9 +210,18 @@ public struct ShareFetchRequest: KafkaRequest {
     }
 
     public struct ForgottenTopic: KafkaStructure {
-        public var topicId = UUID.zero
+        public var topicId: UUID = .zero
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            partitions: [Int32] = [],
+        ) {
+            self.topicId = topicId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
@@ -174,17 +245,34 @@ public struct ShareFetchResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 1
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
-    public var errorMessage: String?
+    public var errorCode: ErrorCode = .none
+    public var errorMessage: String? = nil
     public var acquisitionLockTimeoutMs: Int32 = 0
     public var responses: [ShareFetchableTopicResponse] = []
     public var nodeEndpoints: [NodeEndpoint] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = nil,
+        acquisitionLockTimeoutMs: Int32 = 0,
+        responses: [ShareFetchableTopicResponse] = [],
+        nodeEndpoints: [NodeEndpoint] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.acquisitionLockTimeoutMs = acquisitionLockTimeoutMs
+        self.responses = responses
+        self.nodeEndpoints = nodeEndpoints
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: true)
         acquisitionLockTimeoutMs = try cursor.int32()
         responses = try cursor.array(compact: true, version: version)
@@ -195,7 +283,7 @@ public struct ShareFetchResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: true)
         writer.write(acquisitionLockTimeoutMs)
         try writer.writeArray(responses, compact: true, version: version)
@@ -204,14 +292,23 @@ public struct ShareFetchResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
         for row in responses { row.forEachError(in: version, body) }
     }
 
     public struct ShareFetchableTopicResponse: KafkaStructure {
-        public var topicId = UUID.zero
+        public var topicId: UUID = .zero
         public var partitions: [PartitionData] = []
+
         public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            partitions: [PartitionData] = [],
+        ) {
+            self.topicId = topicId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
@@ -234,20 +331,41 @@ public struct ShareFetchResponse: ThrottledResponse {
 
     public struct PartitionData: KafkaStructure {
         public var partitionIndex: Int32 = 0
-        public var errorCode: Int16 = 0
-        public var errorMessage: String?
-        public var acknowledgeErrorCode: Int16 = 0
-        public var acknowledgeErrorMessage: String?
-        public var currentLeader = LeaderIdAndEpoch()
+        public var errorCode: ErrorCode = .none
+        public var errorMessage: String? = nil
+        public var acknowledgeErrorCode: ErrorCode = .none
+        public var acknowledgeErrorMessage: String? = nil
+        public var currentLeader: LeaderIdAndEpoch = LeaderIdAndEpoch()
         public var records: [UInt8] = []
         public var acquiredRecords: [AcquiredRecords] = []
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = nil,
+            acknowledgeErrorCode: ErrorCode = .none,
+            acknowledgeErrorMessage: String? = nil,
+            currentLeader: LeaderIdAndEpoch = LeaderIdAndEpoch(),
+            records: [UInt8] = [],
+            acquiredRecords: [AcquiredRecords] = [],
+        ) {
+            self.partitionIndex = partitionIndex
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.acknowledgeErrorCode = acknowledgeErrorCode
+            self.acknowledgeErrorMessage = acknowledgeErrorMessage
+            self.currentLeader = currentLeader
+            self.records = records
+            self.acquiredRecords = acquiredRecords
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
-            acknowledgeErrorCode = try cursor.int16()
+            acknowledgeErrorCode = ErrorCode(rawValue: try cursor.int16())
             acknowledgeErrorMessage = try cursor.nullableString(compact: true)
             currentLeader = try LeaderIdAndEpoch(from: &cursor, version: version)
             records = try cursor.bytes(compact: true)
@@ -257,9 +375,9 @@ public struct ShareFetchResponse: ThrottledResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
-            writer.write(acknowledgeErrorCode)
+            writer.write(acknowledgeErrorCode.rawValue)
             try writer.write(acknowledgeErrorMessage, compact: true)
             try currentLeader.encode(into: &writer, version: version)
             try writer.write(records, compact: true)
@@ -270,14 +388,23 @@ public struct ShareFetchResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 22 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct LeaderIdAndEpoch: KafkaStructure {
         public var leaderId: Int32 = 0
         public var leaderEpoch: Int32 = 0
+
         public init() {}
+
+        public init(
+            leaderId: Int32 = 0,
+            leaderEpoch: Int32 = 0,
+        ) {
+            self.leaderId = leaderId
+            self.leaderEpoch = leaderEpoch
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             leaderId = try cursor.int32()
@@ -298,7 +425,18 @@ public struct ShareFetchResponse: ThrottledResponse {
         public var firstOffset: Int64 = 0
         public var lastOffset: Int64 = 0
         public var deliveryCount: Int16 = 0
+
         public init() {}
+
+        public init(
+            firstOffset: Int64 = 0,
+            lastOffset: Int64 = 0,
+            deliveryCount: Int16 = 0,
+        ) {
+            self.firstOffset = firstOffset
+            self.lastOffset = lastOffset
+            self.deliveryCount = deliveryCount
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             firstOffset = try cursor.int64()
@@ -319,10 +457,23 @@ public struct ShareFetchResponse: ThrottledResponse {
 
     public struct NodeEndpoint: KafkaStructure {
         public var nodeId: Int32 = 0
-        public var host = ""
+        public var host: String = ""
         public var port: Int32 = 0
-        public var rack: String?
+        public var rack: String? = nil
+
         public init() {}
+
+        public init(
+            nodeId: Int32 = 0,
+            host: String = "",
+            port: Int32 = 0,
+            rack: String? = nil,
+        ) {
+            self.nodeId = nodeId
+            self.host = host
+            self.port = port
+            self.rack = rack
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             nodeId = try cursor.int32()

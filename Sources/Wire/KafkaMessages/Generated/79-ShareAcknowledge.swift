@@ -11,13 +11,30 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 1...2
     public static let flexibleVersions: Int16 = 1
 
-    public var groupId: String?
+    public var groupId: String? = nil
     public var memberId: String? = ""
     public var shareSessionEpoch: Int32 = 0
-    public var isRenewAck = false
+    public var isRenewAck: Bool = false
     public var topics: [AcknowledgeTopic] = []
-    public var isSessionless = false
+    public var isSessionless: Bool = false
+
     public init() {}
+
+    public init(
+        groupId: String? = nil,
+        memberId: String? = "",
+        shareSessionEpoch: Int32 = 0,
+        isRenewAck: Bool = false,
+        topics: [AcknowledgeTopic] = [],
+        isSessionless: Bool = false,
+    ) {
+        self.groupId = groupId
+        self.memberId = memberId
+        self.shareSessionEpoch = shareSessionEpoch
+        self.isRenewAck = isRenewAck
+        self.topics = topics
+        self.isSessionless = isSessionless
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -52,9 +69,18 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
     }
 
     public struct AcknowledgeTopic: KafkaStructure {
-        public var topicId = UUID.zero
+        public var topicId: UUID = .zero
         public var partitions: [AcknowledgePartition] = []
+
         public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            partitions: [AcknowledgePartition] = [],
+        ) {
+            self.topicId = topicId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
@@ -74,7 +100,16 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
     public struct AcknowledgePartition: KafkaStructure {
         public var partitionIndex: Int32 = 0
         public var acknowledgementBatches: [AcknowledgementBatch] = []
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            acknowledgementBatches: [AcknowledgementBatch] = [],
+        ) {
+            self.partitionIndex = partitionIndex
+            self.acknowledgementBatches = acknowledgementBatches
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
@@ -95,8 +130,21 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
         public var firstOffset: Int64 = 0
         public var lastOffset: Int64 = 0
         public var acknowledgeTypes: [Int8] = []
-        public var isUndelivered = false
+        public var isUndelivered: Bool = false
+
         public init() {}
+
+        public init(
+            firstOffset: Int64 = 0,
+            lastOffset: Int64 = 0,
+            acknowledgeTypes: [Int8] = [],
+            isUndelivered: Bool = false,
+        ) {
+            self.firstOffset = firstOffset
+            self.lastOffset = lastOffset
+            self.acknowledgeTypes = acknowledgeTypes
+            self.isUndelivered = isUndelivered
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             firstOffset = try cursor.int64()
@@ -134,17 +182,34 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 1
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
-    public var errorMessage: String?
+    public var errorCode: ErrorCode = .none
+    public var errorMessage: String? = nil
     public var acquisitionLockTimeoutMs: Int32 = 0
     public var responses: [ShareAcknowledgeTopicResponse] = []
     public var nodeEndpoints: [NodeEndpoint] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = nil,
+        acquisitionLockTimeoutMs: Int32 = 0,
+        responses: [ShareAcknowledgeTopicResponse] = [],
+        nodeEndpoints: [NodeEndpoint] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.acquisitionLockTimeoutMs = acquisitionLockTimeoutMs
+        self.responses = responses
+        self.nodeEndpoints = nodeEndpoints
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: true)
         if version >= 2 { acquisitionLockTimeoutMs = try cursor.int32() }
         responses = try cursor.array(compact: true, version: version)
@@ -155,7 +220,7 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: true)
         if version >= 2 { writer.write(acquisitionLockTimeoutMs) }
         try writer.writeArray(responses, compact: true, version: version)
@@ -164,14 +229,23 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
         for row in responses { row.forEachError(in: version, body) }
     }
 
     public struct ShareAcknowledgeTopicResponse: KafkaStructure {
-        public var topicId = UUID.zero
+        public var topicId: UUID = .zero
         public var partitions: [PartitionData] = []
+
         public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            partitions: [PartitionData] = [],
+        ) {
+            self.topicId = topicId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
@@ -194,14 +268,27 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
 
     public struct PartitionData: KafkaStructure {
         public var partitionIndex: Int32 = 0
-        public var errorCode: Int16 = 0
-        public var errorMessage: String?
-        public var currentLeader = LeaderIdAndEpoch()
+        public var errorCode: ErrorCode = .none
+        public var errorMessage: String? = nil
+        public var currentLeader: LeaderIdAndEpoch = LeaderIdAndEpoch()
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = nil,
+            currentLeader: LeaderIdAndEpoch = LeaderIdAndEpoch(),
+        ) {
+            self.partitionIndex = partitionIndex
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.currentLeader = currentLeader
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             currentLeader = try LeaderIdAndEpoch(from: &cursor, version: version)
             try cursor.skipTaggedFields()
@@ -209,7 +296,7 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             try currentLeader.encode(into: &writer, version: version)
             writer.writeUnsignedVarint(0)
@@ -218,14 +305,23 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 17 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct LeaderIdAndEpoch: KafkaStructure {
         public var leaderId: Int32 = 0
         public var leaderEpoch: Int32 = 0
+
         public init() {}
+
+        public init(
+            leaderId: Int32 = 0,
+            leaderEpoch: Int32 = 0,
+        ) {
+            self.leaderId = leaderId
+            self.leaderEpoch = leaderEpoch
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             leaderId = try cursor.int32()
@@ -244,10 +340,23 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
 
     public struct NodeEndpoint: KafkaStructure {
         public var nodeId: Int32 = 0
-        public var host = ""
+        public var host: String = ""
         public var port: Int32 = 0
-        public var rack: String?
+        public var rack: String? = nil
+
         public init() {}
+
+        public init(
+            nodeId: Int32 = 0,
+            host: String = "",
+            port: Int32 = 0,
+            rack: String? = nil,
+        ) {
+            self.nodeId = nodeId
+            self.host = host
+            self.port = port
+            self.rack = rack
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             nodeId = try cursor.int32()

@@ -11,24 +11,63 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = 0
 
-    public var groupId = ""
-    public var memberId = ""
+    public var groupId: String = ""
+    public var memberId: String = ""
     public var memberEpoch: Int32 = 0
     public var endpointInformationEpoch: Int32 = 0
-    public var instanceId: String?
-    public var rackId: String?
+    public var instanceId: String? = nil
+    public var rackId: String? = nil
     public var rebalanceTimeoutMs: Int32 = -1
-    public var topology: Topology?
-    public var activeTasks: [TaskIds]?
-    public var standbyTasks: [TaskIds]?
-    public var warmupTasks: [TaskIds]?
-    public var processId: String?
-    public var userEndpoint: Endpoint?
-    public var clientTags: [KeyValue]?
-    public var taskOffsets: [TaskOffset]?
-    public var taskEndOffsets: [TaskOffset]?
-    public var shutdownApplication = false
+    public var topology: Topology? = nil
+    public var activeTasks: [TaskIds]? = nil
+    public var standbyTasks: [TaskIds]? = nil
+    public var warmupTasks: [TaskIds]? = nil
+    public var processId: String? = nil
+    public var userEndpoint: Endpoint? = nil
+    public var clientTags: [KeyValue]? = nil
+    public var taskOffsets: [TaskOffset]? = nil
+    public var taskEndOffsets: [TaskOffset]? = nil
+    public var shutdownApplication: Bool = false
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        memberId: String = "",
+        memberEpoch: Int32 = 0,
+        endpointInformationEpoch: Int32 = 0,
+        instanceId: String? = nil,
+        rackId: String? = nil,
+        rebalanceTimeoutMs: Int32 = -1,
+        topology: Topology? = nil,
+        activeTasks: [TaskIds]? = nil,
+        standbyTasks: [TaskIds]? = nil,
+        warmupTasks: [TaskIds]? = nil,
+        processId: String? = nil,
+        userEndpoint: Endpoint? = nil,
+        clientTags: [KeyValue]? = nil,
+        taskOffsets: [TaskOffset]? = nil,
+        taskEndOffsets: [TaskOffset]? = nil,
+        shutdownApplication: Bool = false,
+    ) {
+        self.groupId = groupId
+        self.memberId = memberId
+        self.memberEpoch = memberEpoch
+        self.endpointInformationEpoch = endpointInformationEpoch
+        self.instanceId = instanceId
+        self.rackId = rackId
+        self.rebalanceTimeoutMs = rebalanceTimeoutMs
+        self.topology = topology
+        self.activeTasks = activeTasks
+        self.standbyTasks = standbyTasks
+        self.warmupTasks = warmupTasks
+        self.processId = processId
+        self.userEndpoint = userEndpoint
+        self.clientTags = clientTags
+        self.taskOffsets = taskOffsets
+        self.taskEndOffsets = taskEndOffsets
+        self.shutdownApplication = shutdownApplication
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -75,9 +114,18 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
     }
 
     public struct KeyValue: KafkaStructure {
-        public var key = ""
-        public var value = ""
+        public var key: String = ""
+        public var value: String = ""
+
         public init() {}
+
+        public init(
+            key: String = "",
+            value: String = "",
+        ) {
+            self.key = key
+            self.value = value
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             key = try cursor.string(compact: true)
@@ -95,11 +143,24 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
     }
 
     public struct TopicInfo: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: Int32 = 0
         public var replicationFactor: Int16 = 0
         public var topicConfigs: [KeyValue] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: Int32 = 0,
+            replicationFactor: Int16 = 0,
+            topicConfigs: [KeyValue] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+            self.replicationFactor = replicationFactor
+            self.topicConfigs = topicConfigs
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -121,9 +182,18 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
     }
 
     public struct Endpoint: KafkaStructure {
-        public var host = ""
+        public var host: String = ""
         public var port: UInt16 = 0
+
         public init() {}
+
+        public init(
+            host: String = "",
+            port: UInt16 = 0,
+        ) {
+            self.host = host
+            self.port = port
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             host = try cursor.string(compact: true)
@@ -141,10 +211,21 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
     }
 
     public struct TaskOffset: KafkaStructure {
-        public var subtopologyId = ""
+        public var subtopologyId: String = ""
         public var partition: Int32 = 0
         public var offset: Int64 = 0
+
         public init() {}
+
+        public init(
+            subtopologyId: String = "",
+            partition: Int32 = 0,
+            offset: Int64 = 0,
+        ) {
+            self.subtopologyId = subtopologyId
+            self.partition = partition
+            self.offset = offset
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
@@ -164,9 +245,18 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
     }
 
     public struct TaskIds: KafkaStructure {
-        public var subtopologyId = ""
+        public var subtopologyId: String = ""
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            subtopologyId: String = "",
+            partitions: [Int32] = [],
+        ) {
+            self.subtopologyId = subtopologyId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
@@ -186,7 +276,16 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
     public struct Topology: KafkaStructure {
         public var epoch: Int32 = 0
         public var subtopologies: [Subtopology] = []
+
         public init() {}
+
+        public init(
+            epoch: Int32 = 0,
+            subtopologies: [Subtopology] = [],
+        ) {
+            self.epoch = epoch
+            self.subtopologies = subtopologies
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             epoch = try cursor.int32()
@@ -204,14 +303,33 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
     }
 
     public struct Subtopology: KafkaStructure {
-        public var subtopologyId = ""
+        public var subtopologyId: String = ""
         public var sourceTopics: [String] = []
         public var sourceTopicRegex: [String] = []
         public var stateChangelogTopics: [TopicInfo] = []
         public var repartitionSinkTopics: [String] = []
         public var repartitionSourceTopics: [TopicInfo] = []
         public var copartitionGroups: [CopartitionGroup] = []
+
         public init() {}
+
+        public init(
+            subtopologyId: String = "",
+            sourceTopics: [String] = [],
+            sourceTopicRegex: [String] = [],
+            stateChangelogTopics: [TopicInfo] = [],
+            repartitionSinkTopics: [String] = [],
+            repartitionSourceTopics: [TopicInfo] = [],
+            copartitionGroups: [CopartitionGroup] = [],
+        ) {
+            self.subtopologyId = subtopologyId
+            self.sourceTopics = sourceTopics
+            self.sourceTopicRegex = sourceTopicRegex
+            self.stateChangelogTopics = stateChangelogTopics
+            self.repartitionSinkTopics = repartitionSinkTopics
+            self.repartitionSourceTopics = repartitionSourceTopics
+            self.copartitionGroups = copartitionGroups
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
@@ -242,7 +360,18 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
         public var sourceTopics: [Int16] = []
         public var sourceTopicRegex: [Int16] = []
         public var repartitionSourceTopics: [Int16] = []
+
         public init() {}
+
+        public init(
+            sourceTopics: [Int16] = [],
+            sourceTopicRegex: [Int16] = [],
+            repartitionSourceTopics: [Int16] = [],
+        ) {
+            self.sourceTopics = sourceTopics
+            self.sourceTopicRegex = sourceTopicRegex
+            self.repartitionSourceTopics = repartitionSourceTopics
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             sourceTopics = try cursor.array(compact: true)
@@ -268,25 +397,58 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 0
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
-    public var errorMessage: String?
-    public var memberId = ""
+    public var errorCode: ErrorCode = .none
+    public var errorMessage: String? = nil
+    public var memberId: String = ""
     public var memberEpoch: Int32 = 0
     public var heartbeatIntervalMs: Int32 = 0
     public var acceptableRecoveryLag: Int32 = 0
     public var taskOffsetIntervalMs: Int32 = 0
     public var status: [Status]? = []
-    public var activeTasks: [TaskIds]?
-    public var standbyTasks: [TaskIds]?
-    public var warmupTasks: [TaskIds]?
+    public var activeTasks: [TaskIds]? = nil
+    public var standbyTasks: [TaskIds]? = nil
+    public var warmupTasks: [TaskIds]? = nil
     public var endpointInformationEpoch: Int32 = 0
-    public var partitionsByUserEndpoint: [EndpointToPartitions]?
+    public var partitionsByUserEndpoint: [EndpointToPartitions]? = nil
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = nil,
+        memberId: String = "",
+        memberEpoch: Int32 = 0,
+        heartbeatIntervalMs: Int32 = 0,
+        acceptableRecoveryLag: Int32 = 0,
+        taskOffsetIntervalMs: Int32 = 0,
+        status: [Status]? = [],
+        activeTasks: [TaskIds]? = nil,
+        standbyTasks: [TaskIds]? = nil,
+        warmupTasks: [TaskIds]? = nil,
+        endpointInformationEpoch: Int32 = 0,
+        partitionsByUserEndpoint: [EndpointToPartitions]? = nil,
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.memberId = memberId
+        self.memberEpoch = memberEpoch
+        self.heartbeatIntervalMs = heartbeatIntervalMs
+        self.acceptableRecoveryLag = acceptableRecoveryLag
+        self.taskOffsetIntervalMs = taskOffsetIntervalMs
+        self.status = status
+        self.activeTasks = activeTasks
+        self.standbyTasks = standbyTasks
+        self.warmupTasks = warmupTasks
+        self.endpointInformationEpoch = endpointInformationEpoch
+        self.partitionsByUserEndpoint = partitionsByUserEndpoint
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: true)
         memberId = try cursor.string(compact: true)
         memberEpoch = try cursor.int32()
@@ -305,7 +467,7 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: true)
         try writer.write(memberId, compact: true)
         writer.write(memberEpoch)
@@ -322,13 +484,22 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 
     public struct Status: KafkaStructure {
         public var statusCode: Int8 = 0
-        public var statusDetail = ""
+        public var statusDetail: String = ""
+
         public init() {}
+
+        public init(
+            statusCode: Int8 = 0,
+            statusDetail: String = "",
+        ) {
+            self.statusCode = statusCode
+            self.statusDetail = statusDetail
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             statusCode = try cursor.int8()
@@ -346,9 +517,18 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
     }
 
     public struct TopicPartition: KafkaStructure {
-        public var topic = ""
+        public var topic: String = ""
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            topic: String = "",
+            partitions: [Int32] = [],
+        ) {
+            self.topic = topic
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topic = try cursor.string(compact: true)
@@ -366,9 +546,18 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
     }
 
     public struct TaskIds: KafkaStructure {
-        public var subtopologyId = ""
+        public var subtopologyId: String = ""
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            subtopologyId: String = "",
+            partitions: [Int32] = [],
+        ) {
+            self.subtopologyId = subtopologyId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
@@ -386,9 +575,18 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
     }
 
     public struct Endpoint: KafkaStructure {
-        public var host = ""
+        public var host: String = ""
         public var port: UInt16 = 0
+
         public init() {}
+
+        public init(
+            host: String = "",
+            port: UInt16 = 0,
+        ) {
+            self.host = host
+            self.port = port
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             host = try cursor.string(compact: true)
@@ -406,10 +604,21 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
     }
 
     public struct EndpointToPartitions: KafkaStructure {
-        public var userEndpoint = Endpoint()
+        public var userEndpoint: Endpoint = Endpoint()
         public var activePartitions: [TopicPartition] = []
         public var standbyPartitions: [TopicPartition] = []
+
         public init() {}
+
+        public init(
+            userEndpoint: Endpoint = Endpoint(),
+            activePartitions: [TopicPartition] = [],
+            standbyPartitions: [TopicPartition] = [],
+        ) {
+            self.userEndpoint = userEndpoint
+            self.activePartitions = activePartitions
+            self.standbyPartitions = standbyPartitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             userEndpoint = try Endpoint(from: &cursor, version: version)

@@ -12,8 +12,17 @@ public struct StreamsGroupDescribeRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var groupIds: [String] = []
-    public var includeAuthorizedOperations = false
+    public var includeAuthorizedOperations: Bool = false
+
     public init() {}
+
+    public init(
+        groupIds: [String] = [],
+        includeAuthorizedOperations: Bool = false,
+    ) {
+        self.groupIds = groupIds
+        self.includeAuthorizedOperations = includeAuthorizedOperations
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -37,7 +46,16 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var groups: [DescribedGroup] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        groups: [DescribedGroup] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.groups = groups
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -58,9 +76,18 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
     }
 
     public struct Endpoint: KafkaStructure {
-        public var host = ""
+        public var host: String = ""
         public var port: UInt16 = 0
+
         public init() {}
+
+        public init(
+            host: String = "",
+            port: UInt16 = 0,
+        ) {
+            self.host = host
+            self.port = port
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             host = try cursor.string(compact: true)
@@ -78,10 +105,21 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
     }
 
     public struct TaskOffset: KafkaStructure {
-        public var subtopologyId = ""
+        public var subtopologyId: String = ""
         public var partition: Int32 = 0
         public var offset: Int64 = 0
+
         public init() {}
+
+        public init(
+            subtopologyId: String = "",
+            partition: Int32 = 0,
+            offset: Int64 = 0,
+        ) {
+            self.subtopologyId = subtopologyId
+            self.partition = partition
+            self.offset = offset
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
@@ -101,9 +139,18 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
     }
 
     public struct TaskIds: KafkaStructure {
-        public var subtopologyId = ""
+        public var subtopologyId: String = ""
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            subtopologyId: String = "",
+            partitions: [Int32] = [],
+        ) {
+            self.subtopologyId = subtopologyId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
@@ -124,7 +171,18 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
         public var activeTasks: [TaskIds] = []
         public var standbyTasks: [TaskIds] = []
         public var warmupTasks: [TaskIds] = []
+
         public init() {}
+
+        public init(
+            activeTasks: [TaskIds] = [],
+            standbyTasks: [TaskIds] = [],
+            warmupTasks: [TaskIds] = [],
+        ) {
+            self.activeTasks = activeTasks
+            self.standbyTasks = standbyTasks
+            self.warmupTasks = warmupTasks
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             activeTasks = try cursor.array(compact: true, version: version)
@@ -144,9 +202,18 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
     }
 
     public struct KeyValue: KafkaStructure {
-        public var key = ""
-        public var value = ""
+        public var key: String = ""
+        public var value: String = ""
+
         public init() {}
+
+        public init(
+            key: String = "",
+            value: String = "",
+        ) {
+            self.key = key
+            self.value = value
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             key = try cursor.string(compact: true)
@@ -164,11 +231,24 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
     }
 
     public struct TopicInfo: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: Int32 = 0
         public var replicationFactor: Int16 = 0
         public var topicConfigs: [KeyValue] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: Int32 = 0,
+            replicationFactor: Int16 = 0,
+            topicConfigs: [KeyValue] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+            self.replicationFactor = replicationFactor
+            self.topicConfigs = topicConfigs
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -190,19 +270,42 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
     }
 
     public struct DescribedGroup: KafkaStructure {
-        public var errorCode: Int16 = 0
-        public var errorMessage: String?
-        public var groupId = ""
-        public var groupState = ""
+        public var errorCode: ErrorCode = .none
+        public var errorMessage: String? = nil
+        public var groupId: String = ""
+        public var groupState: String = ""
         public var groupEpoch: Int32 = 0
         public var assignmentEpoch: Int32 = 0
-        public var topology: Topology?
+        public var topology: Topology? = nil
         public var members: [Member] = []
         public var authorizedOperations: Int32 = -2147483648
+
         public init() {}
 
+        public init(
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = nil,
+            groupId: String = "",
+            groupState: String = "",
+            groupEpoch: Int32 = 0,
+            assignmentEpoch: Int32 = 0,
+            topology: Topology? = nil,
+            members: [Member] = [],
+            authorizedOperations: Int32 = -2147483648,
+        ) {
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.groupId = groupId
+            self.groupState = groupState
+            self.groupEpoch = groupEpoch
+            self.assignmentEpoch = assignmentEpoch
+            self.topology = topology
+            self.members = members
+            self.authorizedOperations = authorizedOperations
+        }
+
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             groupId = try cursor.string(compact: true)
             groupState = try cursor.string(compact: true)
@@ -215,7 +318,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             try writer.write(groupId, compact: true)
             try writer.write(groupState, compact: true)
@@ -230,14 +333,23 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 20 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct Topology: KafkaStructure {
         public var epoch: Int32 = 0
-        public var subtopologies: [Subtopology]?
+        public var subtopologies: [Subtopology]? = nil
+
         public init() {}
+
+        public init(
+            epoch: Int32 = 0,
+            subtopologies: [Subtopology]? = nil,
+        ) {
+            self.epoch = epoch
+            self.subtopologies = subtopologies
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             epoch = try cursor.int32()
@@ -255,12 +367,27 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
     }
 
     public struct Subtopology: KafkaStructure {
-        public var subtopologyId = ""
+        public var subtopologyId: String = ""
         public var sourceTopics: [String] = []
         public var repartitionSinkTopics: [String] = []
         public var stateChangelogTopics: [TopicInfo] = []
         public var repartitionSourceTopics: [TopicInfo] = []
+
         public init() {}
+
+        public init(
+            subtopologyId: String = "",
+            sourceTopics: [String] = [],
+            repartitionSinkTopics: [String] = [],
+            stateChangelogTopics: [TopicInfo] = [],
+            repartitionSourceTopics: [TopicInfo] = [],
+        ) {
+            self.subtopologyId = subtopologyId
+            self.sourceTopics = sourceTopics
+            self.repartitionSinkTopics = repartitionSinkTopics
+            self.stateChangelogTopics = stateChangelogTopics
+            self.repartitionSourceTopics = repartitionSourceTopics
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
@@ -284,22 +411,57 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
     }
 
     public struct Member: KafkaStructure {
-        public var memberId = ""
+        public var memberId: String = ""
         public var memberEpoch: Int32 = 0
-        public var instanceId: String?
-        public var rackId: String?
-        public var clientId = ""
-        public var clientHost = ""
+        public var instanceId: String? = nil
+        public var rackId: String? = nil
+        public var clientId: String = ""
+        public var clientHost: String = ""
         public var topologyEpoch: Int32 = 0
-        public var processId = ""
-        public var userEndpoint: Endpoint?
+        public var processId: String = ""
+        public var userEndpoint: Endpoint? = nil
         public var clientTags: [KeyValue] = []
         public var taskOffsets: [TaskOffset] = []
         public var taskEndOffsets: [TaskOffset] = []
-        public var assignment = Assignment()
-        public var targetAssignment = Assignment()
-        public var isClassic = false
+        public var assignment: Assignment = Assignment()
+        public var targetAssignment: Assignment = Assignment()
+        public var isClassic: Bool = false
+
         public init() {}
+
+        public init(
+            memberId: String = "",
+            memberEpoch: Int32 = 0,
+            instanceId: String? = nil,
+            rackId: String? = nil,
+            clientId: String = "",
+            clientHost: String = "",
+            topologyEpoch: Int32 = 0,
+            processId: String = "",
+            userEndpoint: Endpoint? = nil,
+            clientTags: [KeyValue] = [],
+            taskOffsets: [TaskOffset] = [],
+            taskEndOffsets: [TaskOffset] = [],
+            assignment: Assignment = Assignment(),
+            targetAssignment: Assignment = Assignment(),
+            isClassic: Bool = false,
+        ) {
+            self.memberId = memberId
+            self.memberEpoch = memberEpoch
+            self.instanceId = instanceId
+            self.rackId = rackId
+            self.clientId = clientId
+            self.clientHost = clientHost
+            self.topologyEpoch = topologyEpoch
+            self.processId = processId
+            self.userEndpoint = userEndpoint
+            self.clientTags = clientTags
+            self.taskOffsets = taskOffsets
+            self.taskEndOffsets = taskEndOffsets
+            self.assignment = assignment
+            self.targetAssignment = targetAssignment
+            self.isClassic = isClassic
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             memberId = try cursor.string(compact: true)

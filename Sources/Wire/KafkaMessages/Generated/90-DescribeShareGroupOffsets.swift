@@ -12,8 +12,17 @@ public struct DescribeShareGroupOffsetsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var groups: [DescribeShareGroupOffsetsRequestGroup] = []
-    public var includeDetails = false
+    public var includeDetails: Bool = false
+
     public init() {}
+
+    public init(
+        groups: [DescribeShareGroupOffsetsRequestGroup] = [],
+        includeDetails: Bool = false,
+    ) {
+        self.groups = groups
+        self.includeDetails = includeDetails
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -40,9 +49,18 @@ public struct DescribeShareGroupOffsetsRequest: KafkaRequest {
     }
 
     public struct DescribeShareGroupOffsetsRequestGroup: KafkaStructure {
-        public var groupId = ""
+        public var groupId: String = ""
         public var topics: [DescribeShareGroupOffsetsRequestTopic]? = []
+
         public init() {}
+
+        public init(
+            groupId: String = "",
+            topics: [DescribeShareGroupOffsetsRequestTopic]? = [],
+        ) {
+            self.groupId = groupId
+            self.topics = topics
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             groupId = try cursor.string(compact: true)
@@ -60,9 +78,18 @@ public struct DescribeShareGroupOffsetsRequest: KafkaRequest {
     }
 
     public struct DescribeShareGroupOffsetsRequestTopic: KafkaStructure {
-        public var topicName = ""
+        public var topicName: String = ""
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            topicName: String = "",
+            partitions: [Int32] = [],
+        ) {
+            self.topicName = topicName
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
@@ -87,7 +114,16 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var groups: [DescribeShareGroupOffsetsResponseGroup] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        groups: [DescribeShareGroupOffsetsResponseGroup] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.groups = groups
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -108,16 +144,29 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
     }
 
     public struct DescribeShareGroupOffsetsResponseGroup: KafkaStructure {
-        public var groupId = ""
+        public var groupId: String = ""
         public var topics: [DescribeShareGroupOffsetsResponseTopic] = []
-        public var errorCode: Int16 = 0
-        public var errorMessage: String?
+        public var errorCode: ErrorCode = .none
+        public var errorMessage: String? = nil
+
         public init() {}
+
+        public init(
+            groupId: String = "",
+            topics: [DescribeShareGroupOffsetsResponseTopic] = [],
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = nil,
+        ) {
+            self.groupId = groupId
+            self.topics = topics
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             groupId = try cursor.string(compact: true)
             topics = try cursor.array(compact: true, version: version)
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             try cursor.skipTaggedFields()
         }
@@ -125,7 +174,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(groupId, compact: true)
             try writer.writeArray(topics, compact: true, version: version)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             writer.writeUnsignedVarint(0)
         }
@@ -134,15 +183,26 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in topics { row.forEachError(in: version, body) }
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
     public struct DescribeShareGroupOffsetsResponseTopic: KafkaStructure {
-        public var topicName = ""
-        public var topicId = UUID.zero
+        public var topicName: String = ""
+        public var topicId: UUID = .zero
         public var partitions: [DescribeShareGroupOffsetsResponsePartition] = []
+
         public init() {}
+
+        public init(
+            topicName: String = "",
+            topicId: UUID = .zero,
+            partitions: [DescribeShareGroupOffsetsResponsePartition] = [],
+        ) {
+            self.topicName = topicName
+            self.topicId = topicId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
@@ -170,17 +230,36 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
         public var startOffset: Int64 = 0
         public var leaderEpoch: Int32 = 0
         public var lag: Int64 = -1
-        public var errorCode: Int16 = 0
-        public var errorMessage: String?
-        public var details: Details?
+        public var errorCode: ErrorCode = .none
+        public var errorMessage: String? = nil
+        public var details: Details? = nil
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            startOffset: Int64 = 0,
+            leaderEpoch: Int32 = 0,
+            lag: Int64 = -1,
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = nil,
+            details: Details? = nil,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.startOffset = startOffset
+            self.leaderEpoch = leaderEpoch
+            self.lag = lag
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+            self.details = details
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
             startOffset = try cursor.int64()
             leaderEpoch = try cursor.int32()
             if version >= 1 { lag = try cursor.int64() }
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             try cursor.taggedFields { (tag, field) throws(DecodeError) in
                 switch tag {
@@ -196,7 +275,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             writer.write(startOffset)
             writer.write(leaderEpoch)
             if version >= 1 { writer.write(lag) }
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             let hasDetails = details != nil
             writer.writeTagCount(hasDetails)
@@ -210,7 +289,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 1 ? 28 : 20 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 
@@ -218,10 +297,27 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
         public var retryCount: Int64 = 0
         public var archivingCount: Int64 = 0
         public var deadCount: Int64 = 0
-        public var deadLetterProblem: String?
+        public var deadLetterProblem: String? = nil
         public var holders: [Holder] = []
         public var rewoundCount: Int64 = 0
+
         public init() {}
+
+        public init(
+            retryCount: Int64 = 0,
+            archivingCount: Int64 = 0,
+            deadCount: Int64 = 0,
+            deadLetterProblem: String? = nil,
+            holders: [Holder] = [],
+            rewoundCount: Int64 = 0,
+        ) {
+            self.retryCount = retryCount
+            self.archivingCount = archivingCount
+            self.deadCount = deadCount
+            self.deadLetterProblem = deadLetterProblem
+            self.holders = holders
+            self.rewoundCount = rewoundCount
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             retryCount = try cursor.int64()
@@ -257,10 +353,21 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
     }
 
     public struct Holder: KafkaStructure {
-        public var memberId = ""
+        public var memberId: String = ""
         public var firstOffset: Int64 = 0
         public var lastOffset: Int64 = 0
+
         public init() {}
+
+        public init(
+            memberId: String = "",
+            firstOffset: Int64 = 0,
+            lastOffset: Int64 = 0,
+        ) {
+            self.memberId = memberId
+            self.firstOffset = firstOffset
+            self.lastOffset = lastOffset
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             memberId = try cursor.string(compact: true)

@@ -11,9 +11,18 @@ public struct AlterShareGroupOffsetsRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = 0
 
-    public var groupId = ""
+    public var groupId: String = ""
     public var topics: [AlterShareGroupOffsetsRequestTopic] = []
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        topics: [AlterShareGroupOffsetsRequestTopic] = [],
+    ) {
+        self.groupId = groupId
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -30,9 +39,18 @@ public struct AlterShareGroupOffsetsRequest: KafkaRequest {
     }
 
     public struct AlterShareGroupOffsetsRequestTopic: KafkaStructure {
-        public var topicName = ""
+        public var topicName: String = ""
         public var partitions: [AlterShareGroupOffsetsRequestPartition] = []
+
         public init() {}
+
+        public init(
+            topicName: String = "",
+            partitions: [AlterShareGroupOffsetsRequestPartition] = [],
+        ) {
+            self.topicName = topicName
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
@@ -52,7 +70,16 @@ public struct AlterShareGroupOffsetsRequest: KafkaRequest {
     public struct AlterShareGroupOffsetsRequestPartition: KafkaStructure {
         public var partitionIndex: Int32 = 0
         public var startOffset: Int64 = 0
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            startOffset: Int64 = 0,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.startOffset = startOffset
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
@@ -76,15 +103,28 @@ public struct AlterShareGroupOffsetsResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 0
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
-    public var errorMessage: String?
+    public var errorCode: ErrorCode = .none
+    public var errorMessage: String? = nil
     public var responses: [AlterShareGroupOffsetsResponseTopic] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = nil,
+        responses: [AlterShareGroupOffsetsResponseTopic] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.responses = responses
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: true)
         responses = try cursor.array(compact: true, version: version)
         try cursor.skipTaggedFields()
@@ -93,22 +133,33 @@ public struct AlterShareGroupOffsetsResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: true)
         try writer.writeArray(responses, compact: true, version: version)
         writer.writeUnsignedVarint(0)
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
         for row in responses { row.forEachError(in: version, body) }
     }
 
     public struct AlterShareGroupOffsetsResponseTopic: KafkaStructure {
-        public var topicName = ""
-        public var topicId = UUID.zero
+        public var topicName: String = ""
+        public var topicId: UUID = .zero
         public var partitions: [AlterShareGroupOffsetsResponsePartition] = []
+
         public init() {}
+
+        public init(
+            topicName: String = "",
+            topicId: UUID = .zero,
+            partitions: [AlterShareGroupOffsetsResponsePartition] = [],
+        ) {
+            self.topicName = topicName
+            self.topicId = topicId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
@@ -133,20 +184,31 @@ public struct AlterShareGroupOffsetsResponse: ThrottledResponse {
 
     public struct AlterShareGroupOffsetsResponsePartition: KafkaStructure {
         public var partitionIndex: Int32 = 0
-        public var errorCode: Int16 = 0
-        public var errorMessage: String?
+        public var errorCode: ErrorCode = .none
+        public var errorMessage: String? = nil
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = nil,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             try cursor.skipTaggedFields()
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             writer.writeUnsignedVarint(0)
         }
@@ -154,7 +216,7 @@ public struct AlterShareGroupOffsetsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 8 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

@@ -11,9 +11,18 @@ public struct DeleteShareGroupOffsetsRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = 0
 
-    public var groupId = ""
+    public var groupId: String = ""
     public var topics: [DeleteShareGroupOffsetsRequestTopic] = []
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        topics: [DeleteShareGroupOffsetsRequestTopic] = [],
+    ) {
+        self.groupId = groupId
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -30,8 +39,15 @@ public struct DeleteShareGroupOffsetsRequest: KafkaRequest {
     }
 
     public struct DeleteShareGroupOffsetsRequestTopic: KafkaStructure {
-        public var topicName = ""
+        public var topicName: String = ""
+
         public init() {}
+
+        public init(
+            topicName: String = "",
+        ) {
+            self.topicName = topicName
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
@@ -53,15 +69,28 @@ public struct DeleteShareGroupOffsetsResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 0
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
-    public var errorMessage: String?
+    public var errorCode: ErrorCode = .none
+    public var errorMessage: String? = nil
     public var responses: [DeleteShareGroupOffsetsResponseTopic] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        errorMessage: String? = nil,
+        responses: [DeleteShareGroupOffsetsResponseTopic] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.errorMessage = errorMessage
+        self.responses = responses
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         errorMessage = try cursor.nullableString(compact: true)
         responses = try cursor.array(compact: true, version: version)
         try cursor.skipTaggedFields()
@@ -70,28 +99,41 @@ public struct DeleteShareGroupOffsetsResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.write(errorMessage, compact: true)
         try writer.writeArray(responses, compact: true, version: version)
         writer.writeUnsignedVarint(0)
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
         for row in responses { row.forEachError(in: version, body) }
     }
 
     public struct DeleteShareGroupOffsetsResponseTopic: KafkaStructure {
-        public var topicName = ""
-        public var topicId = UUID.zero
-        public var errorCode: Int16 = 0
-        public var errorMessage: String?
+        public var topicName: String = ""
+        public var topicId: UUID = .zero
+        public var errorCode: ErrorCode = .none
+        public var errorMessage: String? = nil
+
         public init() {}
+
+        public init(
+            topicName: String = "",
+            topicId: UUID = .zero,
+            errorCode: ErrorCode = .none,
+            errorMessage: String? = nil,
+        ) {
+            self.topicName = topicName
+            self.topicId = topicId
+            self.errorCode = errorCode
+            self.errorMessage = errorMessage
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
             topicId = try cursor.uuid()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             try cursor.skipTaggedFields()
         }
@@ -99,7 +141,7 @@ public struct DeleteShareGroupOffsetsResponse: ThrottledResponse {
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(topicName, compact: true)
             writer.write(topicId)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             writer.writeUnsignedVarint(0)
         }
@@ -107,7 +149,7 @@ public struct DeleteShareGroupOffsetsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 21 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

@@ -10,8 +10,15 @@ public struct GroupMetadataKey: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var group = ""
+    public var group: String = ""
+
     public init() {}
+
+    public init(
+        group: String = "",
+    ) {
+        self.group = group
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -30,13 +37,30 @@ public struct GroupMetadataValue: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...4
     public static let flexibleVersions: Int16 = 4
 
-    public var protocolType = ""
+    public var protocolType: String = ""
     public var generation: Int32 = 0
     public var `protocol`: String? = ""
     public var leader: String? = ""
     public var currentStateTimestamp: Int64 = -1
     public var members: [MemberMetadata] = []
+
     public init() {}
+
+    public init(
+        protocolType: String = "",
+        generation: Int32 = 0,
+        protocol: String? = "",
+        leader: String? = "",
+        currentStateTimestamp: Int64 = -1,
+        members: [MemberMetadata] = [],
+    ) {
+        self.protocolType = protocolType
+        self.generation = generation
+        self.protocol = `protocol`
+        self.leader = leader
+        self.currentStateTimestamp = currentStateTimestamp
+        self.members = members
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -63,15 +87,36 @@ public struct GroupMetadataValue: KafkaMessage {
     }
 
     public struct MemberMetadata: KafkaStructure {
-        public var memberId = ""
-        public var groupInstanceId: String?
-        public var clientId = ""
-        public var clientHost = ""
+        public var memberId: String = ""
+        public var groupInstanceId: String? = nil
+        public var clientId: String = ""
+        public var clientHost: String = ""
         public var rebalanceTimeout: Int32 = -1
         public var sessionTimeout: Int32 = 0
         public var subscription: [UInt8] = []
         public var assignment: [UInt8] = []
+
         public init() {}
+
+        public init(
+            memberId: String = "",
+            groupInstanceId: String? = nil,
+            clientId: String = "",
+            clientHost: String = "",
+            rebalanceTimeout: Int32 = -1,
+            sessionTimeout: Int32 = 0,
+            subscription: [UInt8] = [],
+            assignment: [UInt8] = [],
+        ) {
+            self.memberId = memberId
+            self.groupInstanceId = groupInstanceId
+            self.clientId = clientId
+            self.clientHost = clientHost
+            self.rebalanceTimeout = rebalanceTimeout
+            self.sessionTimeout = sessionTimeout
+            self.subscription = subscription
+            self.assignment = assignment
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4

@@ -10,8 +10,15 @@ public struct ConsumerGroupMetadataKey: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var groupId = ""
+    public var groupId: String = ""
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+    ) {
+        self.groupId = groupId
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -32,8 +39,19 @@ public struct ConsumerGroupMetadataValue: KafkaMessage {
 
     public var epoch: Int32 = 0
     public var metadataHash: Int64 = 0
-    public var isNotReady = false
+    public var isNotReady: Bool = false
+
     public init() {}
+
+    public init(
+        epoch: Int32 = 0,
+        metadataHash: Int64 = 0,
+        isNotReady: Bool = false,
+    ) {
+        self.epoch = epoch
+        self.metadataHash = metadataHash
+        self.isNotReady = isNotReady
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -73,8 +91,15 @@ public struct ConsumerGroupPartitionMetadataKey: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var groupId = ""
+    public var groupId: String = ""
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+    ) {
+        self.groupId = groupId
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -94,7 +119,14 @@ public struct ConsumerGroupPartitionMetadataValue: KafkaMessage {
     public static let flexibleVersions: Int16 = 0
 
     public var topics: [TopicMetadata] = []
+
     public init() {}
+
+    public init(
+        topics: [TopicMetadata] = [],
+    ) {
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -109,11 +141,24 @@ public struct ConsumerGroupPartitionMetadataValue: KafkaMessage {
     }
 
     public struct TopicMetadata: KafkaStructure {
-        public var topicId = UUID.zero
-        public var topicName = ""
+        public var topicId: UUID = .zero
+        public var topicName: String = ""
         public var numPartitions: Int32 = 0
         public var partitionMetadata: [PartitionMetadata] = []
+
         public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            topicName: String = "",
+            numPartitions: Int32 = 0,
+            partitionMetadata: [PartitionMetadata] = [],
+        ) {
+            self.topicId = topicId
+            self.topicName = topicName
+            self.numPartitions = numPartitions
+            self.partitionMetadata = partitionMetadata
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
@@ -137,7 +182,16 @@ public struct ConsumerGroupPartitionMetadataValue: KafkaMessage {
     public struct PartitionMetadata: KafkaStructure {
         public var partition: Int32 = 0
         public var racks: [String] = []
+
         public init() {}
+
+        public init(
+            partition: Int32 = 0,
+            racks: [String] = [],
+        ) {
+            self.partition = partition
+            self.racks = racks
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partition = try cursor.int32()
@@ -161,9 +215,18 @@ public struct ConsumerGroupMemberMetadataKey: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var groupId = ""
-    public var memberId = ""
+    public var groupId: String = ""
+    public var memberId: String = ""
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        memberId: String = "",
+    ) {
+        self.groupId = groupId
+        self.memberId = memberId
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -186,15 +249,40 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
 
     public var instanceId: String? = ""
     public var rackId: String? = ""
-    public var clientId = ""
-    public var clientHost = ""
+    public var clientId: String = ""
+    public var clientHost: String = ""
     public var subscribedTopicNames: [String] = []
     public var subscribedTopicRegex: String? = ""
     public var rebalanceTimeoutMs: Int32 = -1
     public var serverAssignor: String? = ""
-    public var classicMemberMetadata: ClassicMemberMetadata?
-    public var streamsMetadata: StreamsMetadata?
+    public var classicMemberMetadata: ClassicMemberMetadata? = nil
+    public var streamsMetadata: StreamsMetadata? = nil
+
     public init() {}
+
+    public init(
+        instanceId: String? = "",
+        rackId: String? = "",
+        clientId: String = "",
+        clientHost: String = "",
+        subscribedTopicNames: [String] = [],
+        subscribedTopicRegex: String? = "",
+        rebalanceTimeoutMs: Int32 = -1,
+        serverAssignor: String? = "",
+        classicMemberMetadata: ClassicMemberMetadata? = nil,
+        streamsMetadata: StreamsMetadata? = nil,
+    ) {
+        self.instanceId = instanceId
+        self.rackId = rackId
+        self.clientId = clientId
+        self.clientHost = clientHost
+        self.subscribedTopicNames = subscribedTopicNames
+        self.subscribedTopicRegex = subscribedTopicRegex
+        self.rebalanceTimeoutMs = rebalanceTimeoutMs
+        self.serverAssignor = serverAssignor
+        self.classicMemberMetadata = classicMemberMetadata
+        self.streamsMetadata = streamsMetadata
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -244,7 +332,16 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
     public struct ClassicMemberMetadata: KafkaStructure {
         public var sessionTimeoutMs: Int32 = 0
         public var supportedProtocols: [ClassicProtocol] = []
+
         public init() {}
+
+        public init(
+            sessionTimeoutMs: Int32 = 0,
+            supportedProtocols: [ClassicProtocol] = [],
+        ) {
+            self.sessionTimeoutMs = sessionTimeoutMs
+            self.supportedProtocols = supportedProtocols
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             sessionTimeoutMs = try cursor.int32()
@@ -262,9 +359,18 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
     }
 
     public struct ClassicProtocol: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var metadata: [UInt8] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            metadata: [UInt8] = [],
+        ) {
+            self.name = name
+            self.metadata = metadata
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -282,11 +388,24 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
     }
 
     public struct StreamsMetadata: KafkaStructure {
-        public var processId = ""
-        public var host: String?
+        public var processId: String = ""
+        public var host: String? = nil
         public var port: UInt16 = 0
         public var clientTags: [ClientTag] = []
+
         public init() {}
+
+        public init(
+            processId: String = "",
+            host: String? = nil,
+            port: UInt16 = 0,
+            clientTags: [ClientTag] = [],
+        ) {
+            self.processId = processId
+            self.host = host
+            self.port = port
+            self.clientTags = clientTags
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             processId = try cursor.string(compact: true)
@@ -308,9 +427,18 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
     }
 
     public struct ClientTag: KafkaStructure {
-        public var key = ""
-        public var value = ""
+        public var key: String = ""
+        public var value: String = ""
+
         public init() {}
+
+        public init(
+            key: String = "",
+            value: String = "",
+        ) {
+            self.key = key
+            self.value = value
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             key = try cursor.string(compact: true)
@@ -334,8 +462,15 @@ public struct ConsumerGroupTargetAssignmentMetadataKey: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var groupId = ""
+    public var groupId: String = ""
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+    ) {
+        self.groupId = groupId
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -356,7 +491,16 @@ public struct ConsumerGroupTargetAssignmentMetadataValue: KafkaMessage {
 
     public var assignmentEpoch: Int32 = 0
     public var assignmentTimestamp: Int64 = 0
+
     public init() {}
+
+    public init(
+        assignmentEpoch: Int32 = 0,
+        assignmentTimestamp: Int64 = 0,
+    ) {
+        self.assignmentEpoch = assignmentEpoch
+        self.assignmentTimestamp = assignmentTimestamp
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -389,9 +533,18 @@ public struct ConsumerGroupTargetAssignmentMemberKey: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var groupId = ""
-    public var memberId = ""
+    public var groupId: String = ""
+    public var memberId: String = ""
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        memberId: String = "",
+    ) {
+        self.groupId = groupId
+        self.memberId = memberId
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -413,7 +566,14 @@ public struct ConsumerGroupTargetAssignmentMemberValue: KafkaMessage {
     public static let flexibleVersions: Int16 = 0
 
     public var topicPartitions: [TopicPartition] = []
+
     public init() {}
+
+    public init(
+        topicPartitions: [TopicPartition] = [],
+    ) {
+        self.topicPartitions = topicPartitions
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -428,9 +588,18 @@ public struct ConsumerGroupTargetAssignmentMemberValue: KafkaMessage {
     }
 
     public struct TopicPartition: KafkaStructure {
-        public var topicId = UUID.zero
+        public var topicId: UUID = .zero
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            partitions: [Int32] = [],
+        ) {
+            self.topicId = topicId
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
@@ -454,9 +623,18 @@ public struct ConsumerGroupCurrentMemberAssignmentKey: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var groupId = ""
-    public var memberId = ""
+    public var groupId: String = ""
+    public var memberId: String = ""
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        memberId: String = "",
+    ) {
+        self.groupId = groupId
+        self.memberId = memberId
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -482,7 +660,22 @@ public struct ConsumerGroupCurrentMemberAssignmentValue: KafkaMessage {
     public var state: Int8 = 0
     public var assignedPartitions: [TopicPartitions] = []
     public var partitionsPendingRevocation: [TopicPartitions] = []
+
     public init() {}
+
+    public init(
+        memberEpoch: Int32 = 0,
+        previousMemberEpoch: Int32 = 0,
+        state: Int8 = 0,
+        assignedPartitions: [TopicPartitions] = [],
+        partitionsPendingRevocation: [TopicPartitions] = [],
+    ) {
+        self.memberEpoch = memberEpoch
+        self.previousMemberEpoch = previousMemberEpoch
+        self.state = state
+        self.assignedPartitions = assignedPartitions
+        self.partitionsPendingRevocation = partitionsPendingRevocation
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -505,10 +698,21 @@ public struct ConsumerGroupCurrentMemberAssignmentValue: KafkaMessage {
     }
 
     public struct TopicPartitions: KafkaStructure {
-        public var topicId = UUID.zero
+        public var topicId: UUID = .zero
         public var partitions: [Int32] = []
-        public var assignmentEpochs: [Int32]?
+        public var assignmentEpochs: [Int32]? = nil
+
         public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            partitions: [Int32] = [],
+            assignmentEpochs: [Int32]? = nil,
+        ) {
+            self.topicId = topicId
+            self.partitions = partitions
+            self.assignmentEpochs = assignmentEpochs
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
@@ -544,9 +748,18 @@ public struct ConsumerGroupRegularExpressionKey: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var groupId = ""
-    public var regularExpression = ""
+    public var groupId: String = ""
+    public var regularExpression: String = ""
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        regularExpression: String = "",
+    ) {
+        self.groupId = groupId
+        self.regularExpression = regularExpression
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -570,7 +783,18 @@ public struct ConsumerGroupRegularExpressionValue: KafkaMessage {
     public var topics: [String] = []
     public var version: Int64 = 0
     public var timestamp: Int64 = 0
+
     public init() {}
+
+    public init(
+        topics: [String] = [],
+        version: Int64 = 0,
+        timestamp: Int64 = 0,
+    ) {
+        self.topics = topics
+        self.version = version
+        self.timestamp = timestamp
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }

@@ -10,11 +10,26 @@ public struct ConsumerProtocolSubscription: KafkaMessage {
     public static let flexibleVersions: Int16 = .max
 
     public var topics: [String] = []
-    public var userData: [UInt8]?
+    public var userData: [UInt8]? = nil
     public var ownedPartitions: [TopicPartition] = []
     public var generationId: Int32 = -1
-    public var rackId: String?
+    public var rackId: String? = nil
+
     public init() {}
+
+    public init(
+        topics: [String] = [],
+        userData: [UInt8]? = nil,
+        ownedPartitions: [TopicPartition] = [],
+        generationId: Int32 = -1,
+        rackId: String? = nil,
+    ) {
+        self.topics = topics
+        self.userData = userData
+        self.ownedPartitions = ownedPartitions
+        self.generationId = generationId
+        self.rackId = rackId
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -35,9 +50,18 @@ public struct ConsumerProtocolSubscription: KafkaMessage {
     }
 
     public struct TopicPartition: KafkaStructure {
-        public var topic = ""
+        public var topic: String = ""
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            topic: String = "",
+            partitions: [Int32] = [],
+        ) {
+            self.topic = topic
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topic = try cursor.string(compact: false)
@@ -59,8 +83,17 @@ public struct ConsumerProtocolAssignment: KafkaMessage {
     public static let flexibleVersions: Int16 = .max
 
     public var assignedPartitions: [TopicPartition] = []
-    public var userData: [UInt8]?
+    public var userData: [UInt8]? = nil
+
     public init() {}
+
+    public init(
+        assignedPartitions: [TopicPartition] = [],
+        userData: [UInt8]? = nil,
+    ) {
+        self.assignedPartitions = assignedPartitions
+        self.userData = userData
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -75,9 +108,18 @@ public struct ConsumerProtocolAssignment: KafkaMessage {
     }
 
     public struct TopicPartition: KafkaStructure {
-        public var topic = ""
+        public var topic: String = ""
         public var partitions: [Int32] = []
+
         public init() {}
+
+        public init(
+            topic: String = "",
+            partitions: [Int32] = [],
+        ) {
+            self.topic = topic
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topic = try cursor.string(compact: false)

@@ -10,10 +10,21 @@ public struct LegacyOffsetCommitKey: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var group = ""
-    public var topic = ""
+    public var group: String = ""
+    public var topic: String = ""
     public var partition: Int32 = 0
+
     public init() {}
+
+    public init(
+        group: String = "",
+        topic: String = "",
+        partition: Int32 = 0,
+    ) {
+        self.group = group
+        self.topic = topic
+        self.partition = partition
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -37,9 +48,20 @@ public struct LegacyOffsetCommitValue: KafkaMessage {
     public static let flexibleVersions: Int16 = .max
 
     public var offset: Int64 = 0
-    public var metadata = ""
+    public var metadata: String = ""
     public var commitTimestamp: Int64 = 0
+
     public init() {}
+
+    public init(
+        offset: Int64 = 0,
+        metadata: String = "",
+        commitTimestamp: Int64 = 0,
+    ) {
+        self.offset = offset
+        self.metadata = metadata
+        self.commitTimestamp = commitTimestamp
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -62,10 +84,21 @@ public struct OffsetCommitKey: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var group = ""
-    public var topic = ""
+    public var group: String = ""
+    public var topic: String = ""
     public var partition: Int32 = 0
+
     public init() {}
+
+    public init(
+        group: String = "",
+        topic: String = "",
+        partition: Int32 = 0,
+    ) {
+        self.group = group
+        self.topic = topic
+        self.partition = partition
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -90,11 +123,28 @@ public struct OffsetCommitValue: KafkaMessage {
 
     public var offset: Int64 = 0
     public var leaderEpoch: Int32 = -1
-    public var metadata = ""
+    public var metadata: String = ""
     public var commitTimestamp: Int64 = 0
     public var expireTimestamp: Int64 = -1
-    public var topicId = UUID.zero
+    public var topicId: UUID = .zero
+
     public init() {}
+
+    public init(
+        offset: Int64 = 0,
+        leaderEpoch: Int32 = -1,
+        metadata: String = "",
+        commitTimestamp: Int64 = 0,
+        expireTimestamp: Int64 = -1,
+        topicId: UUID = .zero,
+    ) {
+        self.offset = offset
+        self.leaderEpoch = leaderEpoch
+        self.metadata = metadata
+        self.commitTimestamp = commitTimestamp
+        self.expireTimestamp = expireTimestamp
+        self.topicId = topicId
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }

@@ -10,8 +10,15 @@ public struct GroupKindKey: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var groupId = ""
+    public var groupId: String = ""
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+    ) {
+        self.groupId = groupId
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -30,9 +37,18 @@ public struct GroupKindValue: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = 0
 
-    public var kind = ""
+    public var kind: String = ""
     public var topology: [UInt8] = []
+
     public init() {}
+
+    public init(
+        kind: String = "",
+        topology: [UInt8] = [],
+    ) {
+        self.kind = kind
+        self.topology = topology
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -55,10 +71,21 @@ public struct SharePartitionKey: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var groupId = ""
-    public var topicId = UUID.zero
+    public var groupId: String = ""
+    public var topicId: UUID = .zero
     public var partition: Int32 = 0
+
     public init() {}
+
+    public init(
+        groupId: String = "",
+        topicId: UUID = .zero,
+        partition: Int32 = 0,
+    ) {
+        self.groupId = groupId
+        self.topicId = topicId
+        self.partition = partition
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -81,7 +108,7 @@ public struct SharePartitionValue: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = 0
 
-    public var claim = UUID.zero
+    public var claim: UUID = .zero
     public var sequence: Int64 = 0
     public var leaderEpoch: Int32 = 0
     public var partitionCount: Int32 = 0
@@ -93,10 +120,45 @@ public struct SharePartitionValue: KafkaMessage {
     public var archivingCount: Int64 = 0
     public var deadCount: Int64 = 0
     public var ranges: [UInt8] = []
-    public var logHistory: LogHistory?
+    public var logHistory: LogHistory? = nil
     public var rewoundCount: Int64 = 0
-    public var topicName = ""
+    public var topicName: String = ""
+
     public init() {}
+
+    public init(
+        claim: UUID = .zero,
+        sequence: Int64 = 0,
+        leaderEpoch: Int32 = 0,
+        partitionCount: Int32 = 0,
+        writeTimestamp: Int64 = 0,
+        startOffset: Int64 = 0,
+        nextOffset: Int64 = 0,
+        unfinishedCount: Int64 = 0,
+        retryCount: Int64 = 0,
+        archivingCount: Int64 = 0,
+        deadCount: Int64 = 0,
+        ranges: [UInt8] = [],
+        logHistory: LogHistory? = nil,
+        rewoundCount: Int64 = 0,
+        topicName: String = "",
+    ) {
+        self.claim = claim
+        self.sequence = sequence
+        self.leaderEpoch = leaderEpoch
+        self.partitionCount = partitionCount
+        self.writeTimestamp = writeTimestamp
+        self.startOffset = startOffset
+        self.nextOffset = nextOffset
+        self.unfinishedCount = unfinishedCount
+        self.retryCount = retryCount
+        self.archivingCount = archivingCount
+        self.deadCount = deadCount
+        self.ranges = ranges
+        self.logHistory = logHistory
+        self.rewoundCount = rewoundCount
+        self.topicName = topicName
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -162,7 +224,18 @@ public struct SharePartitionValue: KafkaMessage {
         public var leaderEpoch: Int32 = 0
         public var endOffset: Int64 = 0
         public var epochs: [EpochEnd] = []
+
         public init() {}
+
+        public init(
+            leaderEpoch: Int32 = 0,
+            endOffset: Int64 = 0,
+            epochs: [EpochEnd] = [],
+        ) {
+            self.leaderEpoch = leaderEpoch
+            self.endOffset = endOffset
+            self.epochs = epochs
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             leaderEpoch = try cursor.int32()
@@ -184,7 +257,16 @@ public struct SharePartitionValue: KafkaMessage {
     public struct EpochEnd: KafkaStructure {
         public var epoch: Int32 = 0
         public var endOffset: Int64 = 0
+
         public init() {}
+
+        public init(
+            epoch: Int32 = 0,
+            endOffset: Int64 = 0,
+        ) {
+            self.epoch = epoch
+            self.endOffset = endOffset
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             epoch = try cursor.int32()

@@ -10,8 +10,15 @@ public struct TransactionLogKey: KafkaMessage {
     public static let versions: ClosedRange<Int16> = 0...0
     public static let flexibleVersions: Int16 = .max
 
-    public var transactionalId = ""
+    public var transactionalId: String = ""
+
     public init() {}
+
+    public init(
+        transactionalId: String = "",
+    ) {
+        self.transactionalId = transactionalId
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -41,10 +48,43 @@ public struct TransactionLogValue: KafkaMessage {
     public var transactionLastUpdateTimestampMs: Int64 = 0
     public var transactionStartTimestampMs: Int64 = 0
     public var clientTransactionVersion: Int16 = 0
-    public var clientId = ""
-    public var clientHost = ""
+    public var clientId: String = ""
+    public var clientHost: String = ""
     public var lastProducerEpoch: Int16 = -1
+
     public init() {}
+
+    public init(
+        producerId: Int64 = 0,
+        previousProducerId: Int64 = -1,
+        nextProducerId: Int64 = -1,
+        producerEpoch: Int16 = 0,
+        nextProducerEpoch: Int16 = -1,
+        transactionTimeoutMs: Int32 = 0,
+        transactionStatus: Int8 = 0,
+        transactionPartitions: [PartitionsSchema]? = [],
+        transactionLastUpdateTimestampMs: Int64 = 0,
+        transactionStartTimestampMs: Int64 = 0,
+        clientTransactionVersion: Int16 = 0,
+        clientId: String = "",
+        clientHost: String = "",
+        lastProducerEpoch: Int16 = -1,
+    ) {
+        self.producerId = producerId
+        self.previousProducerId = previousProducerId
+        self.nextProducerId = nextProducerId
+        self.producerEpoch = producerEpoch
+        self.nextProducerEpoch = nextProducerEpoch
+        self.transactionTimeoutMs = transactionTimeoutMs
+        self.transactionStatus = transactionStatus
+        self.transactionPartitions = transactionPartitions
+        self.transactionLastUpdateTimestampMs = transactionLastUpdateTimestampMs
+        self.transactionStartTimestampMs = transactionStartTimestampMs
+        self.clientTransactionVersion = clientTransactionVersion
+        self.clientId = clientId
+        self.clientHost = clientHost
+        self.lastProducerEpoch = lastProducerEpoch
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -135,9 +175,18 @@ public struct TransactionLogValue: KafkaMessage {
     }
 
     public struct PartitionsSchema: KafkaStructure {
-        public var topic = ""
+        public var topic: String = ""
         public var partitionIds: [Int32] = []
+
         public init() {}
+
+        public init(
+            topic: String = "",
+            partitionIds: [Int32] = [],
+        ) {
+            self.topic = topic
+            self.partitionIds = partitionIds
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1

@@ -14,7 +14,20 @@ public struct ListOffsetsRequest: KafkaRequest {
     public var isolationLevel: Int8 = 0
     public var topics: [ListOffsetsTopic] = []
     public var timeoutMs: Int32 = 0
+
     public init() {}
+
+    public init(
+        replicaId: Int32 = 0,
+        isolationLevel: Int8 = 0,
+        topics: [ListOffsetsTopic] = [],
+        timeoutMs: Int32 = 0,
+    ) {
+        self.replicaId = replicaId
+        self.isolationLevel = isolationLevel
+        self.topics = topics
+        self.timeoutMs = timeoutMs
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -37,9 +50,18 @@ public struct ListOffsetsRequest: KafkaRequest {
     }
 
     public struct ListOffsetsTopic: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [ListOffsetsPartition] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [ListOffsetsPartition] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
@@ -62,7 +84,18 @@ public struct ListOffsetsRequest: KafkaRequest {
         public var partitionIndex: Int32 = 0
         public var currentLeaderEpoch: Int32 = -1
         public var timestamp: Int64 = 0
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            currentLeaderEpoch: Int32 = -1,
+            timestamp: Int64 = 0,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.currentLeaderEpoch = currentLeaderEpoch
+            self.timestamp = timestamp
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
@@ -91,7 +124,16 @@ public struct ListOffsetsResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var topics: [ListOffsetsTopicResponse] = []
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        topics: [ListOffsetsTopicResponse] = [],
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.topics = topics
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -114,9 +156,18 @@ public struct ListOffsetsResponse: ThrottledResponse {
     }
 
     public struct ListOffsetsTopicResponse: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var partitions: [ListOffsetsPartitionResponse] = []
+
         public init() {}
+
+        public init(
+            name: String = "",
+            partitions: [ListOffsetsPartitionResponse] = [],
+        ) {
+            self.name = name
+            self.partitions = partitions
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
@@ -141,16 +192,31 @@ public struct ListOffsetsResponse: ThrottledResponse {
 
     public struct ListOffsetsPartitionResponse: KafkaStructure {
         public var partitionIndex: Int32 = 0
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var timestamp: Int64 = -1
         public var offset: Int64 = -1
         public var leaderEpoch: Int32 = -1
+
         public init() {}
+
+        public init(
+            partitionIndex: Int32 = 0,
+            errorCode: ErrorCode = .none,
+            timestamp: Int64 = -1,
+            offset: Int64 = -1,
+            leaderEpoch: Int32 = -1,
+        ) {
+            self.partitionIndex = partitionIndex
+            self.errorCode = errorCode
+            self.timestamp = timestamp
+            self.offset = offset
+            self.leaderEpoch = leaderEpoch
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
             partitionIndex = try cursor.int32()
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             timestamp = try cursor.int64()
             offset = try cursor.int64()
             if version >= 4 { leaderEpoch = try cursor.int32() }
@@ -160,7 +226,7 @@ public struct ListOffsetsResponse: ThrottledResponse {
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 6
             writer.write(partitionIndex)
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             writer.write(timestamp)
             writer.write(offset)
             if version >= 4 { writer.write(leaderEpoch) } else if leaderEpoch != -1 { throw .unsupportedField }
@@ -170,7 +236,7 @@ public struct ListOffsetsResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 6 ? 27 : version >= 4 ? 26 : 22 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

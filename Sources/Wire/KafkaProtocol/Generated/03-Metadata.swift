@@ -11,10 +11,23 @@ public struct MetadataRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 9
 
     public var topics: [MetadataRequestTopic]? = []
-    public var allowAutoTopicCreation = true
-    public var includeClusterAuthorizedOperations = false
-    public var includeTopicAuthorizedOperations = false
+    public var allowAutoTopicCreation: Bool = true
+    public var includeClusterAuthorizedOperations: Bool = false
+    public var includeTopicAuthorizedOperations: Bool = false
+
     public init() {}
+
+    public init(
+        topics: [MetadataRequestTopic]? = [],
+        allowAutoTopicCreation: Bool = true,
+        includeClusterAuthorizedOperations: Bool = false,
+        includeTopicAuthorizedOperations: Bool = false,
+    ) {
+        self.topics = topics
+        self.allowAutoTopicCreation = allowAutoTopicCreation
+        self.includeClusterAuthorizedOperations = includeClusterAuthorizedOperations
+        self.includeTopicAuthorizedOperations = includeTopicAuthorizedOperations
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -43,9 +56,18 @@ public struct MetadataRequest: KafkaRequest {
     }
 
     public struct MetadataRequestTopic: KafkaStructure {
-        public var topicId = UUID.zero
+        public var topicId: UUID = .zero
         public var name: String? = ""
+
         public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            name: String? = "",
+        ) {
+            self.topicId = topicId
+            self.name = name
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 9
@@ -72,12 +94,31 @@ public struct MetadataResponse: ThrottledResponse {
 
     public var throttleTimeMs: Int32 = 0
     public var brokers: [MetadataResponseBroker] = []
-    public var clusterId: String?
+    public var clusterId: String? = nil
     public var controllerId: Int32 = -1
     public var topics: [MetadataResponseTopic] = []
     public var clusterAuthorizedOperations: Int32 = -2147483648
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        brokers: [MetadataResponseBroker] = [],
+        clusterId: String? = nil,
+        controllerId: Int32 = -1,
+        topics: [MetadataResponseTopic] = [],
+        clusterAuthorizedOperations: Int32 = -2147483648,
+        errorCode: ErrorCode = .none,
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.brokers = brokers
+        self.clusterId = clusterId
+        self.controllerId = controllerId
+        self.topics = topics
+        self.clusterAuthorizedOperations = clusterAuthorizedOperations
+        self.errorCode = errorCode
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -88,7 +129,7 @@ public struct MetadataResponse: ThrottledResponse {
         if version >= 1 { controllerId = try cursor.int32() }
         topics = try cursor.array(compact: compact, version: version)
         if (8...10).contains(version) { clusterAuthorizedOperations = try cursor.int32() }
-        if version >= 13 { errorCode = try cursor.int16() }
+        if version >= 13 { errorCode = ErrorCode(rawValue: try cursor.int16()) }
         if compact { try cursor.skipTaggedFields() }
     }
 
@@ -103,21 +144,34 @@ public struct MetadataResponse: ThrottledResponse {
         if (8...10).contains(version) {
             writer.write(clusterAuthorizedOperations)
         } else if clusterAuthorizedOperations != -2147483648 { throw .unsupportedField }
-        if version >= 13 { writer.write(errorCode) }
+        if version >= 13 { writer.write(errorCode.rawValue) }
         if compact { writer.writeUnsignedVarint(0) }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
         for row in topics { row.forEachError(in: version, body) }
-        if version >= 13 { body(ErrorCode(rawValue: errorCode)) }
+        if version >= 13 { body(errorCode) }
     }
 
     public struct MetadataResponseBroker: KafkaStructure {
         public var nodeId: Int32 = 0
-        public var host = ""
+        public var host: String = ""
         public var port: Int32 = 0
-        public var rack: String?
+        public var rack: String? = nil
+
         public init() {}
+
+        public init(
+            nodeId: Int32 = 0,
+            host: String = "",
+            port: Int32 = 0,
+            rack: String? = nil,
+        ) {
+            self.nodeId = nodeId
+            self.host = host
+            self.port = port
+            self.rack = rack
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 9
@@ -141,17 +195,34 @@ public struct MetadataResponse: ThrottledResponse {
     }
 
     public struct MetadataResponseTopic: KafkaStructure {
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var name: String? = ""
-        public var topicId = UUID.zero
-        public var isInternal = false
+        public var topicId: UUID = .zero
+        public var isInternal: Bool = false
         public var partitions: [MetadataResponsePartition] = []
         public var topicAuthorizedOperations: Int32 = -2147483648
+
         public init() {}
+
+        public init(
+            errorCode: ErrorCode = .none,
+            name: String? = "",
+            topicId: UUID = .zero,
+            isInternal: Bool = false,
+            partitions: [MetadataResponsePartition] = [],
+            topicAuthorizedOperations: Int32 = -2147483648,
+        ) {
+            self.errorCode = errorCode
+            self.name = name
+            self.topicId = topicId
+            self.isInternal = isInternal
+            self.partitions = partitions
+            self.topicAuthorizedOperations = topicAuthorizedOperations
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 9
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             name = try cursor.nullableString(compact: compact, nullAllowed: version >= 12)
             if version >= 10 { topicId = try cursor.uuid() }
             if version >= 1 { isInternal = try cursor.bool() }
@@ -162,7 +233,7 @@ public struct MetadataResponse: ThrottledResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 9
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             try writer.write(name, compact: compact, nullAllowed: version >= 12)
             if version >= 10 { writer.write(topicId) }
             if version >= 1 { writer.write(isInternal) }
@@ -176,24 +247,43 @@ public struct MetadataResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 10 ? 26 : version >= 9 ? 10 : version >= 8 ? 13 : version >= 1 ? 9 : 8 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
             for row in partitions { row.forEachError(in: version, body) }
         }
     }
 
     public struct MetadataResponsePartition: KafkaStructure {
-        public var errorCode: Int16 = 0
+        public var errorCode: ErrorCode = .none
         public var partitionIndex: Int32 = 0
         public var leaderId: Int32 = 0
         public var leaderEpoch: Int32 = -1
         public var replicaNodes: [Int32] = []
         public var isrNodes: [Int32] = []
         public var offlineReplicas: [Int32] = []
+
         public init() {}
+
+        public init(
+            errorCode: ErrorCode = .none,
+            partitionIndex: Int32 = 0,
+            leaderId: Int32 = 0,
+            leaderEpoch: Int32 = -1,
+            replicaNodes: [Int32] = [],
+            isrNodes: [Int32] = [],
+            offlineReplicas: [Int32] = [],
+        ) {
+            self.errorCode = errorCode
+            self.partitionIndex = partitionIndex
+            self.leaderId = leaderId
+            self.leaderEpoch = leaderEpoch
+            self.replicaNodes = replicaNodes
+            self.isrNodes = isrNodes
+            self.offlineReplicas = offlineReplicas
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 9
-            errorCode = try cursor.int16()
+            errorCode = ErrorCode(rawValue: try cursor.int16())
             partitionIndex = try cursor.int32()
             leaderId = try cursor.int32()
             if version >= 7 { leaderEpoch = try cursor.int32() }
@@ -205,7 +295,7 @@ public struct MetadataResponse: ThrottledResponse {
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 9
-            writer.write(errorCode)
+            writer.write(errorCode.rawValue)
             writer.write(partitionIndex)
             writer.write(leaderId)
             if version >= 7 { writer.write(leaderEpoch) }
@@ -218,7 +308,7 @@ public struct MetadataResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { version >= 9 ? 18 : version >= 7 ? 26 : version >= 5 ? 22 : 18 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-            body(ErrorCode(rawValue: errorCode))
+            body(errorCode)
         }
     }
 }

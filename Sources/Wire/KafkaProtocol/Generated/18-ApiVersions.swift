@@ -10,9 +10,18 @@ public struct ApiVersionsRequest: KafkaRequest {
     public static let versions: ClosedRange<Int16> = 0...4
     public static let flexibleVersions: Int16 = 3
 
-    public var clientSoftwareName = ""
-    public var clientSoftwareVersion = ""
+    public var clientSoftwareName: String = ""
+    public var clientSoftwareVersion: String = ""
+
     public init() {}
+
+    public init(
+        clientSoftwareName: String = "",
+        clientSoftwareVersion: String = "",
+    ) {
+        self.clientSoftwareName = clientSoftwareName
+        self.clientSoftwareVersion = clientSoftwareVersion
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -40,19 +49,38 @@ public struct ApiVersionsResponse: ThrottledResponse {
     public static let versions: ClosedRange<Int16> = 0...4
     public static let flexibleVersions: Int16 = 3
 
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var apiKeys: [ApiVersion] = []
     public var throttleTimeMs: Int32 = 0
     public var supportedFeatures: [SupportedFeatureKey] = []
     public var finalizedFeaturesEpoch: Int64 = -1
     public var finalizedFeatures: [FinalizedFeatureKey] = []
-    public var zkMigrationReady = false
+    public var zkMigrationReady: Bool = false
+
     public init() {}
+
+    public init(
+        errorCode: ErrorCode = .none,
+        apiKeys: [ApiVersion] = [],
+        throttleTimeMs: Int32 = 0,
+        supportedFeatures: [SupportedFeatureKey] = [],
+        finalizedFeaturesEpoch: Int64 = -1,
+        finalizedFeatures: [FinalizedFeatureKey] = [],
+        zkMigrationReady: Bool = false,
+    ) {
+        self.errorCode = errorCode
+        self.apiKeys = apiKeys
+        self.throttleTimeMs = throttleTimeMs
+        self.supportedFeatures = supportedFeatures
+        self.finalizedFeaturesEpoch = finalizedFeaturesEpoch
+        self.finalizedFeatures = finalizedFeatures
+        self.zkMigrationReady = zkMigrationReady
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 3
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         apiKeys = try cursor.array(compact: compact, version: version)
         if version >= 1 { throttleTimeMs = try cursor.int32() }
         if compact {
@@ -72,7 +100,7 @@ public struct ApiVersionsResponse: ThrottledResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 3
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         try writer.writeArray(apiKeys, compact: compact, version: version)
         if version >= 1 { writer.write(throttleTimeMs) }
         if compact {
@@ -105,14 +133,25 @@ public struct ApiVersionsResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 
     public struct ApiVersion: KafkaStructure {
         public var apiKey: Int16 = 0
         public var minVersion: Int16 = 0
         public var maxVersion: Int16 = 0
+
         public init() {}
+
+        public init(
+            apiKey: Int16 = 0,
+            minVersion: Int16 = 0,
+            maxVersion: Int16 = 0,
+        ) {
+            self.apiKey = apiKey
+            self.minVersion = minVersion
+            self.maxVersion = maxVersion
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
@@ -134,10 +173,21 @@ public struct ApiVersionsResponse: ThrottledResponse {
     }
 
     public struct SupportedFeatureKey: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var minVersion: Int16 = 0
         public var maxVersion: Int16 = 0
+
         public init() {}
+
+        public init(
+            name: String = "",
+            minVersion: Int16 = 0,
+            maxVersion: Int16 = 0,
+        ) {
+            self.name = name
+            self.minVersion = minVersion
+            self.maxVersion = maxVersion
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
@@ -157,10 +207,21 @@ public struct ApiVersionsResponse: ThrottledResponse {
     }
 
     public struct FinalizedFeatureKey: KafkaStructure {
-        public var name = ""
+        public var name: String = ""
         public var maxVersionLevel: Int16 = 0
         public var minVersionLevel: Int16 = 0
+
         public init() {}
+
+        public init(
+            name: String = "",
+            maxVersionLevel: Int16 = 0,
+            minVersionLevel: Int16 = 0,
+        ) {
+            self.name = name
+            self.maxVersionLevel = maxVersionLevel
+            self.minVersionLevel = minVersionLevel
+        }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)

@@ -14,9 +14,26 @@ public struct InitProducerIdRequest: KafkaRequest {
     public var transactionTimeoutMs: Int32 = 0
     public var producerId: Int64 = -1
     public var producerEpoch: Int16 = -1
-    public var enable2Pc = false
-    public var keepPreparedTxn = false
+    public var enable2Pc: Bool = false
+    public var keepPreparedTxn: Bool = false
+
     public init() {}
+
+    public init(
+        transactionalId: String? = "",
+        transactionTimeoutMs: Int32 = 0,
+        producerId: Int64 = -1,
+        producerEpoch: Int16 = -1,
+        enable2Pc: Bool = false,
+        keepPreparedTxn: Bool = false,
+    ) {
+        self.transactionalId = transactionalId
+        self.transactionTimeoutMs = transactionTimeoutMs
+        self.producerId = producerId
+        self.producerEpoch = producerEpoch
+        self.enable2Pc = enable2Pc
+        self.keepPreparedTxn = keepPreparedTxn
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
@@ -57,18 +74,35 @@ public struct InitProducerIdResponse: ThrottledResponse {
     public static let flexibleVersions: Int16 = 2
 
     public var throttleTimeMs: Int32 = 0
-    public var errorCode: Int16 = 0
+    public var errorCode: ErrorCode = .none
     public var producerId: Int64 = -1
     public var producerEpoch: Int16 = 0
     public var ongoingTxnProducerId: Int64 = -1
     public var ongoingTxnProducerEpoch: Int16 = -1
+
     public init() {}
+
+    public init(
+        throttleTimeMs: Int32 = 0,
+        errorCode: ErrorCode = .none,
+        producerId: Int64 = -1,
+        producerEpoch: Int16 = 0,
+        ongoingTxnProducerId: Int64 = -1,
+        ongoingTxnProducerEpoch: Int16 = -1,
+    ) {
+        self.throttleTimeMs = throttleTimeMs
+        self.errorCode = errorCode
+        self.producerId = producerId
+        self.producerEpoch = producerEpoch
+        self.ongoingTxnProducerId = ongoingTxnProducerId
+        self.ongoingTxnProducerEpoch = ongoingTxnProducerEpoch
+    }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
         throttleTimeMs = try cursor.int32()
-        errorCode = try cursor.int16()
+        errorCode = ErrorCode(rawValue: try cursor.int16())
         producerId = try cursor.int64()
         producerEpoch = try cursor.int16()
         if version >= 6 {
@@ -82,7 +116,7 @@ public struct InitProducerIdResponse: ThrottledResponse {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
         writer.write(throttleTimeMs)
-        writer.write(errorCode)
+        writer.write(errorCode.rawValue)
         writer.write(producerId)
         writer.write(producerEpoch)
         if version >= 6 {
@@ -93,6 +127,6 @@ public struct InitProducerIdResponse: ThrottledResponse {
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
-        body(ErrorCode(rawValue: errorCode))
+        body(errorCode)
     }
 }

@@ -82,7 +82,7 @@ struct InspectorMachine: ClientMachine {
         switch request.purpose {
         case .offsets(let known, let isStable):
             for group in try OffsetFetchResponse(from: &cursor, version: request.version).groups {
-                guard let row = group.topics.first?.partitions.first, row.errorCode == 0 else { continue }
+                guard let row = group.topics.first?.partitions.first, row.errorCode == .none else { continue }
                 let (name, offset) = (group.groupId, Int(row.committedOffset))
                 try model.transactions.read(offset: offset, of: name)
                 guard isStable else { continue }
@@ -93,12 +93,12 @@ struct InspectorMachine: ClientMachine {
             }
         case .states:
             let response = try DescribeTransactionsResponse(from: &cursor, version: request.version)
-            for row in response.transactionStates where row.errorCode == 0 {
+            for row in response.transactionStates where row.errorCode == .none {
                 model.transactions.inspection.states[row.transactionalId] = row.transactionState
             }
         case .ends(let isStable):
             for topic in try ListOffsetsResponse(from: &cursor, version: request.version).topics {
-                for row in topic.partitions where row.errorCode == 0 {
+                for row in topic.partitions where row.errorCode == .none {
                     let name = "\(topic.name)-\(row.partitionIndex)"
                     model.transactions.inspection[keyPath: isStable ? \Inspection.stableEnds : \Inspection.ends][name] =
                         row.offset

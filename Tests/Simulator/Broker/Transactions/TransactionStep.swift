@@ -157,7 +157,7 @@ struct TransactionStepResponse {
     init(_ body: UnsafeRawBufferPointer, to request: ClientRequest<TransactionStep>, _ model: ClusterModel) throws {
         var cursor = ByteCursor(body)
         let version = request.version
-        let code: Int16?
+        let code: ErrorCode?
         switch request.purpose {
         case .findCoordinator: code = try FindCoordinatorResponse(from: &cursor, version: version).errorCode
         case .initialize, .bumpEpoch:
@@ -168,7 +168,7 @@ struct TransactionStepResponse {
             code = response.resultsByTopicV3AndBelow.first?.resultsByPartition.first?.partitionErrorCode
         case .produce(_, let batch):
             let result = try ClientRequest(.produce, version: version, [batch]) { _ in }.outcomes(body, model)[0].result
-            (code, offset) = (result.errorCode.rawValue, result.baseOffset)
+            (code, offset) = (result.errorCode, result.baseOffset)
         case .addOffsets: code = try AddOffsetsToTxnResponse(from: &cursor, version: version).errorCode
         case .commitOffset:
             let response = try TxnOffsetCommitResponse(from: &cursor, version: version)

@@ -22,7 +22,7 @@ struct ClusterMetadataTests {
         }
         response.topics = topics.map { entry in
             var topic = MetadataResponse.MetadataResponseTopic()
-            (topic.name, topic.topicId, topic.errorCode) = (entry.name, entry.id, entry.error.rawValue)
+            (topic.name, topic.topicId, topic.errorCode) = (entry.name, entry.id, entry.error)
             topic.partitions = entry.leaders.enumerated().map { index, leader in
                 var partition = MetadataResponse.MetadataResponsePartition()
                 partition.partitionIndex = Int32(index)

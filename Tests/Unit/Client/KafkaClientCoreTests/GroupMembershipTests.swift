@@ -63,14 +63,14 @@ struct ClassicMembershipTests {
 
     private func refused(_ error: ErrorCode, member: String = "") -> JoinGroupResponse {
         var response = JoinGroupResponse()
-        response.errorCode = error.rawValue
+        response.errorCode = error
         response.memberId = member
         return response
     }
 
     private func synced(_ partitions: [TopicPartition], _ error: ErrorCode = .none) throws -> SyncGroupResponse {
         var response = SyncGroupResponse()
-        response.errorCode = error.rawValue
+        response.errorCode = error
         response.assignment = try ConsumerProtocolBytes.bytes(assigning: partitions)
         return response
     }

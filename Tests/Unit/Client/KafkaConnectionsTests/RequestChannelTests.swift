@@ -133,7 +133,7 @@ struct RequestChannelTests {
         channel.opened(into: &writer)
         writer.truncate(to: 0)
         var refusal = ApiVersionsResponse()
-        refusal.errorCode = ErrorCode.unsupportedVersion.rawValue
+        refusal.errorCode = .unsupportedVersion
         var range = ApiVersionsResponse.ApiVersion()
         (range.apiKey, range.maxVersion) = (18, 2)
         refusal.apiKeys = [range]

@@ -81,12 +81,12 @@ import Testing
         ]
         for (changes, expected) in steps {
             let responses = try alter(&cluster, [resource(Self.topicType, "t", changes)])
-            #expect(responses.map(\.errorCode) == [0])
+            #expect(responses.map(\.errorCode) == [.none])
             #expect(stored(cluster, .topic("t")) == expected)
         }
     }
 
-    static let refused: [(type: Int8, name: String, key: String, operation: Int8, value: String?, code: Int16)] = [
+    static let refused: [(type: Int8, name: String, key: String, operation: Int8, value: String?, code: ErrorCode)] = [
         (2, "t", "retention.ms", 2, "1", 40), (2, "t", "retention.ms", 0, nil, 42),
         (2, "t", "retention.ms", 0, "abc", 40),
         (2, "t", "retention.ms", 9, "1", 42), (2, "t", "no.such", 0, "1", 40), (2, "absent", "retention.ms", 0, "1", 3),
@@ -102,7 +102,7 @@ import Testing
     ]
 
     @Test(arguments: refused)
-    func isRefused(_ row: (type: Int8, name: String, key: String, operation: Int8, value: String?, code: Int16)) throws
+    func isRefused(_ row: (type: Int8, name: String, key: String, operation: Int8, value: String?, code: ErrorCode)) throws
     {
         var cluster = try TestCluster()
         _ = try cluster.create([topic("t")])
@@ -123,7 +123,7 @@ import Testing
                 resource(2, "a", change), resource(2, "b", change), resource(2, "a", change),
                 resource(2, "b", change + change), resource(32, "a", []),
             ])
-        #expect(responses.map(\.errorCode) == [42, 42, 42, 42, 0])
+        #expect(responses.map(\.errorCode) == [.invalidRequest, .invalidRequest, .invalidRequest, .invalidRequest, .none])
         let doubled = try alter(&cluster, [resource(2, "a", change + change)])
         #expect(doubled.map(\.errorMessage) == ["Error due to duplicate config keys"])
         #expect(stored(cluster, .topic("a")).isEmpty)
@@ -133,7 +133,7 @@ import Testing
         var cluster = try TestCluster()
         _ = try cluster.create([topic("t")])
         let responses = try alter(&cluster, [resource(2, "t", [("retention.ms", 0, "1")])], validateOnly: true)
-        #expect(responses.map(\.errorCode) == [0])
+        #expect(responses.map(\.errorCode) == [.none])
         #expect(stored(cluster, .topic("t")).isEmpty)
     }
 
@@ -158,7 +158,7 @@ import Testing
     @Test func oneMinInSyncReplicasForAllBrokersCanBeChanged() throws {
         var cluster = try TestCluster()
         let responses = try alter(&cluster, [resource(4, "", [("min.insync.replicas", 0, "2")])])
-        #expect(responses.map(\.errorCode) == [0])
+        #expect(responses.map(\.errorCode) == [.none])
         #expect(stored(cluster, .allBrokers) == ["min.insync.replicas": "2"])
     }
 
@@ -189,7 +189,7 @@ import Testing
             asked.append(name)
             if name == "x" { throw ControllerError(.invalidConfig, "Logger x does not exist!") }
         }
-        #expect(responses.map(\.errorCode) == [40, 42])
+        #expect(responses.map(\.errorCode) == [.invalidConfig, .invalidRequest])
         #expect(asked == ["root", "x"])
     }
 
@@ -197,6 +197,6 @@ import Testing
         var cluster = try TestCluster()
         let long = String(repeating: "x", count: 32_768)
         let responses = try alter(&cluster, [resource(4, "1", [("no.such", 0, long)])])
-        #expect(responses.map(\.errorCode) == [40])
+        #expect(responses.map(\.errorCode) == [.invalidConfig])
     }
 }

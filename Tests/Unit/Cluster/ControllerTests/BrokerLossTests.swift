@@ -208,11 +208,11 @@ import Testing
         _ = try cluster.create([topic("t", partitions: -1, replicas: -1, assignments: [(0, [2, 3])])])
         var request = UnregisterBrokerRequest()
         request.brokerId = 2
-        #expect(cluster.controller.unregisterBroker(request).reply.errorCode == 42)
+        #expect(cluster.controller.unregisterBroker(request).reply.errorCode == .invalidRequest)
         try cluster.fence([2])
         #expect(cluster.summary("t") == "leader 3 in sync 3 eligible 2")
         let result = cluster.controller.unregisterBroker(request)
-        #expect(result.reply.errorCode == 0)
+        #expect(result.reply.errorCode == .none)
         try cluster.take(result.records)
         #expect(cluster.summary("t") == "leader 3 in sync 3")
         #expect(cluster.image.brokers.keys.sorted() == [1, 3])

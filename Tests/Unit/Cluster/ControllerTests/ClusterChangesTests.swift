@@ -37,16 +37,16 @@ import Testing
         var cluster = try TestCluster()
         let before = cluster.controller.image
         let reply = try update(&cluster, [("metadata.version", 30, 1), (name, level, type)])
-        #expect(reply.errorCode == 95)
+        #expect(reply.errorCode == .invalidUpdateVersion)
         #expect(reply.errorMessage?.contains("for feature \(name).") == true)
         #expect(cluster.controller.image == before)
     }
 
     @Test func aLevelGoesDownAndUpAgain() throws {
         var cluster = try TestCluster()
-        #expect(try update(&cluster, [("metadata.version", 29, 2)], validateOnly: true).errorCode == 0)
+        #expect(try update(&cluster, [("metadata.version", 29, 2)], validateOnly: true).errorCode == .none)
         #expect(cluster.controller.image.features["metadata.version"] == 30)
-        #expect(try update(&cluster, [("metadata.version", 29, 2)]).errorCode == 0)
+        #expect(try update(&cluster, [("metadata.version", 29, 2)]).errorCode == .none)
         #expect(cluster.controller.image.features["metadata.version"] == 29)
         let reply = try update(&cluster, [("metadata.version", 30, 1)], version: 1)
         #expect(reply.results.map(\.feature) == ["metadata.version"])
@@ -56,13 +56,13 @@ import Testing
     @Test func eligibleLeaderReplicasMakeMinInSyncReplicasOneForAll() throws {
         var cluster = try TestCluster(settings: [("min.insync.replicas", "3")])
         let feature = "eligible.leader.replicas.version"
-        #expect(try update(&cluster, [(feature, 0, 2)]).errorCode == 0)
+        #expect(try update(&cluster, [(feature, 0, 2)]).errorCode == .none)
         let key = "min.insync.replicas"
         try cluster.take([
             .configuration(ConfigurationRecord(resource: .allBrokers, key: key, value: nil)),
             .configuration(ConfigurationRecord(resource: .broker(1), key: key, value: "2")),
         ])
-        #expect(try update(&cluster, [(feature, 1, 1)]).errorCode == 0)
+        #expect(try update(&cluster, [(feature, 1, 1)]).errorCode == .none)
         #expect(cluster.controller.image.configuration(of: .allBrokers) == [key: "2"])
         #expect(cluster.controller.image.configuration(of: .broker(1)).isEmpty)
     }
@@ -136,7 +136,7 @@ import Testing
     @Test func aQuotaOrAnEntityThatIsNamedTwiceIsRefused() throws {
         var cluster = try TestCluster()
         let twice = [("producer_byte_rate", 5.0, false), ("producer_byte_rate", 6, false)]
-        #expect(try alter(&cluster, [("client-id", "c")], twice) == ErrorCode.invalidRequest.rawValue)
+        #expect(try alter(&cluster, [("client-id", "c")], twice) == ErrorCode.invalidRequest)
         var entry = AlterClientQuotasRequest.EntryData()
         (entry.entity, entry.ops) = ([.init()], [.init()])
         (entry.entity[0].entityType, entry.entity[0].entityName) = ("client-id", "c")
@@ -144,7 +144,7 @@ import Testing
         var request = AlterClientQuotasRequest()
         request.entries = [entry, entry]
         let result = cluster.controller.alterClientQuotas(request)
-        #expect(result.records.isEmpty && result.reply.entries.map(\.errorCode) == [ErrorCode.invalidRequest.rawValue])
+        #expect(result.records.isEmpty && result.reply.entries.map(\.errorCode) == [ErrorCode.invalidRequest])
     }
 
     @Test func quotasAreSetFoundAndRemoved() throws {
@@ -193,7 +193,7 @@ import Testing
             ([("client-id", 0, "a"), ("client-id", 0, "b")], 42),
             ([("", 0, "a")], 42), ([("ip", 2, nil), ("user", 2, nil)], 42),
         ] as [([(String, Int8, String?)], Int16)])
-    func isNoFilter(_ components: [(String, Int8, String?)], _ code: Int16) throws {
+    func isNoFilter(_ components: [(String, Int8, String?)], _ code: ErrorCode) throws {
         let cluster = try TestCluster()
         #expect {
             try described(cluster, components)

@@ -14,7 +14,7 @@ import Testing
         let responses = try cluster.delete([
             deletion("a"), deletion(id: ids[1]), deletion("x"), deletion(id: UUID(high: 1, low: 1)),
         ])
-        #expect(responses.map(\.errorCode) == [0, 0, 3, 100])
+        #expect(responses.map(\.errorCode) == [.none, .none, .unknownTopicOrPartition, .unknownTopicId])
         #expect(responses.map(\.name) == ["a", "b", "x", nil])
         #expect(responses.map(\.topicId) == [ids[0], ids[1], .zero, UUID(high: 1, low: 1)])
         #expect(cluster.controller.image.topics.count == 1)
@@ -27,7 +27,7 @@ import Testing
             deletion("a"), deletion("a"), deletion(id: ids[1]), deletion(id: ids[1]), deletion("c"),
             deletion(id: ids[2]), deletion(), deletion("a", id: ids[0]),
         ])
-        #expect(responses.map(\.errorCode) == [42, 42, 42, 42, 42])
+        #expect(responses.map(\.errorCode) == [.invalidRequest, .invalidRequest, .invalidRequest, .invalidRequest, .invalidRequest])
         #expect(responses.map(\.name) == ["a", nil, "c", nil, "a"])
         #expect(responses.map(\.topicId) == [.zero, ids[1], ids[2], .zero, ids[0]])
         #expect(cluster.controller.image.topics.count == 3)
@@ -38,9 +38,9 @@ import Testing
         _ = try cluster.create([topic("a")])
         var request = DeleteTopicsRequest()
         request.topicNames = ["a", "x"]
-        #expect(cluster.controller.deleteTopics(request, version: 2).reply.responses.map(\.errorCode) == [42, 42])
-        #expect(cluster.controller.deleteTopics(request, version: 3).reply.responses.map(\.errorCode) == [73, 73])
-        #expect(try cluster.delete([deletion("a")]).map(\.errorCode) == [73])
+        #expect(cluster.controller.deleteTopics(request, version: 2).reply.responses.map(\.errorCode) == [.invalidRequest, .invalidRequest])
+        #expect(cluster.controller.deleteTopics(request, version: 3).reply.responses.map(\.errorCode) == [.topicDeletionDisabled, .topicDeletionDisabled])
+        #expect(try cluster.delete([deletion("a")]).map(\.errorCode) == [.topicDeletionDisabled])
         #expect(cluster.controller.image.topics.count == 1)
     }
 
@@ -50,7 +50,7 @@ import Testing
         var request = DeleteTopicsRequest()
         request.topicNames = ["a", "bad name!", ""]
         let result = cluster.controller.deleteTopics(request, version: 5)
-        #expect(result.reply.responses.map(\.errorCode) == [0, 3, 3])
+        #expect(result.reply.responses.map(\.errorCode) == [.none, .unknownTopicOrPartition, .unknownTopicOrPartition])
         #expect(result.records.count == 1)
     }
 }

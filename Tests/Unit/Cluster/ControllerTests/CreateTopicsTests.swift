@@ -13,7 +13,7 @@ import Testing
         let responses = try cluster.create([
             topic("a", partitions: 3), topic("b", configs: [("retention.ms", "1"), ("retention.ms", "1000")]),
         ])
-        #expect(responses.map(\.errorCode) == [0, 0])
+        #expect(responses.map(\.errorCode) == [.none, .none])
         #expect(responses.map(\.errorMessage) == [nil, nil])
         #expect(responses.map(\.numPartitions) == [3, 1])
         #expect(responses.map(\.replicationFactor) == [1, 1])
@@ -28,13 +28,13 @@ import Testing
                         replicas: [1], directories: [UUID(high: 1, low: 1)], inSyncReplicas: [1], leader: 1))
         }
         #expect(image.configuration(of: .topic("b")) == ["retention.ms": "1000"])
-        #expect(try cluster.create([topic("a", partitions: 3)])[0].errorCode == 36)
+        #expect(try cluster.create([topic("a", partitions: 3)])[0].errorCode == .topicAlreadyExists)
     }
 
     @Test func validateOnlyRespondsAndCreatesNothing() throws {
         var cluster = try TestCluster()
         let responses = try cluster.create([topic("a", partitions: 2), topic("b", partitions: 0)], validateOnly: true)
-        #expect(responses.map(\.errorCode) == [0, 37])
+        #expect(responses.map(\.errorCode) == [.none, .invalidPartitions])
         #expect(responses[0].numPartitions == 2)
         #expect(!responses[0].topicId.isZero)
         #expect(cluster.controller.image.topics.count == 0)
@@ -66,15 +66,15 @@ import Testing
         var cluster = try TestCluster()
         let responses = try cluster.create([topic("x"), topic("x", partitions: 2), topic("y")])
         #expect(responses.map(\.name) == ["x", "y"])
-        #expect(responses.map(\.errorCode) == [42, 0])
+        #expect(responses.map(\.errorCode) == [.invalidRequest, .none])
     }
 
     @Test func namesThatLookAlikeDoNotMix() throws {
         var cluster = try TestCluster()
-        #expect(try cluster.create([topic("a.b"), topic("a_b")]).map(\.errorCode) == [0, 17])
-        #expect(try cluster.create([topic("a_b")])[0].errorCode == 17)
+        #expect(try cluster.create([topic("a.b"), topic("a_b")]).map(\.errorCode) == [.none, .invalidTopicException])
+        #expect(try cluster.create([topic("a_b")])[0].errorCode == .invalidTopicException)
         _ = try cluster.delete([deletion("a.b")])
-        #expect(try cluster.create([topic("a_b")])[0].errorCode == 0)
+        #expect(try cluster.create([topic("a_b")])[0].errorCode == .none)
     }
 
     @Test func theFirstFaultInKafkasOrderIsTold() throws {
@@ -101,18 +101,18 @@ import Testing
         var cluster = try TestCluster()
         let count = Controller.maximumDescribedTopics
         let responses = try cluster.create((0..<count + 10).map { topic("t\($0)") })
-        #expect(responses.allSatisfy { $0.errorCode == 0 })
+        #expect(responses.allSatisfy { $0.errorCode == .none })
         #expect(responses[count - 1].configs?.isEmpty == false)
-        #expect(responses[..<count].allSatisfy { $0.topicConfigErrorCode == 0 })
-        #expect(responses[count...].allSatisfy { $0.configs == nil && $0.topicConfigErrorCode == 44 })
+        #expect(responses[..<count].allSatisfy { $0.topicConfigErrorCode == .none })
+        #expect(responses[count...].allSatisfy { $0.configs == nil && $0.topicConfigErrorCode == .policyViolation })
         #expect(cluster.controller.image.topics.count == count + 10)
     }
 
     @Test func aRequestForTooManyPartitionsIsRefusedWhole() throws {
         var cluster = try TestCluster()
-        #expect(try cluster.create([topic("a", partitions: 10_000), topic("b")]).map(\.errorCode) == [44, 44])
-        #expect(try cluster.create([topic("a", partitions: .max), topic("b", partitions: .max)])[0].errorCode == 44)
-        #expect(try cluster.create([topic("a", partitions: 10_000)])[0].errorCode == 0)
+        #expect(try cluster.create([topic("a", partitions: 10_000), topic("b")]).map(\.errorCode) == [.policyViolation, .policyViolation])
+        #expect(try cluster.create([topic("a", partitions: .max), topic("b", partitions: .max)])[0].errorCode == .policyViolation)
+        #expect(try cluster.create([topic("a", partitions: 10_000)])[0].errorCode == .none)
         #expect(cluster.controller.image.topics.partitionCount == 10_000)
     }
 
@@ -135,7 +135,7 @@ import Testing
             topic("b", partitions: -1, replicas: -1, assignments: [(0, [1, 2])]),
             topic("c", partitions: -1, replicas: -1, assignments: [(0, [1])]),
         ])
-        #expect(responses.map(\.errorCode) == [0, 0, 39])
+        #expect(responses.map(\.errorCode) == [.none, .none, .invalidReplicaAssignment])
         let topics = cluster.controller.image.topics
         for name in ["a", "b"] {
             #expect(topics[name]?.partitions.allSatisfy { $0.leader == 2 && $0.inSyncReplicas == [2] } == true)
@@ -154,7 +154,7 @@ import Testing
 
     @Test func withoutBrokersNothingIsPlaced() throws {
         var cluster = try TestCluster(brokers: 0)
-        #expect(try cluster.create([topic("a")])[0].errorCode == 38)
+        #expect(try cluster.create([topic("a")])[0].errorCode == .invalidReplicationFactor)
     }
 }
 
@@ -188,7 +188,7 @@ import Testing
     @Test func morethanThereAreIsRefused() throws {
         var cluster = try TestCluster(brokers: 2)
         let response = try cluster.create([topic("a", replicas: 3)])[0]
-        #expect(response.errorCode == 38)
+        #expect(response.errorCode == .invalidReplicationFactor)
         #expect(response.errorMessage?.contains("3 time(s)") == true)
     }
 }

@@ -33,7 +33,7 @@ import Testing
             topic("c", partitions: 1),
         ]
         let created = cluster.controller.createTopics(request, using: &random, permits: budget.permits)
-        #expect(created.reply.topics.map(\.errorCode) == [0, 17, 0, 89])
+        #expect(created.reply.topics.map(\.errorCode) == [.none, .invalidTopicException, .none, .throttlingQuotaExceeded])
         // Requests that are refused for other reasons do not use the quota.
         #expect(budget.asked == [3, 2, 1])
         try cluster.take(created.records)
@@ -49,7 +49,7 @@ import Testing
         }
         let few = Budget(1)
         let grown = cluster.controller.createPartitions(growth, using: &random, permits: few.permits)
-        #expect(grown.reply.results.map(\.errorCode) == [0, 89])
+        #expect(grown.reply.results.map(\.errorCode) == [.none, .throttlingQuotaExceeded])
         #expect(few.asked == [4, 5])
         #expect(grown.records.count == 4)
 
@@ -57,7 +57,7 @@ import Testing
         deletion.topicNames = ["a", "x", "b"]
         let one = Budget(1)
         let deleted = cluster.controller.deleteTopics(deletion, version: 5, permits: one.permits)
-        #expect(deleted.reply.responses.map(\.errorCode) == [0, 3, 89])
+        #expect(deleted.reply.responses.map(\.errorCode) == [.none, .unknownTopicOrPartition, .throttlingQuotaExceeded])
         #expect(one.asked == [3, 2])
         #expect(deleted.records.count == 1)
     }

@@ -45,7 +45,7 @@ import Testing
         #expect(cluster.controller.image.topics["t"]?.partitions.map(\.leader).suffix(2) == [3, 1])
     }
 
-    static let refused: [(name: String, count: Int32, assignments: [[Int32]]?, code: Int16)] = [
+    static let refused: [(name: String, count: Int32, assignments: [[Int32]]?, code: ErrorCode)] = [
         ("t", 2, nil, 37), ("t", 1, nil, 37), ("t", 0, nil, 37), ("t", -1, nil, 37), ("absent", 3, nil, 3),
         ("t", 3, [[99]], 39), ("t", 5, [[1]], 39), ("t", 3, [[1], [1]], 39), ("t", 3, [[1, 1]], 39),
         ("t", 3, [[1, 2]], 39),
@@ -53,7 +53,7 @@ import Testing
     ]
 
     @Test(arguments: refused)
-    func isRefused(_ row: (name: String, count: Int32, assignments: [[Int32]]?, code: Int16)) throws {
+    func isRefused(_ row: (name: String, count: Int32, assignments: [[Int32]]?, code: ErrorCode)) throws {
         var cluster = try TestCluster(brokers: 2)
         _ = try cluster.create([topic("t", partitions: 2)])
         #expect(try grow(&cluster, row.name, row.count, row.assignments) == row.code)
@@ -70,7 +70,7 @@ import Testing
         var request = CreatePartitionsRequest()
         request.topics = [row, row]
         let result = cluster.controller.createPartitions(request, using: &cluster.random)
-        #expect(result.reply.results.map(\.errorCode) == [42])
+        #expect(result.reply.results.map(\.errorCode) == [.invalidRequest])
         #expect(result.records.isEmpty)
     }
 }
@@ -139,7 +139,7 @@ import Testing
     @Test func anUnknownTypeOfElectionIsRefused() throws {
         var cluster = try cluster(leaders: [1])
         let response = try elect(&cluster, 5, [0])
-        #expect(response.errorCode == 42)
+        #expect(response.errorCode == .invalidRequest)
         #expect(codes(response) == [42])
     }
 }

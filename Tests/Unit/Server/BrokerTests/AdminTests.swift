@@ -114,7 +114,7 @@ import Testing
         row.assignments = nil
         var request = CreatePartitionsRequest()
         request.topics = [row]
-        #expect(try client.call(request, version: 3).results.map(\.errorCode) == [0])
+        #expect(try client.call(request, version: 3).results.map(\.errorCode) == [.none])
         for partition in Int32(0)..<7 { #expect(try client.produce([1], to: "t", partition: partition).error == .none) }
         #expect(try client.produce([1], to: "t", partition: 7).error == .unknownTopicOrPartition)
     }
@@ -221,7 +221,7 @@ import Testing
         var request = DescribeLogDirsRequest()
         request.topics = nil
         let response = try client.call(request, version: 5)
-        #expect(response.results.allSatisfy { $0.errorCode == 0 && $0.totalBytes > 0 && $0.usableBytes > 0 })
+        #expect(response.results.allSatisfy { $0.errorCode == .none && $0.totalBytes > 0 && $0.usableBytes > 0 })
         return response.results.map { result in
             Set(result.topics.flatMap { $0.partitions.filter { !$0.isFutureKey }.map(\.partitionIndex) })
         }
@@ -259,7 +259,7 @@ import Testing
             return user
         }
         let responses = try client.call(request, version: 0).results
-        #expect(responses.map(\.errorCode) == [91, 92])
+        #expect(responses.map(\.errorCode) == [.resourceNotFound, .duplicateResource])
     }
 
     @Test func theMetadataHasThisBrokerAsItsVoter() throws {

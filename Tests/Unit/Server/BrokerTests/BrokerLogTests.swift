@@ -201,18 +201,18 @@ final class Lines: LogSink {
         try client.findCoordinator(of: "log-group")
         #expect(lines.contains("DEBUG broker: connection opened", "listener=LOGTEST"))
         let joined = try client.join("log-group")
-        #expect(joined.errorCode == 0)
+        #expect(joined.errorCode == .none)
         #expect(lines.contains("DEBUG group: joined group=log-group", "member=\(joined.memberId)", "client=test"))
         #expect(lines.contains("INFO group: rebalanced group=log-group generation=1 members=1 because="))
         var leave = LeaveGroupRequest()
         leave.groupId = "log-group"
         leave.memberId = joined.memberId
-        #expect(try client.call(leave, version: 2).errorCode == 0)
+        #expect(try client.call(leave, version: 2).errorCode == .none)
         #expect(lines.contains("DEBUG group: left group=log-group", "member=\(joined.memberId)"))
         #expect(lines.contains("INFO group: rebalanced group=log-group generation=2 members=0 because="))
         var delete = DeleteGroupsRequest()
         delete.groupsNames = ["log-group"]
-        #expect(try client.call(delete, version: 2).results.first?.errorCode == 0)
+        #expect(try client.call(delete, version: 2).results.first?.errorCode == ErrorCode.none)
         #expect(lines.contains("INFO group: deleted group=log-group"))
     }
 

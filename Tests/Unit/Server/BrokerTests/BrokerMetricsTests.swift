@@ -188,7 +188,7 @@ import Testing
         #expect(samples["\(family)_lag_sum{consumergroup=\"g\",topic=\"t\"}"] == 2)
         #expect(samples["\(family)_current_offset_sum{consumergroup=\"g\",topic=\"t\"}"] == 1)
         #expect(samples["\(family)_members{consumergroup=\"g\"}"] == 0)
-        #expect(joined.errorCode == 0 && samples["\(family)_members{consumergroup=\"member\"}"] == 1)
+        #expect(joined.errorCode == .none && samples["\(family)_members{consumergroup=\"member\"}"] == 1)
         let manager = "kafka_coordinator_group_groupmetadatamanager"
         #expect(samples["\(manager)_numoffsets"] == 2 && samples["\(manager)_numgroups"] == 2)
         #expect(samples["\(manager)_numgroupsempty"] == 1)
@@ -217,7 +217,7 @@ import Testing
         let joined = try broker.client.join("classic")
         // Assigns one partition more than exist, because clients may assign anything.
         let shares = [joined.memberId: try assignment(of: "t", [0, 1, 2, 3])]
-        #expect(try broker.client.sync("classic", joined, assignments: shares).errorCode == 0)
+        #expect(try broker.client.sync("classic", joined, assignments: shares).errorCode == .none)
         let error = try broker.client.commit(
             1, of: "t", in: "classic", member: joined.memberId, generation: joined.generationId)
         #expect(error == .none)
@@ -225,7 +225,7 @@ import Testing
         var heartbeat = ConsumerGroupHeartbeatRequest()
         (heartbeat.groupId, heartbeat.memberId, heartbeat.rebalanceTimeoutMs) = ("consumer", "m", 10_000)
         (heartbeat.subscribedTopicNames, heartbeat.topicPartitions) = (["t"], [])
-        #expect(try broker.client.call(heartbeat, version: 1).errorCode == 0)
+        #expect(try broker.client.call(heartbeat, version: 1).errorCode == .none)
 
         let samples = try broker.samples()
         func all(_ family: String, _ group: String) -> [Double?] {
@@ -306,7 +306,7 @@ import Testing
         try broker.client.findCoordinator(of: "g")
         let joined = try broker.client.join("g")
         let shares = [joined.memberId: try assignment(of: "t", [0, 1])]
-        #expect(try broker.client.sync("g", joined, assignments: shares).errorCode == 0)
+        #expect(try broker.client.sync("g", joined, assignments: shares).errorCode == .none)
         let error = try broker.client.commit(
             1, of: "t", in: "g", member: joined.memberId, generation: joined.generationId)
         #expect(error == .none)
@@ -318,13 +318,13 @@ import Testing
         (start.groupId, start.topics) = ("queue", [.init()])
         (start.topics[0].topicName, start.topics[0].partitions) = ("t", [.init()])
         try broker.client.findCoordinator(of: "queue")
-        #expect(try broker.client.call(start, version: 0).errorCode == 0)
+        #expect(try broker.client.call(start, version: 0).errorCode == .none)
         let source = try Served()
         defer { withExtendedLifetime(source) {} }
         try source.client.createTopic("copied", partitions: 1)
         let address = "127.0.0.1:\(try #require(source.server.endpoints.first).port)"
         let command = MirrorCommand(.create, "m", settings: ["bootstrap.servers": address, "topics": "copied"])
-        #expect(try broker.client.call(command, version: 0).errorCode == 0)
+        #expect(try broker.client.call(command, version: 0).errorCode == .none)
         // Shares of time need an earlier sample, a transaction has a series once it is a second old, and a mirror with its first topic.
         for _ in 0..<300 {
             let series = try broker.samples().keys

@@ -115,7 +115,7 @@ import Testing
         _ = try client.produce([1], to: "t")
         var request = DeleteTopicsRequest()
         request.topicNames = ["t"]
-        #expect(try client.call(request, version: 5).responses.map(\.errorCode) == [0])
+        #expect(try client.call(request, version: 5).responses.map(\.errorCode) == [.none])
         #expect(try client.produce([1], to: "t").error == .unknownTopicOrPartition)
         try client.createTopic("t")
         #expect(try client.produce([1], to: "t").baseOffset == 0)

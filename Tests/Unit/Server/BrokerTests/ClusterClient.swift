@@ -106,7 +106,7 @@ final class ClusterClient {
         var request = CreateTopicsRequest()
         request.topics = [topic]
         request.timeoutMs = 10_000
-        #expect(try call(1, request, 5...7).topics.map(\.errorCode) == [0])
+        #expect(try call(1, request, 5...7).topics.map(\.errorCode) == [.none])
     }
 
     /// Who leads the topic `t`, as a broker tells clients.
@@ -137,7 +137,7 @@ final class ClusterClient {
         (topic.name, topic.partitions) = ("t", [partition])
         var request = AlterPartitionReassignmentsRequest()
         request.topics = [topic]
-        #expect(try call(1, request, 0...0).responses.flatMap(\.partitions).map(\.errorCode) == [0])
+        #expect(try call(1, request, 0...0).responses.flatMap(\.partitions).map(\.errorCode) == [.none])
     }
 
     /// Sends one record to the topic `t`. By default all in-sync replicas have it when this returns.

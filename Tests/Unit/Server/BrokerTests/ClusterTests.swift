@@ -168,7 +168,7 @@ import Testing
             var request = IncrementalAlterConfigsRequest()
             request.resources = [resource]
             let row = try #require(try client.call(1, request, 1...1).responses.first)
-            return row.errorCode == 0 ? "done" : row.errorMessage ?? ""
+            return row.errorCode == .none ? "done" : row.errorMessage ?? ""
         }
         #expect(try move(to: nil) == "done" && move(to: "etcd://etcd:2379/test") == "done")
         cluster.etcd.setAway(true)

@@ -182,7 +182,7 @@ import Testing
         (directory.path, directory.topics) = (target, [topic])
         var request = AlterReplicaLogDirsRequest()
         request.dirs = [directory]
-        #expect(try client.call(request, version: 2).results.flatMap(\.partitions).map(\.errorCode) == [0])
+        #expect(try client.call(request, version: 2).results.flatMap(\.partitions).map(\.errorCode) == [.none])
         try until { try disk.status("\(target)/t-0") != nil }
     }
 
@@ -238,7 +238,7 @@ extension WireClient {
     fileprivate func receiveDeletion() throws -> ErrorCode? {
         try receive(.deleteTopics, version: 4) { (cursor) throws(DecodeError) in
             try DeleteTopicsResponse(from: &cursor, version: 4).responses.first.map {
-                ErrorCode(rawValue: $0.errorCode)
+                $0.errorCode
             }
         }
     }
@@ -253,6 +253,6 @@ extension WireClient {
         var request = ListOffsetsRequest()
         request.topics = [row]
         let response = try call(request, version: 4)
-        return response.topics.first?.partitions.first.map { ErrorCode(rawValue: $0.errorCode) }
+        return response.topics.first?.partitions.first.map { $0.errorCode }
     }
 }

@@ -12,12 +12,12 @@ extension WireClient {
         var found = ErrorCode.coordinatorNotAvailable
         while found == .coordinatorNotAvailable {
             let response = try call(request, version: 4)
-            found = ErrorCode(rawValue: try #require(response.coordinators.first).errorCode)
+            found = try #require(response.coordinators.first).errorCode
         }
         #expect(found == .none)
         var describe = DescribeGroupsRequest()
         describe.groups = [group]
-        while try call(describe, version: 5).groups.first?.errorCode == ErrorCode.coordinatorLoadInProgress.rawValue {}
+        while try call(describe, version: 5).groups.first?.errorCode == .coordinatorLoadInProgress {}
     }
 
     func join(
@@ -58,7 +58,7 @@ extension WireClient {
         request.groupId = group
         request.generationId = joined.generationId
         request.memberId = joined.memberId
-        return ErrorCode(rawValue: try call(request, version: 2).errorCode)
+        return try call(request, version: 2).errorCode
     }
 
     func commit(
@@ -77,7 +77,7 @@ extension WireClient {
         request.generationIdOrMemberEpoch = generation
         request.topics = [named]
         let response = try call(request, version: 8)
-        return ErrorCode(rawValue: try #require(response.topics.first?.partitions.first).errorCode)
+        return try #require(response.topics.first?.partitions.first).errorCode
     }
 
     /// Commits one offset of many partitions, as one decision.
@@ -95,7 +95,7 @@ extension WireClient {
         request.groupId = group
         request.topics = [named]
         let response = try call(request, version: 8)
-        return Set(response.topics.flatMap(\.partitions).map { ErrorCode(rawValue: $0.errorCode) })
+        return Set(response.topics.flatMap(\.partitions).map { $0.errorCode })
     }
 
     /// Deletes the records before an offset. Returns the error code.
@@ -108,7 +108,7 @@ extension WireClient {
         request.topics = [named]
         request.timeoutMs = 10_000
         let response = try call(request, version: 2)
-        return response.topics.first?.partitions.first.map { ErrorCode(rawValue: $0.errorCode) }
+        return response.topics.first?.partitions.first.map { $0.errorCode }
     }
 
     /// The committed offset; -1 if there is none.
@@ -122,7 +122,7 @@ extension WireClient {
         var request = OffsetFetchRequest()
         request.groups = [asked]
         let response = try #require(call(request, version: 8).groups.first)
-        #expect(response.errorCode == 0)
+        #expect(response.errorCode == .none)
         return try #require(response.topics.first?.partitions.first).committedOffset
     }
 }

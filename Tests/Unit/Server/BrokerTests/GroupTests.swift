@@ -23,7 +23,7 @@ import Testing
         for group in ["a", "b", "c", "d"] {
             try client.findCoordinator(of: group)
             let joined = try client.join(group)
-            #expect(joined.errorCode == 0)
+            #expect(joined.errorCode == .none)
             #expect(joined.leader == joined.memberId)
             #expect(try client.sync(group, joined, assignments: [joined.memberId: [1, 2]]).assignment == [1, 2])
             #expect(try client.heartbeat(group, joined) == .none)
@@ -34,7 +34,7 @@ import Testing
             #expect(try client.committed("t", partition: 1, in: group) == -1)
         }
         let listed = try client.call(ListGroupsRequest(), version: 5)
-        #expect(listed.errorCode == 0)
+        #expect(listed.errorCode == .none)
         #expect(listed.groups.map(\.groupId).sorted() == ["a", "b", "c", "d"])
         #expect(listed.groups.allSatisfy { $0.groupState == "Stable" && $0.groupType == "classic" })
     }
@@ -148,7 +148,7 @@ import Testing
         #expect(try client.commit(9, of: "absent", in: "g") == .unknownTopicOrPartition)
         var request = DeleteTopicsRequest()
         request.topicNames = ["t"]
-        #expect(try client.call(request, version: 5).responses.first?.errorCode == 0)
+        #expect(try client.call(request, version: 5).responses.first?.errorCode == ErrorCode.none)
         try client.createTopic("t")
         #expect(try client.committed("t", in: "g") == -1)
     }

@@ -40,7 +40,7 @@ import Testing
         #expect(try groups(client) == [Name(Self.decomposed), Name(Self.composed)])
         var delete = DeleteGroupsRequest()
         delete.groupsNames = [Self.composed]
-        #expect(try client.call(delete, version: 2).results.map(\.errorCode) == [0])
+        #expect(try client.call(delete, version: 2).results.map(\.errorCode) == [.none])
         #expect(try client.committed("t", in: Self.decomposed) == 7)
         #expect(try groups(client) == [Name(Self.decomposed)])
     }
@@ -59,7 +59,7 @@ import Testing
             request.topicPartitions = []
             request.subscribedTopicNames = ["t"]
             let response = try client.call(request, version: 1)
-            #expect(response.errorCode == 0)
+            #expect(response.errorCode == .none)
             #expect(Name(response.memberId ?? "") == Name(name))
             #expect(response.memberEpoch >= Int32(epoch))
         }
@@ -112,11 +112,11 @@ import Testing
             return topic
         }
         let codes = try client.call(request, version: 9).topics.map(\.errorCode)
-        #expect(codes == [0, ErrorCode.invalidTopicException.rawValue])
+        #expect(codes == [0, ErrorCode.invalidTopicException])
         var delete = DeleteTopicsRequest()
         delete.topicNames = [kelvin]
         #expect(
             try client.call(delete, version: 5).responses.map(\.errorCode)
-                == [ErrorCode.unknownTopicOrPartition.rawValue])
+                == [ErrorCode.unknownTopicOrPartition])
     }
 }

@@ -225,7 +225,7 @@ import Testing
         try admin.createTopic("old")
         // A budget of 1.1 that refills in 11 seconds.
         try admin.setQuota(["client-id": "c"], "controller_mutation_rate", 0.1)
-        func create(_ name: String, version: Int16) throws -> (error: Int16?, throttleMs: Int32) {
+        func create(_ name: String, version: Int16) throws -> (error: ErrorCode?, throttleMs: Int32) {
             var topic = CreateTopicsRequest.CreatableTopic()
             topic.name = name
             topic.numPartitions = 3
@@ -252,18 +252,18 @@ import Testing
         var more = CreatePartitionsRequest()
         more.topics = [growing]
         let growth = try WireClient(port: server.port, clientID: "c").call(more, version: 3)
-        #expect(growth.results.map(\.errorCode) == [89])
+        #expect(growth.results.map(\.errorCode) == [.throttlingQuotaExceeded])
         #expect(growth.throttleTimeMs > 0)
         var delete = DeleteTopicsRequest()
         delete.topicNames = ["old"]
         let deletion = try WireClient(port: server.port, clientID: "c").call(delete, version: 5)
-        #expect(deletion.responses.map(\.errorCode) == [89])
+        #expect(deletion.responses.map(\.errorCode) == [.throttlingQuotaExceeded])
         #expect(deletion.throttleTimeMs > 0)
         let done = try WireClient(port: server.port, clientID: "c").call(delete, version: 4)
-        #expect(done.responses.map(\.errorCode) == [0])
+        #expect(done.responses.map(\.errorCode) == [.none])
         #expect(done.throttleTimeMs > 0)
         // Other clients have their own budget.
-        #expect(try admin.call(more, version: 3).results.map(\.errorCode) == [0])
+        #expect(try admin.call(more, version: 3).results.map(\.errorCode) == [.none])
     }
 
     // MARK: Connections
@@ -303,6 +303,6 @@ extension WireClient {
         entry.ops = [operation]
         var request = AlterClientQuotasRequest()
         request.entries = [entry]
-        #expect(try call(request, version: 1).entries.map(\.errorCode) == [0])
+        #expect(try call(request, version: 1).entries.map(\.errorCode) == [.none])
     }
 }

@@ -63,7 +63,7 @@ import Testing
         #expect(try client.deleteRecords(before: 1, of: "t2") == ErrorCode.none)
         var request = DeleteTopicsRequest()
         (request.topicNames, request.timeoutMs) = (["t2"], 10_000)
-        #expect(try client.call(request, version: 5).responses.map(\.errorCode) == [0])
+        #expect(try client.call(request, version: 5).responses.map(\.errorCode) == [.none])
         // A new topic of the same name is not opened before the checkpoints are rid of the deleted one.
         try client.createTopic("t3")
         #expect(try client.produce([1], to: "t3").error == .none)
@@ -121,7 +121,7 @@ import Testing
         #expect(try client.produce([1], to: "t3").error == .kafkaStorageError)
         #expect(try move(to: homes[1]) == [0])
         #expect(try destinations() == [homes[1]])
-        #expect(try move(to: homes[2]) == [ErrorCode.kafkaStorageError.rawValue])
+        #expect(try move(to: homes[2]) == [ErrorCode.kafkaStorageError])
         #expect(try destinations() == [homes[1]])
         #expect(try move(to: homes[0]) == [0])
         #expect(try destinations() == [])

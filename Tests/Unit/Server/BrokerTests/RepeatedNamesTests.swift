@@ -36,7 +36,7 @@ import Testing
         var request = ListOffsetsRequest()
         (request.replicaId, request.topics) = (-1, [topic, topic])
         let errors = try client.call(1, request, 7...7).topics.map { $0.partitions.map(\.errorCode) }
-        #expect(errors == [[ErrorCode.invalidRequest.rawValue]])
+        #expect(errors == [[ErrorCode.invalidRequest]])
     }
 
     @Test func theLastDirectoryOfAReplicaCounts() throws {
@@ -47,6 +47,6 @@ import Testing
             (directory.topics[0].name, directory.topics[0].partitions) = ("t", [0])
             return directory
         }
-        #expect(try client.call(1, request, 2...2).results.map { $0.partitions.map(\.errorCode) } == [[0]])
+        #expect(try client.call(1, request, 2...2).results.map { $0.partitions.map(\.errorCode) } == [[.none]])
     }
 }

@@ -140,7 +140,7 @@ import Testing
         ])
         defer { guarded.stop() }
         let response = try WireClient(port: guarded.port).call(command, version: 0)
-        #expect(response.errorCode == ErrorCode.clusterAuthorizationFailed.rawValue)
+        #expect(response.errorCode == .clusterAuthorizationFailed)
     }
 
     @Test func moreNamesThanAnybodyHasCloseTheConnection() throws {

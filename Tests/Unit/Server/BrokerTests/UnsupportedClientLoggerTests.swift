@@ -81,9 +81,9 @@ extension BrokerLogTests {
         var versions = ApiVersionsRequest()
         (versions.clientSoftwareName, versions.clientSoftwareVersion) = ("vain-library", "1.2")
         _ = try sasl.call(versions, version: 3)
-        #expect(try sasl.call(SaslHandshakeRequest(), version: 1).errorCode == ErrorCode.illegalSaslState.rawValue)
-        #expect(try sasl.call(SaslAuthenticateRequest(), version: 2).errorCode == ErrorCode.illegalSaslState.rawValue)
-        #expect(try sasl.call(ApiVersionsRequest(), version: 0).errorCode == 0, "the connection continues")
+        #expect(try sasl.call(SaslHandshakeRequest(), version: 1).errorCode == .illegalSaslState)
+        #expect(try sasl.call(SaslAuthenticateRequest(), version: 2).errorCode == .illegalSaslState)
+        #expect(try sasl.call(ApiVersionsRequest(), version: 0).errorCode == .none, "the connection continues")
 
         let old = try WireClient(port: port, clientID: "vain-old")
         try old.send(.fetch, version: 1) { _ in }

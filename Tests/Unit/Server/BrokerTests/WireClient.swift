@@ -141,7 +141,7 @@ extension WireClient {
         let response = try receive(.createTopics, version: 7) { (cursor) throws(DecodeError) in
             try CreateTopicsResponse(from: &cursor, version: 7)
         }
-        return response.topics.first.map { ErrorCode(rawValue: $0.errorCode) }
+        return response.topics.first.map { $0.errorCode }
     }
 
     func sendDeleteTopic(_ name: String) throws {
@@ -157,7 +157,7 @@ extension WireClient {
         let response = try receive(.deleteTopics, version: 4) { (cursor) throws(DecodeError) in
             try DeleteTopicsResponse(from: &cursor, version: 4)
         }
-        #expect(response.responses.map(\.errorCode) == [0])
+        #expect(response.responses.map(\.errorCode) == [.none])
     }
 
     /// Produces a batch with one record. Returns the partition's part of the response.

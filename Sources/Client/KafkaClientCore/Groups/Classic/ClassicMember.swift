@@ -80,7 +80,7 @@ final class ClassicMember: GroupMember {
             case .abandon: onChange(.lost)
             case .findCoordinator: client.forgetCoordinator(of: .group(configuration.group))
             case .fail(let error):
-                onChange(.failed(ClientError(error.rawValue, doing: "reading in group \(configuration.group)")))
+                onChange(.failed(ClientError(error, doing: "reading in group \(configuration.group)")))
             }
         }
     }
@@ -119,7 +119,7 @@ final class ClassicMember: GroupMember {
             guard let self, !isClosed else { return }
             switch result {
             case .success(let response):
-                if response.errorCode == 0 { joinBackoff.reset() }
+                if response.errorCode == .none { joinBackoff.reset() }
                 perform(membership.handleJoinResponse(response))
             case .failure(let error): unreachable(error)
             }
@@ -188,7 +188,7 @@ final class ClassicMember: GroupMember {
             guard let self else { return }
             isHeartbeatUnderWay = false
             guard !isClosed, membership.generation == generation, case .success(let response) = result else { return }
-            let error = ErrorCode(rawValue: response.errorCode)
+            let error = response.errorCode
             if error == .none || error == .rebalanceInProgress { lastResponse = client.loop.now }
             perform(membership.handleResponse(error))
         }

@@ -60,7 +60,7 @@ struct ClassicMembership {
 
     mutating func handleJoinResponse(_ response: JoinGroupResponse) -> [Step] {
         guard state == .joining else { return [] }
-        switch ErrorCode(rawValue: response.errorCode) {
+        switch response.errorCode {
         case .none: return entered(response)
         case .memberIdRequired:
             memberId = response.memberId
@@ -103,7 +103,7 @@ struct ClassicMembership {
 
     mutating func handleSyncResponse(_ response: SyncGroupResponse) -> [Step] {
         guard state == .syncing else { return [] }
-        switch ErrorCode(rawValue: response.errorCode) {
+        switch response.errorCode {
         case .none:
             guard let partitions = ConsumerProtocolBytes.assignment(response.assignment) else {
                 return end(.unknownServerError)

@@ -226,7 +226,7 @@ extension JoinGroupResponse {
     /// - Parameter member: the member id that the response has; empty for errors for which Kafka leaves it out.
     public static func refusal(_ error: ErrorCode, member: Name = "", _ version: Int16) -> JoinGroupResponse {
         var response = JoinGroupResponse()
-        response.errorCode = error.rawValue
+        response.errorCode = error
         response.memberId = member.text
         response.protocolName = version >= 7 ? nil : ""
         return response
@@ -236,7 +236,7 @@ extension JoinGroupResponse {
 extension SyncGroupResponse {
     public static func refusal(_ error: ErrorCode) -> SyncGroupResponse {
         var response = SyncGroupResponse()
-        response.errorCode = error.rawValue
+        response.errorCode = error
         return response
     }
 }

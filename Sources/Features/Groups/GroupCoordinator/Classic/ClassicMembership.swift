@@ -138,7 +138,7 @@ extension ClassicGroup {
 extension HeartbeatResponse {
     init(_ error: ErrorCode) {
         self.init()
-        errorCode = error.rawValue
+        errorCode = error
     }
 }
 
@@ -157,7 +157,7 @@ extension LeaveGroupRequest.MemberIdentity {
         var row = LeaveGroupResponse.MemberResponse()
         row.memberId = memberId
         row.groupInstanceId = groupInstanceId
-        row.errorCode = error.rawValue
+        row.errorCode = error
         return row
     }
 }
@@ -167,7 +167,7 @@ extension LeaveGroupResponse {
     func flattened(for version: Int16) -> LeaveGroupResponse {
         guard version < 3 else { return self }
         var response = LeaveGroupResponse()
-        response.errorCode = errorCode != 0 ? errorCode : members.first?.errorCode ?? 0
+        response.errorCode = errorCode != .none ? errorCode : members.first?.errorCode ?? .none
         return response
     }
 }

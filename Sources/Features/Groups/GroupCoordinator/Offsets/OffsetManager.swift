@@ -29,7 +29,7 @@ struct OffsetManager {
                     error = late.isClassic || !committer.knowsMemberEpochs ? .illegalGeneration : .staleMemberEpoch
                 }
                 if error == .none { error = commit(partition, of: topic, in: request, &effects) }
-                result.errorCode = error.rawValue
+                result.errorCode = error
                 return result
             }
             return row
@@ -106,7 +106,7 @@ struct OffsetManager {
         let member = request.memberId.map { Name($0) }
         let error = store.groups[group]?.checkFetch(member: member, epoch: request.memberEpoch) ?? .none
         if error != .none {
-            response.errorCode = error.rawValue
+            response.errorCode = error
         } else if let topics = request.topics {
             var seen: Set<RequestedPartition> = []
             response.topics = topics.map { topic in
@@ -140,7 +140,7 @@ struct OffsetManager {
             if requiresStable,
                 store.offsets.pending.contains(.init(group: group, topic: Name(topic), partition: partition))
             {
-                result.errorCode = ErrorCode.unstableOffsetCommit.rawValue
+                result.errorCode = .unstableOffsetCommit
                 return result
             }
             guard let committed = offsets[partition], !committed.isOfAnother(than: current)
@@ -163,11 +163,11 @@ struct OffsetManager {
         var response = OffsetDeleteResponse()
         let name = Name(request.groupId)
         guard let group = store.groups[name], group.kind != .share else {
-            response.errorCode = ErrorCode.groupIdNotFound.rawValue
+            response.errorCode = .groupIdNotFound
             return effects.reply(token, .deleteOffsets(response))
         }
         if !group.isEmpty, group.protocolType != "consumer" {
-            response.errorCode = ErrorCode.nonEmptyGroup.rawValue
+            response.errorCode = .nonEmptyGroup
             return effects.reply(token, .deleteOffsets(response))
         }
         for topic in request.topics {
@@ -178,7 +178,7 @@ struct OffsetManager {
                 var result = OffsetDeleteResponse.OffsetDeleteResponsePartition()
                 result.partitionIndex = partition.partitionIndex
                 if isSubscribed {
-                    result.errorCode = ErrorCode.groupSubscribedToTopic.rawValue
+                    result.errorCode = .groupSubscribedToTopic
                 } else {
                     deleteOffset(name, Name(topic.name), partition.partitionIndex, &effects)
                 }

@@ -81,7 +81,7 @@ extension OffsetCommitResponse.OffsetCommitResponseTopic {
         partitions = topic.partitions.map { partition in
             var row = OffsetCommitResponse.OffsetCommitResponsePartition()
             row.partitionIndex = partition.partitionIndex
-            row.errorCode = error.rawValue
+            row.errorCode = error
             return row
         }
     }

@@ -39,7 +39,7 @@ enum OffsetFetchHandler {
             fetch(group, requiresStable: body.requireStable, manager) { row in
                 var row = row
                 row.topics.removeAll { !isVisible($0.name) }
-                if row.errorCode == 0, !refused.isEmpty { row.topics += refused }
+                if row.errorCode == .none, !refused.isEmpty { row.topics += refused }
                 rows.put(row, at: place)
             }
         }
@@ -61,7 +61,7 @@ enum OffsetFetchHandler {
 
     private static func failed(_ group: Group, _ error: ErrorCode) -> Row {
         var row = Row()
-        (row.groupId, row.errorCode) = (group.groupId, error.rawValue)
+        (row.groupId, row.errorCode) = (group.groupId, error)
         return row
     }
 
@@ -106,12 +106,12 @@ enum OffsetFetchHandler {
     /// The response up to version 7, which is about one group. Up to version 1 it has errors only in partitions.
     private static func singleResponse(_ row: Row, of group: Group, _ version: Int16) -> OffsetFetchResponse {
         var response = OffsetFetchResponse()
-        if row.errorCode != 0, version < 2 {
+        if row.errorCode != .none, version < 2 {
             response.topics = (group.topics ?? []).map { topic in
                 var topicResponse = OffsetFetchResponse.OffsetFetchResponseTopic()
                 topicResponse.name = topic.name
                 topicResponse.partitions = topic.partitionIndexes.map { partition in
-                    .init(.init(partition, ErrorCode(rawValue: row.errorCode)))
+                    .init(.init(partition, row.errorCode))
                 }
                 return topicResponse
             }
@@ -148,7 +148,7 @@ extension OffsetFetchResponse.OffsetFetchResponsePartitions {
         self.init()
         partitionIndex = partition
         committedOffset = -1
-        errorCode = error.rawValue
+        errorCode = error
     }
 }
 

@@ -14,7 +14,7 @@ enum HeartbeatHandler {
             failed: { error in
                 var response = HeartbeatResponse()
                 // While the coordinator still reads its log, members get no error, so that they do not rejoin.
-                if error != .coordinatorLoadInProgress { response.errorCode = error.rawValue }
+                if error != .coordinatorLoadInProgress { response.errorCode = error }
                 return response
             })
     }

@@ -14,7 +14,7 @@ enum LeaveGroupHandler {
             response: { if case .leaveGroup(let response) = $0 { response } else { nil } },
             failed: { error in
                 var response = LeaveGroupResponse()
-                response.errorCode = error.rawValue
+                response.errorCode = error
                 return response
             })
     }

@@ -33,7 +33,7 @@ enum DescribeGroupsHandler {
                 switch reply {
                 case .explainGroup(let explanation): return .history(explanation)
                 case .describeGroup(var row):
-                    if context.version >= 3, body.includeAuthorizedOperations, row.errorCode == 0 {
+                    if context.version >= 3, body.includeAuthorizedOperations, row.errorCode == .none {
                         row.authorizedOperations = context.access.operations(on: .group(row.groupId))
                     }
                     return .row(row)
@@ -43,7 +43,7 @@ enum DescribeGroupsHandler {
             failed: { group, error in
                 var row = Row()
                 row.groupId = group
-                row.errorCode = error.rawValue
+                row.errorCode = error
                 return .row(row)
             },
             response: { parts in

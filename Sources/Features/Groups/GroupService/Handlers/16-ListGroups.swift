@@ -17,7 +17,7 @@ enum ListGroupsHandler {
             var response = ListGroupsResponse()
             response.groups = lists.flatMap { $0 ?? [] }.filter { seesAll || isVisible($0.groupId) }
             if lists.contains(where: { $0 == nil }) {
-                response.errorCode = ErrorCode.coordinatorLoadInProgress.rawValue
+                response.errorCode = .coordinatorLoadInProgress
             }
             respond(response)
         }

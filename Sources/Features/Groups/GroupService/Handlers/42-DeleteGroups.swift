@@ -20,7 +20,7 @@ enum DeleteGroupsHandler {
                 response.results = zip(groups, errors).map { group, error in
                     var row = DeleteGroupsResponse.DeletableGroupResult()
                     row.groupId = group
-                    row.errorCode = error.rawValue
+                    row.errorCode = error
                     return row
                 }
                 return response

@@ -20,12 +20,12 @@ enum OffsetDeleteHandler {
             via: manager, group: body.groupId, .deleteOffsets(body), needs: .delete,
             response: { (reply) -> OffsetDeleteResponse? in
                 guard case .deleteOffsets(var response) = reply else { return nil }
-                if response.errorCode == 0 { response.topics.merge(refused) }
+                if response.errorCode == .none { response.topics.merge(refused) }
                 return response
             },
             failed: { error in
                 var response = OffsetDeleteResponse()
-                response.errorCode = error.rawValue
+                response.errorCode = error
                 return response
             })
     }
@@ -38,7 +38,7 @@ extension OffsetDeleteResponse.OffsetDeleteResponseTopic {
         partitions = topic.partitions.map { partition in
             var row = OffsetDeleteResponse.OffsetDeleteResponsePartition()
             row.partitionIndex = partition.partitionIndex
-            row.errorCode = error.rawValue
+            row.errorCode = error
             return row
         }
     }

@@ -29,7 +29,7 @@ enum ConsumerGroupHeartbeatHandler {
                 switch outcome {
                 case .success(.consumerGroupHeartbeat(let replied)): response = replied
                 case .success: preconditionFailure("the coordinator replied to another command")
-                case .failure(let failure): response.errorCode = failure.errorCode.rawValue
+                case .failure(let failure): response.errorCode = failure.errorCode
                 }
                 respond(response)
             }

@@ -18,6 +18,6 @@ enum ShareGroupHeartbeatHandler {
         context.respond(
             via: manager, group: body.groupId, .shareGroupHeartbeat(body, context.client), needs: .read,
             response: { if case .shareGroupHeartbeat(let response) = $0 { response } else { nil } },
-            failed: { error in ShareGroupHeartbeatResponse(nil) { $0.errorCode = error.rawValue } })
+            failed: { error in ShareGroupHeartbeatResponse(nil) { $0.errorCode = error } })
     }
 }

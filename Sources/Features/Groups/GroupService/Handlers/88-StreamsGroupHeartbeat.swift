@@ -27,7 +27,7 @@ enum StreamsGroupHeartbeatHandler {
                 }
             case .success: preconditionFailure("the coordinator replied to another command")
             case .failure(let failure):
-                respond(StreamsGroupHeartbeatResponse(nil) { $0.errorCode = failure.errorCode.rawValue })
+                respond(StreamsGroupHeartbeatResponse(nil) { $0.errorCode = failure.errorCode })
             }
         }
     }
@@ -49,7 +49,7 @@ enum StreamsGroupHeartbeatHandler {
         } then: { response, change in
             audit({ change.auditTexts }, change.isConfirmed)
             let failed = response.topics.filter {
-                ![.none, .topicAlreadyExists].contains(ErrorCode(rawValue: $0.errorCode))
+                ![.none, .topicAlreadyExists].contains($0.errorCode)
             }
             then(denied + failed.map { "\($0.name) (\($0.errorMessage?.prefix(1_000) ?? ""))" })
         }

@@ -103,12 +103,12 @@ extension RequestContext {
             (reply) -> Row? in
             guard var row = Row(reply) else { return nil }
             if let denial = denial(ofTopics: Set(row.topics)) { return Row(denial) { $0.groupId = row.groupId } }
-            if withOperations, row.errorCode == 0 {
+            if withOperations, row.errorCode == .none {
                 row.authorizedOperations = access.operations(on: .group(row.groupId))
             }
             return row
         } failed: { group, error in
-            Row(nil) { ($0.groupId, $0.errorCode, $0.errorMessage) = (group, error.rawValue, messages[error]) }
+            Row(nil) { ($0.groupId, $0.errorCode, $0.errorMessage) = (group, error, messages[error]) }
         } response: {
             var response = Response()
             response[keyPath: rows] = $0

@@ -21,7 +21,7 @@ enum ForwardSchemaHandler {
         schemas.serve(forwarded: operation) { served in
             var response = ForwardSchemaResponse()
             response.responseData = served?.encoded
-            response.errorCode = (served == nil ? ErrorCode.notLeaderOrFollower : .none).rawValue
+            response.errorCode = (served == nil ? ErrorCode.notLeaderOrFollower : .none)
             respond(response)
         }
     }

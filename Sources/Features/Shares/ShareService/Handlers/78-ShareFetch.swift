@@ -24,7 +24,7 @@ enum ShareFetchHandler {
                 )
             }
         } catch {
-            response.errorCode = error.code.rawValue
+            response.errorCode = error.code
             context.respond(response)
         }
     }

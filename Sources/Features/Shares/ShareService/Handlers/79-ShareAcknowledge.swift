@@ -34,7 +34,7 @@ enum ShareAcknowledgeHandler {
                 context.session.respond(reply, response)
             }
         } catch {
-            response.errorCode = error.code.rawValue
+            response.errorCode = error.code
             context.respond(response)
         }
     }

@@ -13,7 +13,7 @@ enum DeleteShareGroupOffsetsHandler {
     static func handle(_ context: RequestContext, _ manager: ShareManager) throws {
         let body = try context.decode(DeleteShareGroupOffsetsRequest.self, maximumElements: context.limits.topics)
         var response = DeleteShareGroupOffsetsResponse(context.denial(.delete, .group(body.groupId)))
-        guard response.errorCode == 0 else { return context.respond(response) }
+        guard response.errorCode == .none else { return context.respond(response) }
         response.responses = body.topics.map { topic in
             let denial = context.denial(.read, .topic(topic.topicName))
             let id = denial == nil ? context.topics[topic.topicName]?.id : nil

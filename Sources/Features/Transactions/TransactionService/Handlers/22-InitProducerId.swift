@@ -42,7 +42,7 @@ enum InitProducerIdHandler {
 
     private static func response(_ reply: TransactionReply) -> InitProducerIdResponse {
         var response = InitProducerIdResponse()
-        response.errorCode = reply.error.rawValue
+        response.errorCode = reply.error
         (response.producerId, response.producerEpoch) = (reply.producer.id, reply.producer.epoch)
         return response
     }

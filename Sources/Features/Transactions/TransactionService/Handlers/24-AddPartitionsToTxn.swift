@@ -54,7 +54,7 @@ enum AddPartitionsToTxnHandler {
     ) {
         if let denial = context.denial(.clusterAction, .cluster) {
             var response = Response()
-            response.errorCode = denial.code.rawValue
+            response.errorCode = denial.code
             return context.respond(response)
         }
         let respond: (Response) -> Void = context.respondLater()

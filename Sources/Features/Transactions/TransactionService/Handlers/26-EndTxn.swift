@@ -17,7 +17,7 @@ enum EndTxnHandler {
         let body = try context.decode(EndTxnRequest.self)
         if let denial = context.denial(.write, .transactionalID(body.transactionalId)) {
             var response = EndTxnResponse()
-            response.errorCode = denial.code.rawValue
+            response.errorCode = denial.code
             return context.respond(response)
         }
         let producer = ProducerIDAndEpoch(id: body.producerId, epoch: body.producerEpoch)
@@ -26,7 +26,7 @@ enum EndTxnHandler {
         context.respond(via: transactions, command, from: version == .one ? producer : nil, knowsFencedFrom: 2) {
             reply in
             var response = EndTxnResponse()
-            response.errorCode = reply.error.rawValue
+            response.errorCode = reply.error
             if version == .two {
                 (response.producerId, response.producerEpoch) = (reply.producer.id, reply.producer.epoch)
             }

@@ -88,7 +88,7 @@ extension WriteTxnMarkersResponse {
                 result.name = topic.name
                 result.partitions = topic.partitionIndexes.map { index in
                     var result = WritableTxnMarkerPartitionResult()
-                    (result.partitionIndex, result.errorCode) = (index, error.rawValue)
+                    (result.partitionIndex, result.errorCode) = (index, error)
                     return result
                 }
                 return result

@@ -38,7 +38,7 @@ enum DescribeTransactionsHandler {
 
     private static func row(_ id: String, _ reply: TransactionReply, withClient: Bool) -> Row {
         var row = Row()
-        (row.transactionalId, row.errorCode) = (id, reply.error.rawValue)
+        (row.transactionalId, row.errorCode) = (id, reply.error)
         guard case .described(let transaction) = reply else { return row }
         row.transactionState = transaction.state.name
         (row.transactionTimeoutMs, row.transactionStartTimeMs) = (transaction.timeoutMs, transaction.startTime)

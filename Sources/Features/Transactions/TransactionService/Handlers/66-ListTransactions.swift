@@ -47,7 +47,7 @@ enum ListTransactionsHandler {
 
     private static func refusal(_ error: ErrorCode) -> ListTransactionsResponse {
         var response = ListTransactionsResponse()
-        response.errorCode = error.rawValue
+        response.errorCode = error
         return response
     }
 }

@@ -68,7 +68,7 @@ struct GroupReportTests {
     }
 
     @Test func anEndThatIsNotKnownIsAProblem() {
-        let gone = ClientError(ErrorCode.unknownTopicOrPartition.rawValue, doing: "finding topic orders")
+        let gone = ClientError(.unknownTopicOrPartition, doing: "finding topic orders")
         let late = ClientError(.timedOut, "no offset of orders-3 in time")
         let report = report(
             committed: [0: 5, 1: 5, 2: 5, 3: 5], ends: [0: 12],

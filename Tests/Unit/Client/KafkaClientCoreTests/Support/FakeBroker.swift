@@ -122,7 +122,7 @@ final class FakeBroker: ScriptedBroker {
             try transactions.initialize(code).encode(into: &writer, version: version)
         case .initProducerId:
             var response = InitProducerIdResponse()
-            response.errorCode = code.rawValue
+            response.errorCode = code
             response.producerId = nextProducerId
             response.producerEpoch = 0
             nextProducerId += 1
@@ -142,7 +142,7 @@ final class FakeBroker: ScriptedBroker {
         if version > apiVersionsLimit {
             var range = ApiVersionsResponse.ApiVersion()
             (range.apiKey, range.minVersion, range.maxVersion) = (ApiKey.apiVersions.rawValue, 0, apiVersionsLimit)
-            response.errorCode = ErrorCode.unsupportedVersion.rawValue
+            response.errorCode = .unsupportedVersion
             response.apiKeys = [range]
             return try response.encode(into: &writer, version: 0)
         }
@@ -181,7 +181,7 @@ final class FakeBroker: ScriptedBroker {
         var topic = MetadataResponse.MetadataResponseTopic()
         topic.name = name
         let members = logs.filter { $0.key.topic == name }
-        topic.errorCode = members.isEmpty ? ErrorCode.unknownTopicOrPartition.rawValue : 0
+        topic.errorCode = members.isEmpty ? ErrorCode.unknownTopicOrPartition : 0
         topic.topicId = members.first?.value.id ?? .zero
         topic.partitions = members.keys.sorted().map { key in
             var partition = MetadataResponse.MetadataResponsePartition()
@@ -200,7 +200,7 @@ final class FakeBroker: ScriptedBroker {
             topic.partitions = asked.partitions.map { asked in
                 var result = ListOffsetsResponse.ListOffsetsPartitionResponse()
                 result.partitionIndex = asked.partitionIndex
-                result.errorCode = code.rawValue
+                result.errorCode = code
                 let log = logs[TopicPartition(topic: topic.name, partition: asked.partitionIndex)]
                 result.offset = offset(asked.timestamp, in: log)
                 return result

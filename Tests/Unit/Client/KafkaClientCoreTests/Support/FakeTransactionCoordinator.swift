@@ -27,7 +27,7 @@ final class FakeTransactionCoordinator {
     func initialize(_ code: ErrorCode) -> InitProducerIdResponse {
         if code == .none { epoch += 1 }
         var response = InitProducerIdResponse()
-        (response.errorCode, response.producerId, response.producerEpoch) = (code.rawValue, 7, epoch)
+        (response.errorCode, response.producerId, response.producerEpoch) = (code, 7, epoch)
         return response
     }
 
@@ -38,7 +38,7 @@ final class FakeTransactionCoordinator {
             for index in asked.partitions {
                 if code == .none { partitions.insert(TopicPartition(topic: asked.name, partition: index)) }
                 var row = AddPartitionsToTxnResponse.AddPartitionsToTxnPartitionResult()
-                (row.partitionIndex, row.partitionErrorCode) = (index, code.rawValue)
+                (row.partitionIndex, row.partitionErrorCode) = (index, code)
                 topic.resultsByPartition.append(row)
             }
             response.resultsByTopicV3AndBelow.append(topic)

@@ -67,10 +67,10 @@ final class ClassicClient {
     /// - Returns: nil if there is no response yet.
     func joinResponse(to token: UInt64) throws -> JoinGroupResponse? {
         guard case .joinGroup(let response)? = try bench.reply(to: token) else { return nil }
-        if response.errorCode == 0 || response.errorCode == ErrorCode.memberIdRequired.rawValue {
+        if response.errorCode == .none || response.errorCode == .memberIdRequired {
             id = response.memberId
         }
-        if response.errorCode == 0 { generation = response.generationId }
+        if response.errorCode == .none { generation = response.generationId }
         return response
     }
 
@@ -78,7 +78,7 @@ final class ClassicClient {
     @discardableResult
     func join() throws -> JoinGroupResponse? {
         let response = try joinResponse(to: sendJoin(joinRequest))
-        guard response?.errorCode == ErrorCode.memberIdRequired.rawValue else { return response }
+        guard response?.errorCode == .memberIdRequired else { return response }
         return try joinResponse(to: sendJoin(joinRequest))
     }
 
@@ -109,7 +109,7 @@ final class ClassicClient {
         guard case .syncGroup(let response)? = try bench.call(.syncGroup(request, client)) else {
             throw BenchError.noResponse
         }
-        if response.errorCode == 0 { adopt(response.assignment) }
+        if response.errorCode == .none { adopt(response.assignment) }
         return response
     }
 
@@ -146,7 +146,7 @@ final class ClassicClient {
         guard case .heartbeat(let response)? = try bench.call(.heartbeat(request, client)) else {
             throw BenchError.noResponse
         }
-        return ErrorCode(rawValue: response.errorCode)
+        return response.errorCode
     }
 
     @discardableResult
@@ -160,12 +160,12 @@ final class ClassicClient {
         guard case .leaveGroup(let response)? = try bench.call(.leaveGroup(request, client)) else {
             throw BenchError.noResponse
         }
-        return ErrorCode(rawValue: response.members.first?.errorCode ?? response.errorCode)
+        return response.members.first?.errorCode ?? response.errorCode
     }
 
     /// Sends a heartbeat, and joins and syncs if the response asks for it.
     func work() throws {
         guard try beat() == .rebalanceInProgress else { return }
-        if let response = try join(), response.errorCode == 0 { try sync() }
+        if let response = try join(), response.errorCode == .none { try sync() }
     }
 }

@@ -53,7 +53,7 @@ final class ConsumerClient {
         let client = GroupClient(version: version, clientID: "client", host: "/127.0.0.1")
         guard case .consumerGroupHeartbeat(let response)? = try bench.call(.consumerGroupHeartbeat(request, client))
         else { throw BenchError.noResponse }
-        if response.errorCode == 0 { adopt(response) }
+        if response.errorCode == .none { adopt(response) }
         return response
     }
 
@@ -105,7 +105,7 @@ extension GroupBench {
         for _ in 0..<50 {
             for client in clients {
                 let response = try client.beat()
-                #expect(response.errorCode == 0, "\(response.errorMessage ?? "")", sourceLocation: sourceLocation)
+                #expect(response.errorCode == .none, "\(response.errorMessage ?? "")", sourceLocation: sourceLocation)
                 var all: Set<TopicIDPartition> = []
                 for (topic, partitions) in clients.flatMap({ $0.owned }) {
                     for partition in partitions {

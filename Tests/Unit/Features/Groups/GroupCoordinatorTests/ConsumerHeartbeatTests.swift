@@ -14,7 +14,7 @@ import Testing
     @Test func inVersion0TheBrokerMakesUpTheId() throws {
         let client = ConsumerClient(bench, "")
         let response = try client.send(client.joinRequest(["t"]), version: 0)
-        #expect(response.errorCode == 0)
+        #expect(response.errorCode == .none)
         #expect(response.memberId == UUID(high: 0xABCD, low: 1).description)
     }
 
@@ -131,7 +131,7 @@ import Testing
         expectRefusal(
             try one.send(one.request { $0.memberId = "nobody" }), .unknownMemberId,
             "Member nobody is not a member of group g.")
-        #expect(try one.join(["t"]).errorCode == 0)
+        #expect(try one.join(["t"]).errorCode == .none)
         #expect(one.count == 2)
     }
 
@@ -155,9 +155,9 @@ import Testing
                 }
             ).errorCode
         }
-        #expect(try back(nil) == ErrorCode.fencedMemberEpoch.rawValue)
-        #expect(try back([0, 9]) == ErrorCode.fencedMemberEpoch.rawValue)
-        #expect(try back([0, 1], to: 1) == ErrorCode.fencedMemberEpoch.rawValue)
+        #expect(try back(nil) == ErrorCode.fencedMemberEpoch)
+        #expect(try back([0, 9]) == ErrorCode.fencedMemberEpoch)
+        #expect(try back([0, 1], to: 1) == ErrorCode.fencedMemberEpoch)
         #expect(try back([0, 1]) == 0)
         #expect(one.epoch == 3)
     }
@@ -174,7 +174,7 @@ import Testing
         #expect(left.heartbeatIntervalMs == 0)
         #expect(try bench.describe("g").groupState == "Empty")
         expectRefusal(try one.leave(), .unknownMemberId, "Member one is not a member of group g.")
-        #expect(try one.join(["t"]).errorCode == 0)
+        #expect(try one.join(["t"]).errorCode == .none)
     }
 
     @Test func theOthersTakeOver() throws {
@@ -234,7 +234,7 @@ import Testing
         try bench.pass(1_000)
         try bench.settle([two])
         #expect(two.count == 2)
-        #expect(try one.beat().errorCode == ErrorCode.unknownMemberId.rawValue)
+        #expect(try one.beat().errorCode == .unknownMemberId)
     }
 
     @Test func whoGivesUpInTimeStays() throws {
@@ -307,7 +307,7 @@ import Testing
             return
         }
         #expect(bench.group("g") == before)
-        #expect(try two.join(["t"]).errorCode == 0)
+        #expect(try two.join(["t"]).errorCode == .none)
         try bench.settle([one, two])
         #expect(two.count == 2)
     }

@@ -23,7 +23,7 @@ import Testing
         let client = GroupClient(version: version, clientID: "client", host: "/127.0.0.1")
         guard case .commitOffsets(let response)? = try (bench ?? self.bench).call(.commitOffsets(request, client))
         else { throw BenchError.noResponse }
-        return ErrorCode(rawValue: response.topics[0].partitions[0].errorCode)
+        return response.topics[0].partitions[0].errorCode
     }
 
     private func fetch(_ member: String?, _ epoch: Int32) throws -> ErrorCode {
@@ -32,7 +32,7 @@ import Testing
         guard case .fetchOffsets(let response)? = try bench.call(.fetchOffsets(request, requiresStable: false)) else {
             throw BenchError.noResponse
         }
-        return ErrorCode(rawValue: response.errorCode)
+        return response.errorCode
     }
 
     @Test func offsetsAreCommittedAndFetchedInTheMembersEpoch() throws {
@@ -110,7 +110,7 @@ import Testing
         guard case .deleteOffsets(let response)? = try bench.call(.deleteOffsets(request)) else {
             throw BenchError.noResponse
         }
-        #expect(response.topics.first?.partitions.first?.errorCode == ErrorCode.groupSubscribedToTopic.rawValue)
+        #expect(response.topics.first?.partitions.first?.errorCode == .groupSubscribedToTopic)
     }
 
     @Test func onlyAnEmptyGroupIsDeletedAndLeavesNothing() throws {
@@ -145,7 +145,7 @@ import Testing
 
     @Test func aGroupIsDescribedWhereItIsOne() throws {
         let row = try bench.describe("g")
-        #expect(row.errorCode == ErrorCode.groupIdNotFound.rawValue)
+        #expect(row.errorCode == .groupIdNotFound)
         #expect(row.errorMessage == "Group g not found.")
         guard case .listGroups(let none)? = try bench.call(.listGroups(ListGroupsRequest())) else {
             throw BenchError.noResponse

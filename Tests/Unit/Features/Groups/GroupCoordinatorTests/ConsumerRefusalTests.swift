@@ -75,7 +75,7 @@ import Testing
         expectRefusal(
             try ConsumerClient(bench, "two").join(["t"]), .groupMaxSizeReached,
             "The consumer group has reached its maximum capacity of 1 members.")
-        #expect(try one.join(["t"]).errorCode == 0)
+        #expect(try one.join(["t"]).errorCode == .none)
     }
 }
 
@@ -84,7 +84,7 @@ func expectRefusal(
     _ response: ConsumerGroupHeartbeatResponse, _ code: ErrorCode, _ message: String?,
     sourceLocation: SourceLocation = #_sourceLocation
 ) {
-    #expect(response.errorCode == code.rawValue, sourceLocation: sourceLocation)
+    #expect(response.errorCode == code, sourceLocation: sourceLocation)
     #expect(response.errorMessage == message, sourceLocation: sourceLocation)
     #expect(response.memberId == nil, sourceLocation: sourceLocation)
     #expect(response.assignment == nil, sourceLocation: sourceLocation)

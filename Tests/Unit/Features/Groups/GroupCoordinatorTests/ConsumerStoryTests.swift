@@ -38,7 +38,7 @@ import Testing
         func joinConsumer() throws {
             born += 1
             let client = ConsumerClient(bench, "m\(born)", instance: chance(3) ? "i\(born)" : nil)
-            #expect(try join(client).errorCode == 0)
+            #expect(try join(client).errorCode == .none)
             consumers.append(client)
         }
 
@@ -50,7 +50,7 @@ import Testing
 
         func joinClassic() throws {
             let client = ClassicClient(bench, topics)
-            #expect(try client.join()?.errorCode == 0)
+            #expect(try client.join()?.errorCode == ErrorCode.none)
             try client.sync()
             classics.append(client)
         }
@@ -61,7 +61,7 @@ import Testing
             case 1 where classics.count < 3: try joinClassic()
             case 2 where consumers.count > 1:
                 #expect(
-                    try consumers.remove(at: .random(in: consumers.indices, using: &generator)).leave().errorCode == 0)
+                    try consumers.remove(at: .random(in: consumers.indices, using: &generator)).leave().errorCode == .none)
             case 3 where consumers.count > 1:
                 // The client stops without leaving the group.
                 consumers.remove(at: .random(in: consumers.indices, using: &generator))
@@ -81,14 +81,14 @@ import Testing
             for client in consumers {
                 let response = try client.beat()
                 // A client that was removed or fenced gives up all partitions and joins again.
-                if response.errorCode != 0 { try join(client) }
+                if response.errorCode != .none { try join(client) }
                 checkDisjoint()
             }
             for client in classics {
                 let error = try client.beat()
                 if error == .rebalanceInProgress {
                     let joined = try client.join()
-                    #expect(joined?.errorCode == 0)
+                    #expect(joined?.errorCode == ErrorCode.none)
                     try client.sync()
                 } else {
                     #expect(error == .none)

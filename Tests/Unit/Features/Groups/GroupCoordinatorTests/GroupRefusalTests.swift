@@ -21,10 +21,10 @@ import Testing
 
     @Test func aSyncSaysItsProtocolBeforeItsGroup() {
         var request = SyncGroupRequest()
-        #expect(error(of: request, 4) == ErrorCode.invalidGroupId.rawValue)
-        #expect(error(of: request, 5) == ErrorCode.inconsistentGroupProtocol.rawValue)
+        #expect(error(of: request, 4) == ErrorCode.invalidGroupId)
+        #expect(error(of: request, 5) == ErrorCode.inconsistentGroupProtocol)
         (request.protocolType, request.protocolName) = ("consumer", "range")
-        #expect(error(of: request, 5) == ErrorCode.invalidGroupId.rawValue)
+        #expect(error(of: request, 5) == ErrorCode.invalidGroupId)
         request.groupId = "g"
         #expect(error(of: request, 5) == nil)
     }
@@ -38,7 +38,7 @@ import Testing
             (request.groupId, request.sessionTimeoutMs) = ("g", timeout)
             let refusal = try #require(GroupOperation.joinGroup(request, client(9)).refusal(by: rules))
             guard case .joinGroup(let response) = refusal.reply else { throw BenchError.noResponse }
-            #expect(response.errorCode == ErrorCode.invalidSessionTimeout.rawValue)
+            #expect(response.errorCode == .invalidSessionTimeout)
         }
     }
 

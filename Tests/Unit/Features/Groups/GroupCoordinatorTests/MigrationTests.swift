@@ -26,9 +26,9 @@ import Testing
             token = try client.sendJoin(client.joinRequest)
         }
         try bench.pass(0)
-        #expect(try client.joinResponse(to: token)?.errorCode == 0)
+        #expect(try client.joinResponse(to: token)?.errorCode == ErrorCode.none)
         let assignment = ClassicClient.assignment("t", [0, 1], userData: userData)
-        #expect(try client.sync([client.id: assignment]).errorCode == 0)
+        #expect(try client.sync([client.id: assignment]).errorCode == .none)
         #expect(client.owned == ["t": [0, 1]])
         return client
     }
@@ -77,9 +77,9 @@ import Testing
         let parked = try late.sendJoin(late.joinRequest)
         #expect(try late.joinResponse(to: parked) == nil)
         try ConsumerClient(bench, "new").join(["t"])
-        #expect(try late.joinResponse(to: parked)?.errorCode == ErrorCode.rebalanceInProgress.rawValue)
+        #expect(try late.joinResponse(to: parked)?.errorCode == .rebalanceInProgress)
         #expect(bench.group("g")?.members.count == 3)
-        #expect(try late.join()?.errorCode == 0)
+        #expect(try late.join()?.errorCode == ErrorCode.none)
         #expect(try old.beat() == .rebalanceInProgress)
     }
 
@@ -90,21 +90,21 @@ import Testing
         #expect(try old.leave() == .none)
         try bench.pass(0)
         let new = ConsumerClient(bench, "new")
-        #expect(try new.join(["t"]).errorCode == 0)
+        #expect(try new.join(["t"]).errorCode == .none)
         #expect(new.count == 2)
         try new.leave()
         let again = ClassicClient(bench, ["t"])
         _ = try again.joinResponse(to: again.sendJoin(again.joinRequest))
         let token = try again.sendJoin(again.joinRequest)
         try bench.pass(0)
-        #expect(try again.joinResponse(to: token)?.errorCode == 0)
+        #expect(try again.joinResponse(to: token)?.errorCode == ErrorCode.none)
         #expect(bench.group("g") == nil)
     }
 
     @Test func conversionsAreRefused() throws {
         func refusal(_ bench: GroupBench, _ reason: String) throws {
             let response = try ConsumerClient(bench, "new").join(["t"])
-            #expect(response.errorCode == ErrorCode.groupIdNotFound.rawValue)
+            #expect(response.errorCode == .groupIdNotFound)
             #expect(
                 response.errorMessage == "Cannot upgrade classic group g to consumer group because \(reason).")
             #expect(bench.classicGroup("g")?.members.count == 1)
@@ -131,7 +131,7 @@ import Testing
 
         let malformed = bench()
         let garbler = try classicMember(malformed)
-        #expect(try garbler.join()?.errorCode == 0)
+        #expect(try garbler.join()?.errorCode == ErrorCode.none)
         try garbler.sync([garbler.id: [0]])
         try refusal(malformed, "the embedded consumer protocol is malformed")
 
@@ -168,7 +168,7 @@ import Testing
         try bench.pass(1_000)
         let old = ClassicClient(bench, ["t"])
         let joined = try #require(try old.join())
-        #expect(joined.errorCode == 0)
+        #expect(joined.errorCode == .none)
         #expect(joined.leader == "")
         #expect(joined.members.isEmpty)
         #expect(joined.protocolType == "consumer")
@@ -191,23 +191,23 @@ import Testing
         request.protocolType = "connect"
         #expect(
             try old.joinResponse(to: old.sendJoin(request))?.errorCode
-                == ErrorCode.inconsistentGroupProtocol.rawValue)
+                == ErrorCode.inconsistentGroupProtocol)
         try old.join()
         let other = ClassicClient(bench, ["t"], protocols: ["roundrobin"])
-        #expect(try other.join()?.errorCode == ErrorCode.inconsistentGroupProtocol.rawValue)
+        #expect(try other.join()?.errorCode == .inconsistentGroupProtocol)
 
         #expect(try old.beat(generation: 99) == .illegalGeneration)
         var sync = old.syncRequest()
         sync.generationId = 99
-        #expect(try old.send(sync).errorCode == ErrorCode.illegalGeneration.rawValue)
+        #expect(try old.send(sync).errorCode == .illegalGeneration)
         sync = old.syncRequest()
         sync.protocolName = "roundrobin"
-        #expect(try old.send(sync).errorCode == ErrorCode.inconsistentGroupProtocol.rawValue)
+        #expect(try old.send(sync).errorCode == .inconsistentGroupProtocol)
 
         for id in ["new", "nobody"] {
             let stranger = ClassicClient(bench, ["t"], id: id)
             #expect(try stranger.beat() == .unknownMemberId)
-            #expect(try stranger.sync().errorCode == ErrorCode.unknownMemberId.rawValue)
+            #expect(try stranger.sync().errorCode == .unknownMemberId)
         }
         #expect(try old.leave("nobody") == .unknownMemberId)
         #expect(try old.leave("", instance: "nobody") == .unknownMemberId)
@@ -217,7 +217,7 @@ import Testing
         let bench = bench(.disabled)
         try ConsumerClient(bench, "new").join(["t"])
         #expect(
-            try ClassicClient(bench, ["t"]).join()?.errorCode == ErrorCode.inconsistentGroupProtocol.rawValue)
+            try ClassicClient(bench, ["t"]).join()?.errorCode == .inconsistentGroupProtocol)
     }
 
     @Test func aFullGroupTakesNoClassicMember() throws {
@@ -225,7 +225,7 @@ import Testing
         rules.maximumSizes[.consumer] = 1
         let bench = GroupBench(rules: rules)
         try ConsumerClient(bench, "new").join(["t"])
-        #expect(try ClassicClient(bench, ["t"]).join()?.errorCode == ErrorCode.groupMaxSizeReached.rawValue)
+        #expect(try ClassicClient(bench, ["t"]).join()?.errorCode == .groupMaxSizeReached)
     }
 
     @Test func aSyncBehindTheTargetIsToldToJoin() throws {
@@ -238,7 +238,7 @@ import Testing
         try old.join()
         try bench.pass(1_000)
         try ConsumerClient(bench, "another").join(["t"])
-        #expect(try old.sync().errorCode == ErrorCode.rebalanceInProgress.rawValue)
+        #expect(try old.sync().errorCode == .rebalanceInProgress)
     }
 
     @Test func aClassicMemberThatDoesNotJoinIsEvicted() throws {
@@ -289,7 +289,7 @@ import Testing
         let token = try old.sendJoin(old.joinRequest)
         try bench.pass(0)
         #expect(try old.joinResponse(to: token)?.leader == old.id)
-        #expect(try old.sync([old.id: ClassicClient.assignment("t", [0, 1])]).errorCode == 0)
+        #expect(try old.sync([old.id: ClassicClient.assignment("t", [0, 1])]).errorCode == .none)
         #expect(old.owned == ["t": [0, 1]])
         #expect(try old.beat() == .none)
     }
@@ -339,12 +339,12 @@ import Testing
         try new.leave(epoch: -2)
         let again = ClassicClient(bench, ["t"], instance: "i")
         let joined = try #require(try again.join())
-        #expect(joined.errorCode == 0 && joined.leader.isEmpty)
+        #expect(joined.errorCode == .none && joined.leader.isEmpty)
         let group = try #require(bench.classicGroup("g"))
         #expect(group.state == .stable)
         #expect(group.members.keys.sorted() == [Name(old.id), Name(again.id)].sorted())
         // No member has to join: each has what the broker assigned.
-        #expect(try again.sync().errorCode == 0)
+        #expect(try again.sync().errorCode == .none)
         #expect(again.owned.values.reduce(0) { $0 + $1.count } == 1)
         #expect(again.owned != owned)
         #expect(try old.beat() == .none)
@@ -355,11 +355,11 @@ import Testing
         let bench = bench()
         let (new, old) = try lastConsumer(bench)
         let same = ClassicClient(bench, ["t"], id: new.id, instance: "i")
-        #expect(try same.join()?.errorCode == 0)
+        #expect(try same.join()?.errorCode == ErrorCode.none)
         #expect(same.id == new.id)
         #expect(bench.classicGroup("g")?.state == .stable)
         #expect(bench.classicGroup("g")?.members.keys.sorted() == [Name(old.id), Name(new.id)].sorted())
-        #expect(try same.sync().errorCode == 0)
+        #expect(try same.sync().errorCode == .none)
         #expect(same.owned.values.reduce(0) { $0 + $1.count } == 1)
         #expect(try same.beat() == .none && old.beat() == .none)
     }
@@ -374,7 +374,7 @@ import Testing
         let group = try #require(bench.classicGroup("g"))
         #expect(group.state == .preparing)
         #expect(group.generation == epoch)
-        #expect(try same.sync().errorCode == ErrorCode.rebalanceInProgress.rawValue)
+        #expect(try same.sync().errorCode == .rebalanceInProgress)
         #expect(try old.beat() == .rebalanceInProgress)
     }
 
@@ -386,10 +386,10 @@ import Testing
         try new.join(["t"])
         #expect(new.count == 0)
         let same = ClassicClient(bench, ["t"], id: new.id, instance: "i")
-        #expect(try same.join()?.errorCode == 0)
+        #expect(try same.join()?.errorCode == ErrorCode.none)
         #expect(bench.classicGroup("g")?.state == .preparing)
         // The classic member has both partitions, and was not told yet to give one up.
-        #expect(try same.sync().errorCode == ErrorCode.rebalanceInProgress.rawValue)
+        #expect(try same.sync().errorCode == .rebalanceInProgress)
         #expect(same.owned.isEmpty && old.owned == ["t": [0, 1]])
     }
 
@@ -424,7 +424,7 @@ import Testing
             Issue.record("nobody tells the member")
             return
         }
-        #expect(response.errorCode == ErrorCode.coordinatorNotAvailable.rawValue)
+        #expect(response.errorCode == .coordinatorNotAvailable)
         #expect(bench.group("g") == before)
     }
 }

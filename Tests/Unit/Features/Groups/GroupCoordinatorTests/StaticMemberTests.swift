@@ -16,7 +16,7 @@ import Testing
         let other = ConsumerClient(bench, "other", instance: "i")
         try one.join(["t"])
         let refused = try other.join(["t"])
-        #expect(refused.errorCode == ErrorCode.unreleasedInstanceId.rawValue)
+        #expect(refused.errorCode == .unreleasedInstanceId)
         #expect(
             refused.errorMessage
                 == "Static member other with instance id i cannot join the group because the instance id is owned by one "
@@ -35,10 +35,10 @@ import Testing
         #expect(bench.group("g")?.epoch == epoch)
         #expect(bench.group("g")?.members.count == 1)
         let fenced = try one.send(one.request { $0.memberEpoch = 2 })
-        #expect(fenced.errorCode == ErrorCode.fencedInstanceId.rawValue)
+        #expect(fenced.errorCode == .fencedInstanceId)
         #expect(fenced.errorMessage == "Static member one with instance id i was fenced by member other.")
         try other.leave(epoch: -2)
-        #expect(try other.leave(epoch: -1).errorCode == 0)
+        #expect(try other.leave(epoch: -1).errorCode == .none)
         #expect(try bench.describe("g").groupState == "Empty")
     }
 
@@ -52,7 +52,7 @@ import Testing
                     $0.instanceId = "nobody"
                     $0.memberEpoch = epoch
                 })
-            #expect(response.errorCode == ErrorCode.unknownMemberId.rawValue)
+            #expect(response.errorCode == .unknownMemberId)
             #expect(response.errorMessage == "Instance id nobody is unknown.")
         }
         #expect(bench.group("g")?.members.count == 1)
@@ -91,8 +91,8 @@ import Testing
         let (composed, decomposed) = ("caf\u{e9}", "cafe\u{301}")
         let one = ConsumerClient(bench, composed, instance: composed)
         let two = ConsumerClient(bench, decomposed, instance: decomposed)
-        #expect(try one.join(["t"]).errorCode == 0)
-        #expect(try two.join(["t"]).errorCode == 0)
+        #expect(try one.join(["t"]).errorCode == .none)
+        #expect(try two.join(["t"]).errorCode == .none)
         try bench.settle([one, two])
         #expect(one.count == 1 && two.count == 1)
         let other = ConsumerClient(bench, "other", group: composed)
@@ -101,7 +101,7 @@ import Testing
         // Another spelling is another subscription: both are stored as they were written.
         let before = bench.group("g")?.epoch ?? 0
         for topic in [composed, decomposed] {
-            #expect(try one.send(one.request { $0.subscribedTopicNames = [topic] }).errorCode == 0)
+            #expect(try one.send(one.request { $0.subscribedTopicNames = [topic] }).errorCode == .none)
         }
         #expect(bench.group("g")?.epoch == before + 2)
         try one.leave()

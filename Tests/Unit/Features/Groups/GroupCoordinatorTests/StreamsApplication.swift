@@ -47,7 +47,7 @@ final class StreamsApplication {
     /// Sends enough heartbeats for a revocation, its confirmation and the new assignment.
     func settle() throws {
         for _ in 0..<4 {
-            for id in members.keys.sorted() { #expect(try heartbeat(id).response.errorCode == 0) }
+            for id in members.keys.sorted() { #expect(try heartbeat(id).response.errorCode == .none) }
         }
     }
 
@@ -64,7 +64,7 @@ final class StreamsApplication {
         guard case .streamsGroupHeartbeat(let reply)? = try bench.call(.streamsGroupHeartbeat(request, client)) else {
             throw BenchError.noResponse
         }
-        guard reply.response.errorCode == 0, !losingResponse else { return reply }
+        guard reply.response.errorCode == .none, !losingResponse else { return reply }
         member.epoch = reply.response.memberEpoch
         member.active = reply.response.activeTasks.map(tasks) ?? member.active
         member.standby = reply.response.standbyTasks.map(tasks) ?? member.standby

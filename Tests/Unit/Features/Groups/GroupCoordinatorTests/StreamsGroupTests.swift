@@ -68,7 +68,7 @@ struct StreamsGroupTests {
     ])
     func anInvalidTopologyMakesNoGroup(subtopology: StreamsTopology.Subtopology) throws {
         let application = try StreamsApplication([subtopology], topics: [:])
-        #expect(try application.join("a").response.errorCode == ErrorCode.streamsInvalidTopology.rawValue)
+        #expect(try application.join("a").response.errorCode == .streamsInvalidTopology)
         #expect(application.bench.group("g") == nil)
     }
 
@@ -113,7 +113,7 @@ struct StreamsGroupTests {
             case 3: try application.bench.failOver()
             case let choice:
                 if choice == 4 { try application.heartbeat(id, losingResponse: true) }
-                #expect(try application.heartbeat(id).response.errorCode == 0)
+                #expect(try application.heartbeat(id).response.errorCode == .none)
             }
         }
         try application.settle()

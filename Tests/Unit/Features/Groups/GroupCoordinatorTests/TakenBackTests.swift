@@ -41,7 +41,7 @@ import Testing
             Issue.record("a member that joined got no response")
             return
         }
-        #expect(response.errorCode == ErrorCode.coordinatorNotAvailable.rawValue)
+        #expect(response.errorCode == .coordinatorNotAvailable)
         #expect(bench.classicGroup("g")?.members.isEmpty == true)
     }
 
@@ -54,7 +54,7 @@ import Testing
         let client = ClassicClient(bench, ["t"])
         #expect(
             try client.joinResponse(to: client.sendJoin(client.joinRequest))?.errorCode
-                == ErrorCode.memberIdRequired.rawValue)
+                == ErrorCode.memberIdRequired)
         try bench.failOver()
         #expect(bench.machine.store.offsets["g", "t", 0]?.offset == 3)
         #expect(bench.classicGroup("g") != nil)

@@ -25,7 +25,7 @@ import Testing
         (request.topics[0].name, request.topics[0].partitions) = ("t", [.init()])
         (request.topics[0].partitions[0].timestamp, request.topics[0].partitions[0].currentLeaderEpoch) = (-1, epoch)
         let row = try #require(try client.call(broker, request, 5...5).topics.first?.partitions.first)
-        return (ErrorCode(rawValue: row.errorCode), row.offset)
+        return (row.errorCode, row.offset)
     }
 
     private func move(_ topic: String = "t", at broker: Int, to path: String) throws -> ErrorCode {
@@ -53,7 +53,7 @@ import Testing
         request.topics = [.init()]
         (request.topics[0].name, request.topics[0].partitionIndexes) = ("t", [0])
         let errors = try (1...3).map { try client.call($0, request, 0...0).topics[0].partitions[0].errorCode }
-        #expect(errors == [0, 0, ErrorCode.notLeaderOrFollower.rawValue])
+        #expect(errors == [0, 0, ErrorCode.notLeaderOrFollower])
     }
 
     @Test func onlyTheDebuggingReplicaGetsAFollowersOffsets() throws {
@@ -101,8 +101,8 @@ import Testing
         request.topics?[0].name = "t"
         let (old, new) = try (client.call(1, request, 0...0), client.call(1, request, 1...1))
         #expect(old.topics[0].partitions.map(\.replicaNodes) == [[1]])
-        #expect(old.topics[0].partitions[0].errorCode == ErrorCode.replicaNotAvailable.rawValue)
-        #expect(new.topics[0].partitions.map(\.replicaNodes) == [[1, 2]] && new.topics[0].partitions[0].errorCode == 0)
+        #expect(old.topics[0].partitions[0].errorCode == .replicaNotAvailable)
+        #expect(new.topics[0].partitions.map(\.replicaNodes) == [[1, 2]] && new.topics[0].partitions[0].errorCode == .none)
     }
 
     @Test func aProduceWithoutALeaderGetsNotLeader() throws {

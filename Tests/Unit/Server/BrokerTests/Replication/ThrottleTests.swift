@@ -35,7 +35,7 @@ import Testing
         (resource.resourceType, resource.resourceName, resource.configs) = (type, name, [config])
         var request = IncrementalAlterConfigsRequest()
         request.resources = [resource]
-        #expect(try client.call(1, request, 1...1).responses.map(\.errorCode) == [0])
+        #expect(try client.call(1, request, 1...1).responses.map(\.errorCode) == [.none])
         cluster.pass(.seconds(1))
     }
 

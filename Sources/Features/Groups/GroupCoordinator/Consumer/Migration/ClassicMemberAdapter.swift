@@ -151,12 +151,12 @@ struct ClassicMemberAdapter {
         var response = HeartbeatResponse()
         if let (member, classic) = group.classicMember(request.member, request.instance) {
             if request.generationId != member.current.epoch {
-                response.errorCode = ErrorCode.illegalGeneration.rawValue
+                response.errorCode = .illegalGeneration
             } else {
                 effects.schedule(
                     .consumerSession(request.group, member: member.id), after: Int64(classic.sessionTimeout))
                 if group.needsJoin(of: member) {
-                    response.errorCode = ErrorCode.rebalanceInProgress.rawValue
+                    response.errorCode = .rebalanceInProgress
                     awaitJoin(member, request.group, &effects)
                 }
             }

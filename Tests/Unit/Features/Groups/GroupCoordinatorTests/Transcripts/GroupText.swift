@@ -81,11 +81,11 @@ enum GroupText {
         }
     }
 
-    private static func described(_ error: Int16, _ response: Any) -> TranscriptReply {
+    private static func described(_ error: ErrorCode, _ response: Any) -> TranscriptReply {
         TranscriptReply(ErrorCode(rawValue: error), text.fields(of: response, except: ["errorCode"]))
     }
 
-    private static func described(_ error: Int16, _ rows: [ListGroupsResponse.ListedGroup]) -> TranscriptReply {
+    private static func described(_ error: ErrorCode, _ rows: [ListGroupsResponse.ListedGroup]) -> TranscriptReply {
         let lines = rows.sorted { $0.groupId < $1.groupId }.map { "(\(text.fields(of: $0)))" }
         return TranscriptReply(.none, lines.isEmpty ? "nothing" : lines.joined(separator: ", "))
     }

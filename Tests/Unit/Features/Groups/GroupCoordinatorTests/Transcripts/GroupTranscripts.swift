@@ -171,16 +171,16 @@ struct GroupTranscripts: TranscriptAdapter {
     }
 
     private mutating func remember(_ reply: GroupReply, _ asker: String) {
-        if case .consumerGroupHeartbeat(let response) = reply, response.errorCode == 0 {
+        if case .consumerGroupHeartbeat(let response) = reply, response.errorCode == .none {
             clients[asker]?.member = response.memberId ?? asker
             clients[asker]?.generation = response.memberEpoch
             if let assignment = response.assignment { clients[asker]?.owned = assignment.topicPartitions }
         }
         guard case .joinGroup(let response) = reply else { return }
-        if response.errorCode == 0 || response.errorCode == ErrorCode.memberIdRequired.rawValue {
+        if response.errorCode == .none || response.errorCode == .memberIdRequired {
             clients[asker]?.member = response.memberId
         }
-        guard response.errorCode == 0 else { return }
+        guard response.errorCode == .none else { return }
         clients[asker]?.generation = response.generationId
         clients[asker]?.protocolType = response.protocolType
         clients[asker]?.protocolName = response.protocolName
