@@ -3,7 +3,7 @@ import Testing
 /// What a reader may take for granted, because these tests do not let it into the code.
 struct BannedWordTests {
     @Test func coresDoNoIOAndHaveNoClockOrRandomness() {
-        for file in Repository.sources where ImportTable.current.cores.contains(file.module) {
+        for file in Repository.sources where ModuleGraph.cores.contains(file.module) {
             for use in file.uses(of: Exceptions.outsideWorld) {
                 Issue.record("\(file):\(use.line) a core may not use \(use.word)")
             }
@@ -44,7 +44,7 @@ struct BannedWordTests {
     }
 
     @Test func serverHasNoSwiftConcurrency() {
-        for file in Repository.sources where ImportTable.current.rows[file.module]?.kind != "product" {
+        for file in Repository.sources where !ModuleGraph.products.contains(file.module) {
             for use in file.uses(of: ["async", "await", "actor", "Task"]) {
                 Issue.record("\(file):\(use.line) \(use.word): work belongs to a shard")
             }
@@ -87,7 +87,7 @@ struct BannedWordTests {
     }
 
     @Test func outputGoesThroughTheLoggerOrTheCommandLine() {
-        for file in Repository.sources where file.module != "martlet" {
+        for file in Repository.sources where file.module != "MartletCommands" {
             for use in file.uses(of: ["print", "debugPrint", "dump", "fputs", "puts", "printf"]) {
                 Issue.record("\(file):\(use.line) \(use.word)")
             }

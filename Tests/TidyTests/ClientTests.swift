@@ -5,7 +5,7 @@ import Testing
 struct ClientTests {
     @Test func itImportsNothingOfTheServer() {
         let schemas: Set = ["AvroSchemas", "JSONSchemas", "RegistryProtocol", "SchemaCore"]
-        for module in ImportTable.current.allowedImports(of: "MartletClient").subtracting(schemas) {
+        for module in ModuleGraph.current.allDependencies(of: "MartletClient").subtracting(schemas) {
             guard let folder = Repository.modules[module] else { continue }
             #expect(
                 ["Client", "Wire", "Support", "System"].contains { folder.hasPrefix("Sources/\($0)/") }, "\(folder)")

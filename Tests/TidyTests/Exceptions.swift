@@ -58,6 +58,16 @@ enum Exceptions {
         ),
     ]
 
+    /// The modules that may import a library of the system. All others reach the system through these.
+    static let systemImports: [String: Set<String>] = [
+        "Glibc": [
+            "Bytes", "CommandSession", "Diagnostics", "Files", "MartletClient", "MartletCommands", "MartletLogging",
+            "MartletTesting", "OfflineTools", "PlainText", "RecordStreams", "Runtime", "ServerEnvironment", "TLS",
+            "TextFormats", "TopicRecords",
+        ],
+        "FoundationEssentials": ["MartletClient"],
+    ]
+
     static let unusedDeclarations: [Place] = [
         ("Sources/Wire/KafkaProtocol/ErrorCode.swift", "the complete list of Kafka's error codes")
     ]
@@ -70,7 +80,7 @@ enum Exceptions {
     static let calledByTheLanguage: Set = ["customMirror", "errorDescription", "projectedValue", "underestimatedCount"]
 
     /// What a core would have to name in order to read a clock, throw dice, touch a file or a socket, or end the process.
-    /// Glibc's short names (`read`, `open`) are out of reach without an import that the table does not allow, and are good
+    /// Glibc's short names (`read`, `open`) are out of reach without an import that `systemImports` does not allow, and are good
     /// names for methods.
     static let outsideWorld: Set<String> = [
         "ContinuousClock", "SuspendingClock", "Date", "SystemRandomNumberGenerator",

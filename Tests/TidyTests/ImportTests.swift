@@ -1,40 +1,45 @@
 import Testing
 
-/// Which module may know which: docs/ARCHITECTURE.md says so, these tests hold the code to it.
+/// Package.swift says which module may know which. SwiftPM does not enforce that: it finds any module that happens to
+/// be built already.
 struct ImportTests {
-    static let free: Set = ["Swift", "Synchronization"]
-
-    @Test func everyTargetHasARow() {
+    @Test func everyModuleIsDeclared() {
         #expect(!Repository.modules.isEmpty)
-        #expect(Set(ImportTable.current.rows.keys) == Set(Repository.modules.keys))
+        #expect(Set(ModuleGraph.current.dependencies.keys) == Set(Repository.modules.keys))
+        #expect(ModuleGraph.cores.isSubset(of: Repository.modules.keys))
     }
 
     @Test func everyImportIsAllowed() {
-        for file in Repository.sources {
-            let allowed = ImportTable.current.allowedImports(of: file.module).union(Self.free)
-            for named in file.imports where !allowed.contains(named.module) {
-                Issue.record("\(file):\(named.line) \(file.module) may not import \(named.module)")
+        for (module, files) in Dictionary(grouping: Repository.sources, by: \.module) {
+            var allowed = ModuleGraph.current.allDependencies(of: module).union(["Swift", "Synchronization"])
+            for (library, importers) in Exceptions.systemImports where importers.contains(module) {
+                allowed.insert(library)
+            }
+            for file in files {
+                for named in file.imports where !allowed.contains(named.module) {
+                    Issue.record("\(file):\(named.line) \(module) may not import \(named.module)")
+                }
             }
         }
     }
 
-    @Test func noTargetReachesItself() {
-        for target in ImportTable.current.rows.keys.sorted() {
-            #expect(!ImportTable.current.allowedImports(of: target).contains(target), "\(target) closes a circle")
+    @Test func noCoreKnowsTheEventLoop() {
+        for core in ModuleGraph.cores {
+            #expect(!ModuleGraph.current.allDependencies(of: core).contains("Runtime"), "\(core)")
         }
     }
 
-    @Test func tableIsReadWithItsClosure() {
-        let table = ImportTable(
-            markdown: """
-                | Target | Kind | Responsibility | May import |
-                |---|---|---|---|
-                | `A` | leaf | words | `Glibc` |
-                | `B` | core | words | `A` |
-                | `C` | shell | words | `B`, `D` |
+    @Test func theManifestIsReadWithIndirectDependencies() {
+        let graph = ModuleGraph(
+            manifest: """
+                cLibrary("System/A", links: ["z"]),
+                library("Support/B", ["A"]),
+                tests("Support/B", ["T"]),
+                executable(
+                    "Sources/CLI/C",
+                    ["B", "D"]),
                 """)
-        #expect(table.allowedImports(of: "C") == ["A", "B", "D"])
-        #expect(table.allowedImports(of: "A") == ["Glibc"])
-        #expect(table.cores == ["B"])
+        #expect(graph.allDependencies(of: "C") == ["A", "B", "D"])
+        #expect(graph.allDependencies(of: "A").isEmpty)
     }
 }

@@ -6,7 +6,6 @@ struct SwiftFile: CustomStringConvertible {
     let path: String
     /// The target of a file in `Sources`; empty for other files.
     let module: String
-    let lines: Int
     let tokens: [Token]
     let comments: String
 
@@ -18,16 +17,9 @@ struct SwiftFile: CustomStringConvertible {
         let isAttached: Bool
     }
 
-    struct Function {
-        let name: String
-        let line: Int
-        let lines: Int
-    }
-
     init(path: String, text: String) {
         self.path = path
         module = Repository.modules.first { path.hasPrefix("\($0.value)/") }?.key ?? ""
-        lines = text.utf8.count { $0 == .newline }
         let source = SourceText(text)
         tokens = SwiftFile.tokens(in: source.code)
         comments = String(decoding: source.comments, as: UTF8.self)
@@ -44,15 +36,6 @@ struct SwiftFile: CustomStringConvertible {
             let kinds: Set = ["struct", "class", "enum", "protocol", "func", "let", "var", "typealias"]
             let named = kinds.contains(tokens[index + 1].text) ? index + 2 : index + 1
             return named < tokens.count ? (tokens[named].text, tokens[index].line) : nil
-        }
-    }
-
-    /// Functions, initializers, subscripts and computed properties with their length from the first word to the last brace.
-    var functions: [Function] {
-        tokens.indices.compactMap { index in
-            guard let body = bodyOfDeclaration(at: index), let end = closingBrace(ofBraceAt: body) else { return nil }
-            let name = ["func", "var"].contains(tokens[index].text) ? tokens[index + 1].text : tokens[index].text
-            return Function(name: name, line: tokens[index].line, lines: tokens[end].line - tokens[index].line + 1)
         }
     }
 
@@ -145,12 +128,10 @@ extension SwiftFile {
         let previous = index > 0 ? tokens[index - 1].text : ""
         guard previous != ".", index + 1 < tokens.count else { return nil }
         switch tokens[index].text {
-        case "func", "subscript", "deinit":
+        case "func":
             return bodyOfFunction(after: index + 1)
         case "init" where ["(", "?", "!", "<"].contains(tokens[index + 1].text):
             return bodyOfFunction(after: index + 1)
-        case "var":
-            return bodyOfProperty(after: index + 1)
         default:
             return nil
         }
@@ -174,32 +155,6 @@ extension SwiftFile {
                 return nil
             default: break
             }
-        }
-        return nil
-    }
-
-    /// A stored property has a value or ends with its line; only one with accessors has a brace before that.
-    private func bodyOfProperty(after start: Int) -> Int? {
-        var depth = 0
-        for index in start..<tokens.count {
-            switch tokens[index].text {
-            case "(", "[": depth += 1
-            case ")", "]": depth -= 1
-            case "{" where depth == 0: return index
-            case "=" where depth == 0: return nil
-            default: break
-            }
-            if depth < 0 || depth == 0 && index > start && tokens[index].startsLine { return nil }
-        }
-        return nil
-    }
-
-    private func closingBrace(ofBraceAt start: Int) -> Int? {
-        var depth = 0
-        for index in start..<tokens.count {
-            if tokens[index].text == "{" { depth += 1 }
-            if tokens[index].text == "}" { depth -= 1 }
-            if depth == 0 { return index }
         }
         return nil
     }

@@ -28,36 +28,6 @@ struct SwiftFileTests {
         #expect(file.imports.map(\.line) == [1, 2, 3])
     }
 
-    @Test func functionsAreMeasuredFromNameToLastBrace() {
-        let file = SwiftFile(
-            path: "Sources/A/B.swift",
-            text: """
-                protocol P {
-                    func requirement(a: Int) -> Int
-                    var value: Int { get }
-                    init(x: Int)
-                }
-                struct S {
-                    var stored = [1, 2].map { $0 }
-                    var plain: Int
-                    var computed: Int {
-                        plain
-                    }
-                    init(f: () -> Void = {}) {
-                        self.init()
-                    }
-                    func long(
-                        a: [Int] = []
-                    ) where Int: Sendable {
-                        if a.isEmpty {
-                        }
-                    }
-                }
-                """)
-        let measured = file.functions.map { "\($0.name) \($0.line) \($0.lines)" }
-        #expect(measured == ["value 3 1", "computed 9 3", "init 12 3", "long 15 6"])
-    }
-
     @Test func membersAndDeclarationsAreNotUses() {
         let file = SwiftFile(
             path: "Sources/A/B.swift",

@@ -1,0 +1,40 @@
+/// The targets in `Sources` and their dependencies, as Package.swift declares them.
+struct ModuleGraph {
+    /// The direct dependencies, by the name of the target.
+    let dependencies: [String: Set<String>]
+
+    static let current = ModuleGraph(manifest: Repository.text(of: "Package.swift"))
+
+    /// The modules that decide. They do no I/O, and are given the time and randomness.
+    static let cores: Set = [
+        "Authorization", "AvroSchemas", "Controller", "Coordination", "EtcdStore", "GroupCoordinator", "JSONSchemas",
+        "LogStorage", "MartletConfiguration", "Metadata", "Mirroring", "Quotas", "Records", "Replication", "SASL",
+        "SchemaCore", "SchemaRegistry", "ShareDelivery", "TransactionCoordinator", "WriteAheadLog",
+    ]
+
+    /// The libraries that other packages use.
+    static let products: Set = ["MartletClient", "MartletTesting"]
+
+    init(manifest: String) {
+        let declaration =
+            /(?:[lL]ibrary\(\s*"|executable\(\s*"Sources)[\w\/]*\/(?<name>\w+)"(?:,\s*\[(?<list>[^\]]*)\])?/
+        var dependencies: [String: Set<String>] = [:]
+        for target in manifest.matches(of: declaration) {
+            let names = (target.list ?? "").matches(of: /\w+/).map { String($0.output) }
+            dependencies[String(target.name)] = Set(names)
+        }
+        self.dependencies = dependencies
+    }
+
+    /// The direct and indirect dependencies of a target.
+    func allDependencies(of target: String) -> Set<String> {
+        var found: Set<String> = []
+        var unvisited = [target]
+        while let next = unvisited.popLast() {
+            let new = dependencies[next, default: []].subtracting(found)
+            found.formUnion(new)
+            unvisited += new
+        }
+        return found
+    }
+}
