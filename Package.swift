@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// docs/ARCHITECTURE.md has a diagram of these layers, and says which modules each target may import.
+// docs/ARCHITECTURE.md has a diagram of these layers. A target imports only what it depends on here.
 
 let strict: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
@@ -12,20 +12,30 @@ let strict: [SwiftSetting] = [
 let product: [SwiftSetting] = [
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"), .enableUpcomingFeature("InternalImportsByDefault"),
 ]
-/// Set for the builds that choose their own optimization: `simulators`, `fuzz`, `address` and `thread`.
+/// The Makefile sets this for the builds that have tests: `development`, `simulators`, `fuzz`, `address` and `thread`.
+/// It is nil for a release, for a plain `swift build`, and in a package that depends on this one.
 let variant = Context.environment["MARTLET_BUILD"]
-/// Targets that do nothing for each record or request. A release compiles them without optimization, in a quarter of the time.
+/// The targets that the build of `make run` and `make test` optimizes, because they run for each record or request.
+/// The others compile in a quarter of the time without optimization.
+let optimizedInDevelopment: Set = [
+    "Authorization", "AvroSchemas", "Benchmarking", "BrokerCore", "BugInjection", "Bytes", "ConsoleService",
+    "Coordination", "DiskScheduler", "Files", "GroupCoordinator", "GroupService", "JSONSchemas", "KafkaClientCore",
+    "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections", "MartletMetrics",
+    "Metadata", "Partitions", "Quotas", "RecordStreams", "Records", "RegistryProtocol", "Replication", "Runtime",
+    "SchemaCore", "ShareDelivery", "ShareService", "SimulatedDisk", "TLS", "TextFormats", "TopicRecords",
+    "WriteAheadLog",
+]
+/// Targets that do nothing for each record or request. Even a release compiles them without optimization.
 let unoptimized: Set = [
     "ArgumentParsing", "Broker", "CommandSession", "ControlPlane", "Controller", "Diagnostics", "EtcdGateway",
-    "EtcdStore", "HTTPClient", "MartletConfiguration", "MirrorService", "OfflineTools", "SASL", "SchemaClient",
-    "ServerEnvironment", "martlet",
+    "EtcdStore", "HTTPClient", "MartletCommands", "MartletConfiguration", "MirrorService", "OfflineTools", "SASL",
+    "SchemaClient", "ServerEnvironment",
 ]
-/// Targets that are not on the path of a plain produce or fetch. Optimizing them for size takes less time, and less memory when they run.
+/// Targets that are not on the path of a plain produce or fetch. A release optimizes them for size, which saves memory.
 let optimizedForSize: Set = [
     "Admin", "AvroSchemas", "ConsoleService", "EmbeddedStore", "GroupCoordinator", "HTTPServer", "JSONSchemas",
-    "KafkaMessages", "Metadata",
-    "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryProtocol", "RegistryService", "SchemaRegistry",
-    "ServerAdmin",
+    "KafkaMessages", "Metadata", "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryProtocol", "RegistryService",
+    "SchemaRegistry", "ServerAdmin",
 ]
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
 let openSSL = [":libssl.a", ":libcrypto.a"]
@@ -33,14 +43,33 @@ let openSSL = [":libssl.a", ":libcrypto.a"]
 /// A target has the name of its folder.
 func name(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
 
+/// The compiler's options for a target in the configuration `release`, where SwiftPM's default is `-O`.
+func optimization(of target: String) -> [String] {
+    let uncheckedExclusivity = "-enforce-exclusivity=unchecked"
+    switch variant {
+    case "development":
+        return optimizedInDevelopment.contains(target) ? [uncheckedExclusivity] : ["-Onone"]
+    case nil where unoptimized.contains(target):
+        return ["-Onone"]
+    case nil where optimizedForSize.contains(target):
+        return ["-Osize"]
+    case nil where ["KafkaClientCore", "MartletClient", "MartletTesting"].contains(target):
+        // `make build` sets this for all modules, but another package does not. Its client would then make dozens of
+        // these checks for each record.
+        return [uncheckedExclusivity]
+    default:
+        return []
+    }
+}
+
 func swiftSettings(_ path: String) -> [SwiftSetting] {
-    // As `make build` has it for all modules. A client would make dozens of these checks for each record.
-    let unchecked = [SwiftSetting.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))]
-    if ["MartletClient", "MartletTesting"].contains(name(path)) { return strict + product + unchecked }
-    if name(path) == "KafkaClientCore", variant == nil { return strict + unchecked }
-    let flag = unoptimized.contains(name(path)) ? "-Onone" : optimizedForSize.contains(name(path)) ? "-Osize" : nil
-    guard let flag, variant == nil else { return strict }
-    return strict + [.unsafeFlags([flag], .when(configuration: .release))]
+    let target = name(path)
+    var settings = strict
+    if ["MartletClient", "MartletTesting"].contains(target) { settings += product }
+    if target == "BugInjection", variant != nil { settings.append(.define("SMALL_THRESHOLDS")) }
+    let flags = optimization(of: target)
+    if !flags.isEmpty { settings.append(.unsafeFlags(flags, .when(configuration: .release))) }
+    return settings
 }
 
 func library(_ path: String, _ dependencies: [Target.Dependency] = [], links: [String] = []) -> Target {
@@ -61,8 +90,11 @@ func cLibrary(_ path: String, _ dependencies: [Target.Dependency] = [], links: [
 func systemLibrary(_ path: String) -> Target { .systemLibrary(name: name(path), path: "Sources/\(path)") }
 
 func executable(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
-    .executableTarget(
-        name: name(path), dependencies: dependencies, path: path, exclude: exclude, swiftSettings: swiftSettings(path))
+    // The program contains the Swift runtime, as a release does. SwiftPM's option for that would apply to the tests too.
+    let containsRuntime = name(path) == "martlet" && variant == "development"
+    return .executableTarget(
+        name: name(path), dependencies: dependencies, path: path, exclude: exclude, swiftSettings: swiftSettings(path),
+        linkerSettings: containsRuntime ? [.unsafeFlags(["-static-stdlib"])] : [])
 }
 
 /// The tests of a target, at the same path below `Tests/Unit`.
@@ -71,12 +103,14 @@ func tests(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [S
 {
     .testTarget(
         name: "\(name(path))Tests", dependencies: [.byName(name: name(path)), "TestSupport"] + dependencies,
-        path: "Tests/Unit/\(path)Tests", exclude: exclude, resources: resources, swiftSettings: strict)
+        path: "Tests/Unit/\(path)Tests", exclude: exclude, resources: resources,
+        swiftSettings: swiftSettings("\(path)Tests"))
 }
 
 func testSupport(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
     .target(
-        name: name(path), dependencies: dependencies, path: "Tests/\(path)", exclude: exclude, swiftSettings: strict)
+        name: name(path), dependencies: dependencies, path: "Tests/\(path)", exclude: exclude,
+        swiftSettings: swiftSettings(path))
 }
 
 /// C code and C libraries.
@@ -438,8 +472,8 @@ let cliTargets: [Target] = [
             "MartletConfiguration", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "Records",
             "Runtime", "SASL", "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats",
         ]),
-    executable(
-        "Sources/CLI/martlet",
+    library(
+        "CLI/MartletCommands",
         [
             "Admin", "ArgumentParsing", "Authorization", "Benchmarking", "Broker", "BrokerCore", "Bytes", "CProgram",
             "CommandSession", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections",
@@ -447,9 +481,12 @@ let cliTargets: [Target] = [
             "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "ProtobufSchemas", "RecordStreams", "Records",
             "RegistryProtocol", "RegularExpressions", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry",
             "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats", "TopicRecords",
-        ] + (variant == "thread" ? ["CThreadSanitizer"] : []), exclude: ["README.md"]),
+        ]),
+    executable(
+        "Sources/CLI/martlet", ["MartletCommands"] + (variant == "thread" ? ["CThreadSanitizer"] : []),
+        exclude: ["README.md"]),
     tests(
-        "CLI/martlet",
+        "CLI/MartletCommands",
         [
             "Admin", "ArgumentParsing", "Benchmarking", "Bytes", "CommandSession", "Diagnostics", "KafkaClientCore",
             "KafkaConnections", "KafkaProtocol", "MartletConfiguration", "MartletTesting", "PlainText", "RecordStreams",
@@ -490,7 +527,7 @@ let testTargets: [Target] = [
             "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "Records", "Replication", "Runtime",
             "SchemaRegistry", "ServerAdmin", "SimulatedDisk", "TopicRecords", "TransactionCoordinator", "WriteAheadLog",
         ], exclude: ["README.md"]),
-    .testTarget(name: "TidyTests", swiftSettings: strict),
+    .testTarget(name: "TidyTests", swiftSettings: swiftSettings("TidyTests")),
 ]
 
 let package = Package(
@@ -523,5 +560,5 @@ if variant == "fuzz" {
         .testTarget(
             name: "FuzzTests", dependencies: fuzzed + ["TestSupport"], path: "Fuzz",
             exclude: ["README.md", "Sources/Entry.swift", "corpus", "found", "run", "seed.py"],
-            sources: ["Sources", "Tests"], swiftSettings: strict))
+            sources: ["Sources", "Tests"], swiftSettings: swiftSettings("FuzzTests")))
 }

@@ -40,7 +40,7 @@ public enum Threshold: CaseIterable, Sendable {
     case shareStateWrites
 }
 
-#if DEBUG || PLANTED_BUGS
+#if DEBUG || SMALL_THRESHOLDS
 extension Threshold {
     /// A simulation runs on one thread, and other tests run beside it in the same process.
     private static let small = TaskLocal<Set<Threshold>>(wrappedValue: [])

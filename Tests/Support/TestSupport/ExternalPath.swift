@@ -30,7 +30,7 @@ extension Trait where Self == ConditionTrait {
         .enabled(if: external.isSet, "\(external.rawValue) is not set")
     }
 
-    /// Leaves the test out of `make test`. `make nightly` and a plain `swift test` run it.
+    /// Leaves the test out of the quick tier. `make nightly` and `TEST_TIER=nightly swift test` run it.
     package static var nightly: Self { .disabled(if: TestSettings.isQuickTier, "nightly tier") }
 
     /// For a benchmark, which runs only with `MARTLET_BENCH=1`.

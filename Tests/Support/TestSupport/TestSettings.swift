@@ -3,9 +3,9 @@ import Glibc
 
 /// What environment variables say about seeds and about the tier that runs.
 package enum TestSettings {
-    /// The seed of the first run: `MARTLET_SEED`, or a new one in each process, which is printed.
+    /// The seed of the first run, which is printed. Without `MARTLET_SEED` it is 1 in the quick tier, and else random.
     package static let seed: UInt64 = {
-        let seed = number("MARTLET_SEED") ?? UInt64.random(in: 0..<1_000_000)
+        let seed = number("MARTLET_SEED") ?? (isQuickTier ? 1 : UInt64.random(in: 0..<1_000_000))
         print("MARTLET_SEED=\(seed)")
         return seed
     }()
@@ -13,8 +13,12 @@ package enum TestSettings {
     /// A generator whose numbers depend only on `seed`.
     package static func generator() -> SeededGenerator { SeededGenerator(seed: seed) }
 
-    /// Whether this is `make test`, which sets `TEST_TIER=quick`. `make nightly` and a plain `swift test` run everything.
-    package static let isQuickTier = text("TEST_TIER") == "quick"
+    /// Whether only the quick tests run, as in `make test` and a plain `swift test`. `TEST_TIER=nightly` runs them all.
+    package static let isQuickTier: Bool = {
+        let tier = text("TEST_TIER") ?? "quick"
+        precondition(["quick", "nightly"].contains(tier), "TEST_TIER is \(tier); it has to be quick or nightly")
+        return tier == "quick"
+    }()
 
     /// The cases of a long test: the first `quick` of them in `make test`, else all.
     package static func cases<All: Collection>(_ all: All, quick: Int) -> [All.Element] {

@@ -14,7 +14,8 @@ import Testing
             do {
                 for _ in 0..<ClusterModelRun.lives { try run.live() }
             } catch let failure as ModelFailure {
-                let alone = "SWIFT_DETERMINISTIC_HASHING=1 MARTLET_SEED=\(seed) swift test --filter ClusterModelTests"
+                let alone =
+                    "TEST_TIER=nightly SWIFT_DETERMINISTIC_HASHING=1 MARTLET_SEED=\(seed) swift test --filter ClusterModelTests"
                 let trace = run.trace.suffix(60).joined(separator: "\n")
                 Issue.record("seed \(seed): \(failure)\nalone: \(alone)\n\(trace)")
                 return

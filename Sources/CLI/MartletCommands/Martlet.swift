@@ -3,7 +3,18 @@ import CommandSession
 import Glibc
 import ProtobufSchemas
 
-@main
+/// Runs the command that the arguments of this process name, and exits with its status.
+package func runMartlet() -> Never {
+    ProtobufIsolation.serveIfChild()
+    let terminal = Terminal.current()
+    var arguments = CommandLine.arguments.dropFirst()[...]
+    if arguments.first == "version" { arguments = ["--version"] }
+    if arguments.first == Completion.request {
+        arguments = NameCompletion.arguments(for: arguments.dropFirst())[...]
+    }
+    exit(Martlet.run(Array(arguments), terminal).rawValue)
+}
+
 struct Martlet: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
@@ -29,17 +40,6 @@ struct Martlet: ParsableCommand {
                 ManualCommand.self,
             ],
             version: Version.text)
-    }
-
-    static func main() {
-        ProtobufIsolation.serveIfChild()
-        let terminal = Terminal.current()
-        var arguments = CommandLine.arguments.dropFirst()[...]
-        if arguments.first == "version" { arguments = ["--version"] }
-        if arguments.first == Completion.request {
-            arguments = NameCompletion.arguments(for: arguments.dropFirst())[...]
-        }
-        exit(run(Array(arguments), terminal).rawValue)
     }
 
     /// Runs the command line and returns the exit status.

@@ -5,8 +5,8 @@ import Testing
 
 @testable import Admin
 @testable import KafkaClientCore
+@testable import MartletCommands
 @testable import PlainText
-@testable import martlet
 
 struct GroupReportTests {
     private func partition(_ number: Int32) -> TopicPartition { TopicPartition(topic: "orders", partition: number) }

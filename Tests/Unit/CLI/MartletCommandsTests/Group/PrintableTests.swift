@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MartletCommands
 @testable import PlainText
-@testable import martlet
 
 struct PrintableTests {
     @Test(arguments: [

@@ -3,8 +3,8 @@ import Runtime
 import Testing
 
 @testable import Diagnostics
+@testable import MartletCommands
 @testable import ServerAdmin
-@testable import martlet
 
 /// The findings of `martlet doctor` about listeners.
 struct ListenerDiagnosisTests {

@@ -2,7 +2,7 @@ import Foundation
 import MartletTesting
 import Testing
 
-@testable import martlet
+@testable import MartletCommands
 
 /// Small benchmarks against a real broker.
 struct BenchCommandTests {

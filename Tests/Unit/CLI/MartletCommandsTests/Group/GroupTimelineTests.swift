@@ -6,7 +6,7 @@ import Testing
 @testable import Admin
 @testable import CommandSession
 @testable import KafkaClientCore
-@testable import martlet
+@testable import MartletCommands
 
 struct GroupStoryTests {
     private let app = GroupHistory.Member(id: "m1", instanceId: nil, clientId: "app", host: "10.0.0.7")

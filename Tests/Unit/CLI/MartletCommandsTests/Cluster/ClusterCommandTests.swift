@@ -2,8 +2,8 @@ import Foundation
 import MartletTesting
 import Testing
 
+@testable import MartletCommands
 @testable import PlainText
-@testable import martlet
 
 /// Tests of `martlet cluster` with a broker.
 struct ClusterCommandTests {

@@ -3,8 +3,8 @@ import MartletTesting
 import Testing
 
 @testable import Diagnostics
+@testable import MartletCommands
 @testable import ServerAdmin
-@testable import martlet
 
 /// Tests of `martlet doctor` as a whole command.
 struct DoctorCommandTests {

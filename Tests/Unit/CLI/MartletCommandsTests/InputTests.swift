@@ -2,10 +2,10 @@ import ArgumentParsing
 import KafkaClientCore
 import Testing
 
+@testable import MartletCommands
 @testable import PlainText
 @testable import RecordStreams
 @testable import TopicRecords
-@testable import martlet
 
 private func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
 

@@ -2,7 +2,7 @@ import Foundation
 import Glibc
 import Testing
 
-@testable import martlet
+@testable import MartletCommands
 
 /// How `martlet server` reports to the programs that start it.
 struct ServerCommandTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MartletCommands
 @testable import RecordStreams
-@testable import martlet
 
 struct LineOutcomesTests {
     private func outcomes(written: [Int], lost: [(line: Int, isInDoubt: Bool)]) -> LineOutcomes {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import martlet
+@testable import MartletCommands
 
 /// Tests of commands that need no broker.
 struct CommandLineTests {

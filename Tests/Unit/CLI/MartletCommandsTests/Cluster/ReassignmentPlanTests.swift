@@ -4,7 +4,7 @@ import KafkaConnections
 import Testing
 
 @testable import Admin
-@testable import martlet
+@testable import MartletCommands
 
 /// Plans of `martlet cluster move`, `drain` and `balance`.
 struct ReassignmentPlanTests {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Admin
 @testable import KafkaClientCore
-@testable import martlet
+@testable import MartletCommands
 
 struct TransactionSurveyTests {
     private let partition = TopicPartition(topic: "t", partition: 0)

@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 
 @testable import Benchmarking
-@testable import martlet
+@testable import MartletCommands
 
 /// Compares the histogram with the exact durations.
 struct LatencyDistributionTests {

@@ -6,8 +6,8 @@ import Testing
 @testable import Admin
 @testable import Diagnostics
 @testable import KafkaClientCore
+@testable import MartletCommands
 @testable import ServerAdmin
-@testable import martlet
 
 /// The findings of `martlet doctor` about a cluster.
 struct ClusterDiagnosisTests {

@@ -4,7 +4,7 @@ import MartletTesting
 import Testing
 
 @testable import Admin
-@testable import martlet
+@testable import MartletCommands
 
 /// `martlet cluster move --throttle`.
 struct CopyLimitTests {

@@ -2,10 +2,10 @@ import MartletConfiguration
 import Testing
 
 @testable import Diagnostics
+@testable import MartletCommands
 @testable import PlainText
 @testable import ServerAdmin
 @testable import ServerEnvironment
-@testable import martlet
 
 /// The findings of `martlet doctor` about log directories.
 struct DirectoryDiagnosisTests {

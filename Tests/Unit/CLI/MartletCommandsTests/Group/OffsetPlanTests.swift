@@ -3,7 +3,7 @@ import Bytes
 import Testing
 
 @testable import Admin
-@testable import martlet
+@testable import MartletCommands
 
 struct OffsetPlanTests {
     private let orders = TopicPartition(topic: "orders", partition: 0)

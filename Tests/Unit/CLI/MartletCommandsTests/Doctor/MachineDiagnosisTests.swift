@@ -2,9 +2,9 @@ import MartletConfiguration
 import Testing
 
 @testable import Diagnostics
+@testable import MartletCommands
 @testable import ServerAdmin
 @testable import ServerEnvironment
-@testable import martlet
 
 /// The findings of `martlet doctor` about a machine.
 struct MachineDiagnosisTests {
