@@ -40,7 +40,7 @@ package final class BenchTopic {
             case .failure(let error): self.end(.failure) { self.session.report(.failed(error)) }
             case .success(let cluster):
                 guard let topic = cluster.topics[self.name], !topic.partitions.isEmpty else {
-                    let code = cluster.topicErrors[self.name]?.rawValue ?? -1
+                    let code = cluster.topicErrors[self.name] ?? .unknownServerError
                     return self.end(.failure) {
                         self.session.report(.failed(ClientError(code, doing: "finding topic \(self.name)")))
                     }

@@ -171,7 +171,7 @@ extension RequestChannel {
         guard header.correlationId == nextCorrelationId &- 1 else { return .violation("a response out of turn") }
         // A broker that does not know the version says so in the format of version 0.
         var peek = cursor
-        let isRefused = try peek.int16() == ErrorCode.unsupportedVersion
+        let isRefused = try peek.int16() == ErrorCode.unsupportedVersion.rawValue
         let response = try ApiVersionsResponse(from: &cursor, version: isRefused ? 0 : version)
         if isRefused {
             let theirs = response.apiKeys.first { $0.apiKey == ApiKey.apiVersions.rawValue }?.maxVersion ?? 0

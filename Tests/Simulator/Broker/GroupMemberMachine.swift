@@ -148,7 +148,7 @@ struct GroupMemberMachine: ClientMachine {
 
     /// Whether a request had no error. After one, the member joins again.
     private mutating func isTaken(_ code: ErrorCode) -> Bool {
-        switch ErrorCode(rawValue: code) {
+        switch code {
         case .none: return true
         case .unknownMemberId:
             memberID = ""

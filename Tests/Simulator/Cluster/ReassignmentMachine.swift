@@ -35,6 +35,6 @@ struct ReassignmentMachine: ClientMachine {
         var cursor = ByteCursor(body)
         let response = try AlterPartitionReassignmentsResponse(from: &cursor, version: request.version)
         let code = response.responses.first?.partitions.first?.errorCode ?? response.errorCode
-        model.note("\(request.purpose) moves: \(ErrorCode(rawValue: code))")
+        model.note("\(request.purpose) moves: \(code)")
     }
 }

@@ -124,9 +124,9 @@ struct JobClient {
     }
 
     private func check(_ errorCodes: [ErrorCode]) throws {
-        guard let code = errorCodes.first(where: { $0 != 0 }) else { return }
+        guard let code = errorCodes.first(where: { $0 != .none }) else { return }
         client.post { $0.client.refreshMetadata() }
-        throw NotYet("\(ErrorCode(rawValue: code))")
+        throw NotYet("\(code)")
     }
 
     private func acquiredJobs(in row: ShareFetchResponse.PartitionData) throws -> [CommittedRead.Row] {

@@ -144,7 +144,7 @@ final class SiteClient {
             links.client.send(request, to: .leader(partition), completion: done)
         }
         let codes = response.topics.flatMap(\.partitions).map(\.errorCode)
-        guard codes == [0] else { throw NotYet("\(codes.map(ErrorCode.init))") }
+        guard codes == [.none] else { throw NotYet("\(codes)") }
     }
 
     @discardableResult

@@ -103,7 +103,8 @@ public struct ClusterAdmin {
             result in
             completion(
                 result.flatMap { response -> Result<Int64, ClientError> in
-                    guard let row = response.topics.first?.partitions.first, row.errorCode == .none, row.highWatermark > 0
+                    guard let row = response.topics.first?.partitions.first, row.errorCode == .none,
+                        row.highWatermark > 0
                     else { return .failure(.leftOut("the metadata log")) }
                     return .success(row.highWatermark - 1)
                 })

@@ -116,7 +116,7 @@ extension GroupAdmin {
             completion(
                 .success(
                     Dictionary(codes) { $1 }.mapValues {
-                        $0 == 0 ? .success(()) : .failure(ClientError($0, doing: what))
+                        $0 == .none ? .success(()) : .failure(ClientError($0, doing: what))
                     }))
         }
         client.sendToCoordinator(

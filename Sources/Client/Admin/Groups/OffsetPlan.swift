@@ -173,7 +173,7 @@ extension GroupAdmin {
             guard !names.isEmpty else { return completion(.success(.failure(.noOffsets(group: group)))) }
             let found = orFail(completion) { [given] (cluster: ClusterMetadata) in
                 for name in names where cluster.topics[name] == nil {
-                    let code = cluster.topicErrors[name]?.rawValue ?? -1
+                    let code = cluster.topicErrors[name] ?? .unknownServerError
                     return completion(.failure(ClientError(code, doing: "finding topic \(name)")))
                 }
                 let existing = cluster.allPartitions

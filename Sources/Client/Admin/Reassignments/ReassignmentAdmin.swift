@@ -122,7 +122,7 @@ public struct ReassignmentAdmin {
                     let rows = response.replicaElectionResults.flatMap { topic in
                         topic.partitionResult.map { row in
                             let isLeader = row.errorCode == .electionNotNeeded
-                            return (topic.topic, row.partitionId, isLeader ? 0 : row.errorCode, row.errorMessage)
+                            return (topic.topic, row.partitionId, isLeader ? .none : row.errorCode, row.errorMessage)
                         }
                     }
                     return .success(outcomes(of: partitions, rows, doing: what))
@@ -133,13 +133,14 @@ public struct ReassignmentAdmin {
 
 /// What a response says of each partition.
 private func outcomes(
-    of partitions: some Sequence<TopicPartition>, _ rows: [(String, Int32, Int16, String?)], doing what: String
+    of partitions: some Sequence<TopicPartition>, _ rows: [(String, Int32, ErrorCode, String?)], doing what: String
 ) -> [TopicPartition: Result<Void, ClientError>] {
     var found: [TopicPartition: Result<Void, ClientError>] = [:]
     for (topic, index, code, message) in rows {
         let partition = TopicPartition(topic: topic, partition: index)
         let text = message.flatMap { $0.isEmpty ? nil : $0 }
-        found[partition] = code == 0 ? .success(()) : .failure(ClientError(code, text, doing: "\(what): \(partition)"))
+        found[partition] =
+            code == .none ? .success(()) : .failure(ClientError(code, text, doing: "\(what): \(partition)"))
     }
     for partition in partitions where found[partition] == nil {
         found[partition] = .failure(.leftOut(partition.description))

@@ -1,5 +1,6 @@
 import KafkaClientCore
 import KafkaMessages
+import KafkaProtocol
 import TextFormats
 
 /// What has settings of its own.

@@ -49,7 +49,7 @@ extension TopicAdmin {
                 return completion(.failure(ClientError(code, doing: "finding topic \(selection.topic)")))
             }
             if let missing = selection.namedPartitions?.first(where: { cluster.partition($0) == nil }) {
-                return completion(.failure(ClientError(unknown.rawValue, doing: "finding partition \(missing)")))
+                return completion(.failure(ClientError(unknown, doing: "finding partition \(missing)")))
             }
             completion(.success(Set(selection.namedPartitions ?? cluster.allPartitions).sorted()))
         }

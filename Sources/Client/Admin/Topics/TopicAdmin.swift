@@ -114,7 +114,7 @@ public struct TopicAdmin {
 
 /// The first error that is worth another attempt of the whole request, when nothing in it succeeded.
 private func retriableError(_ codes: [ErrorCode]) -> ErrorCode {
-    let errors = codes.map { ErrorCode(rawValue: $0).retriedByAdministration }
+    let errors = codes.map { $0.retriedByAdministration }
     return errors.contains(.none) ? .none : errors.first ?? .none
 }
 

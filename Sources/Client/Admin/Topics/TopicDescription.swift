@@ -38,7 +38,8 @@ extension TopicAdmin {
                     let results = (names ?? existing).map { name -> Result<TopicDescription, ClientError> in
                         if let topic = described[name] { return .success(topic) }
                         return .failure(
-                            ClientError(cluster.topicErrors[name]?.rawValue ?? -1, doing: "describing topic \(name)"))
+                            ClientError(
+                                cluster.topicErrors[name] ?? .unknownServerError, doing: "describing topic \(name)"))
                     }
                     completion(.success(results))
                 }

@@ -42,7 +42,7 @@ extension TransactionAdmin {
                 result.flatMap { response in
                     switch response.markers.first?.topics.first?.partitions.first?.errorCode {
                     case nil: .failure(.leftOut(partition.description))
-                    case 0?: .success(())
+                    case ErrorCode.none?: .success(())
                     case let code?: .failure(ClientError(code, doing: "writing an abort marker to \(partition)"))
                     }
                 })
@@ -54,7 +54,7 @@ extension TransactionAdmin {
         completion: @escaping AdminCompletion<OpenTransactions>
     ) {
         var problems = cluster.topicErrors.filter { $0.value != .unknownTopicOrPartition }.map {
-            ClientError($0.value.rawValue, doing: "finding topic \($0.key)")
+            ClientError($0.value, doing: "finding topic \($0.key)")
         }
         var byLeader: [Int32: [TopicPartition]] = [:]
         for topic in cluster.topics.values {

@@ -88,7 +88,7 @@ extension Client {
                     result.flatMap { response in
                         let found = response.coordinators.first
                         let code = found?.errorCode ?? response.errorCode
-                        guard code == 0 else {
+                        guard code == .none else {
                             return .failure(ClientError(code, doing: "finding the coordinator of \(key)"))
                         }
                         let node = found?.nodeId ?? response.nodeId

@@ -55,7 +55,9 @@ extension Client {
                     result.flatMap { response in
                         let what = "requesting the offsets of group \(group)"
                         if response.wholeError == ErrorCode.groupIdNotFound { return .success([:]) }
-                        if response.wholeError != 0 { return .failure(ClientError(response.wholeError, doing: what)) }
+                        if response.wholeError != .none {
+                            return .failure(ClientError(response.wholeError, doing: what))
+                        }
                         return response.offsets(doing: what)
                     })
             })
@@ -63,11 +65,11 @@ extension Client {
 }
 
 private func outcome(_ code: ErrorCode, _ what: String) -> Result<Void, ClientError> {
-    code == 0 ? .success(()) : .failure(ClientError(code, doing: what))
+    code == .none ? .success(()) : .failure(ClientError(code, doing: what))
 }
 
 extension OffsetFetchResponse {
-    fileprivate var wholeError: Int16 { groups.first?.errorCode ?? errorCode }
+    fileprivate var wholeError: ErrorCode { groups.first?.errorCode ?? errorCode }
 
     /// The top-level error, or else a partition's, such as that for a pending transactional offset.
     fileprivate var firstError: ErrorCode {
@@ -88,7 +90,8 @@ extension OffsetFetchResponse {
     /// The partitions of the one group, in the form of whatever version.
     private var rows: [Row] {
         func row(
-            _ topic: String, _ partition: Int32, _ offset: Int64, _ epoch: Int32, _ metadata: String?, _ error: ErrorCode
+            _ topic: String, _ partition: Int32, _ offset: Int64, _ epoch: Int32, _ metadata: String?,
+            _ error: ErrorCode
         ) -> Row {
             let offset = GroupOffset(offset: offset, leaderEpoch: epoch, metadata: metadata ?? "")
             return (TopicPartition(topic: topic, partition: partition), offset, error)

@@ -142,7 +142,7 @@ final class OffsetCommitter {
                     guard let code = codes.first(where: { $0 != .none }) else {
                         return codes.count == offsets.count ? .success(()) : .failure(.leftOut("a partition"))
                     }
-                    return .failure(ClientError(member.commitFailed(code).rawValue, doing: what))
+                    return .failure(ClientError(member.commitFailed(code), doing: what))
                 })
         }
     }
@@ -172,8 +172,8 @@ extension Client {
     }
 
     /// Reads the codes of a response to a commit, and notes if the coordinator has moved.
-    func commitErrors(_ result: Result<[Int16], ClientError>, of group: String) -> Result<[ErrorCode], ClientError> {
-        let errors = result.map { $0.map { ErrorCode(rawValue: $0) } }
+    func commitErrors(_ errors: Result<[ErrorCode], ClientError>, of group: String) -> Result<[ErrorCode], ClientError>
+    {
         if (try? errors.get())?.contains(where: \.meansOtherCoordinator) == true {
             forgetCoordinator(of: .group(group))
         }

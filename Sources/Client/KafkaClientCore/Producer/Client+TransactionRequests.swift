@@ -73,7 +73,7 @@ extension Client {
         (request.producerId, request.producerEpoch) = (transaction.identity.id, transaction.identity.epoch)
         sendToCoordinator(of: .transaction(transaction.id), request, refusal: { $0.errorCode }) {
             switch $0.map(\.errorCode) {
-            case .success(0): completion(nil)
+            case .success(.none): completion(nil)
             case .success(let code): completion(ClientError(code, doing: "adding group \(group) to the transaction"))
             case .failure(let error): completion(error)
             }

@@ -204,7 +204,7 @@ extension ShareFetchResponse.PartitionData {
 extension ClientError {
     /// nil for a success.
     init?(acknowledging outcome: (code: ErrorCode, message: String?)?) {
-        guard outcome?.code != 0 else { return nil }
+        guard outcome?.code != ErrorCode.none else { return nil }
         let error =
             outcome.map { ClientError($0.code, $0.message, doing: "acknowledging records") }
             ?? .leftOut("an acknowledged partition")

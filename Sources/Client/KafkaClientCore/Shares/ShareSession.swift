@@ -97,7 +97,8 @@ final class ShareSession {
                 deliver(row, of: key, fetchedAt, consumer)
             }
             finish(
-                pauses: rows.contains { $1.errorCode != .none } && rows.allSatisfy { $1.acquiredRecords.isEmpty }, consumer)
+                pauses: rows.contains { $1.errorCode != .none } && rows.allSatisfy { $1.acquiredRecords.isEmpty },
+                consumer)
         }
     }
 
@@ -105,7 +106,8 @@ final class ShareSession {
         _ row: ShareFetchResponse.PartitionData, of key: PartitionKey, _ fetchedAt: MonotonicTime,
         _ consumer: ShareConsumer
     ) {
-        guard let partition = consumer.client.partition(key), row.errorCode != .none || !row.acquiredRecords.isEmpty else {
+        guard let partition = consumer.client.partition(key), row.errorCode != .none || !row.acquiredRecords.isEmpty
+        else {
             return
         }
         defer { consumer.delegate?.shareConsumer(consumer, finished: partition) }
@@ -132,11 +134,11 @@ final class ShareSession {
 
     /// - Returns: nil if the session has ended.
     private func check<Response>(
-        _ result: Result<Response, ClientError>, _ code: (Response) -> Int16, _ consumer: ShareConsumer
+        _ result: Result<Response, ClientError>, _ code: (Response) -> ErrorCode, _ consumer: ShareConsumer
     ) -> Response? {
         let group = "share group \(consumer.member.group)"
         switch result.flatMap({
-            code($0) == 0 ? .success($0) : .failure(ClientError(code($0), doing: "reading in \(group)"))
+            code($0) == .none ? .success($0) : .failure(ClientError(code($0), doing: "reading in \(group)"))
         }) {
         case .success(let response):
             epoch = epoch == .max ? 1 : epoch + 1

@@ -59,7 +59,7 @@ public struct KafkaAdmin: Sendable {
         guard let found = cluster.topics[topic] else {
             throw KafkaError(
                 ClientError(
-                    (cluster.topicErrors[topic] ?? .unknownTopicOrPartition).rawValue, doing: "finding topic \(topic)"))
+                    cluster.topicErrors[topic] ?? .unknownTopicOrPartition, doing: "finding topic \(topic)"))
         }
         return found.partitions.map { PartitionDescription($0, of: topic) }
     }
@@ -141,7 +141,7 @@ public struct KafkaAdmin: Sendable {
         for partition in partitions where cluster.partition(partition.core) == nil {
             throw KafkaError(
                 ClientError(
-                    (cluster.topicErrors[partition.topic] ?? .unknownTopicOrPartition).rawValue,
+                    cluster.topicErrors[partition.topic] ?? .unknownTopicOrPartition,
                     doing: "finding \(partition)"))
         }
         return try await driver.call { $0.offsets(of: partitions, at: position, isolation, $1) }

@@ -2,6 +2,7 @@ import Admin
 import Authorization
 import KafkaClientCore
 import KafkaMessages
+import KafkaProtocol
 import Metadata
 
 /// Reads and changes ACLs.

@@ -89,8 +89,7 @@ extension AddPartitionsToTxnResponse.AddPartitionsToTxnResult {
         var errors: [TopicPartition: ErrorCode] = [:]
         for topic in topicResults {
             for row in topic.resultsByPartition {
-                errors[TopicPartition(topic: topic.name, partition: row.partitionIndex)] = ErrorCode(
-                    rawValue: row.partitionErrorCode)
+                errors[TopicPartition(topic: topic.name, partition: row.partitionIndex)] = row.partitionErrorCode
             }
         }
         return errors

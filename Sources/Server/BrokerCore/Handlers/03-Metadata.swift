@@ -148,7 +148,7 @@ enum MetadataHandler {
             partition.replicaNodes = state.replicas.map(\.rawValue)
             partition.isrNodes = state.inSyncReplicas.map(\.rawValue)
             partition.offlineReplicas = view.offlineReplicas(of: state)
-            partition.errorCode = view.error(of: state, knowsListeners: context.version >= 6).rawValue
+            partition.errorCode = view.error(of: state, knowsListeners: context.version >= 6)
             if context.version == 0 { partition.leaveOutOfflineReplicas() }
             return partition
         }

@@ -180,6 +180,6 @@ struct TransactionStepResponse {
         case .marker: preconditionFailure("markers are only replayed, and nobody reads those responses")
         }
         guard let code else { throw ModelFailure("the response to \(request.purpose) has no partition") }
-        error = ErrorCode(rawValue: code)
+        error = code
     }
 }

@@ -46,7 +46,7 @@ import Testing
 
     private func replace(
         _ cluster: inout TestCluster, _ type: Int8, _ name: String, _ values: [(String, String?)]
-    ) throws -> [Int16] {
+    ) throws -> [ErrorCode] {
         var row = AlterConfigsRequest.AlterConfigsResource()
         row.resourceType = type
         row.resourceName = name
@@ -87,22 +87,28 @@ import Testing
     }
 
     static let refused: [(type: Int8, name: String, key: String, operation: Int8, value: String?, code: ErrorCode)] = [
-        (2, "t", "retention.ms", 2, "1", 40), (2, "t", "retention.ms", 0, nil, 42),
-        (2, "t", "retention.ms", 0, "abc", 40),
-        (2, "t", "retention.ms", 9, "1", 42), (2, "t", "no.such", 0, "1", 40), (2, "absent", "retention.ms", 0, "1", 3),
-        (2, "absent", "retention.ms", 0, "x", 40), (2, "bad name!", "retention.ms", 0, "1", 17),
-        (2, "", "retention.ms", 0, "1", 42), (0, "x", "a", 0, "1", 42), (77, "x", "a", 0, "1", 42),
-        (4, "abc", "log.retention.ms", 0, "1", 42), (4, "987", "log.retention.ms", 0, "1", 42),
-        (4, "1", "broker.id", 0, "5", 42), (4, "", "log.dirs", 0, "/x", 42), (4, "1", "log.retention.ms", 0, "x", 42),
-        (4, "1", "min.insync.replicas", 0, "2", 40), (4, "", "min.insync.replicas", 1, nil, 40),
-        (4, "1", "log.retention.ms", 2, "5", 40), (16, "", "interval.ms", 0, "100", 42),
-        (16, "m", "interval.ms", 0, "1", 42), (16, "m", "match", 0, "x", 40),
-        (32, "", "consumer.session.timeout.ms", 0, "50000", 42),
-        (32, "g", "consumer.session.timeout.ms", 0, "10", 40), (8, "2", "root", 0, "INFO", 42),
+        (2, "t", "retention.ms", 2, "1", .invalidConfig), (2, "t", "retention.ms", 0, nil, .invalidRequest),
+        (2, "t", "retention.ms", 0, "abc", .invalidConfig),
+        (2, "t", "retention.ms", 9, "1", .invalidRequest), (2, "t", "no.such", 0, "1", .invalidConfig),
+        (2, "absent", "retention.ms", 0, "1", .unknownTopicOrPartition),
+        (2, "absent", "retention.ms", 0, "x", .invalidConfig),
+        (2, "bad name!", "retention.ms", 0, "1", .invalidTopicException),
+        (2, "", "retention.ms", 0, "1", .invalidRequest), (0, "x", "a", 0, "1", .invalidRequest),
+        (77, "x", "a", 0, "1", .invalidRequest),
+        (4, "abc", "log.retention.ms", 0, "1", .invalidRequest),
+        (4, "987", "log.retention.ms", 0, "1", .invalidRequest),
+        (4, "1", "broker.id", 0, "5", .invalidRequest), (4, "", "log.dirs", 0, "/x", .invalidRequest),
+        (4, "1", "log.retention.ms", 0, "x", .invalidRequest),
+        (4, "1", "min.insync.replicas", 0, "2", .invalidConfig), (4, "", "min.insync.replicas", 1, nil, .invalidConfig),
+        (4, "1", "log.retention.ms", 2, "5", .invalidConfig), (16, "", "interval.ms", 0, "100", .invalidRequest),
+        (16, "m", "interval.ms", 0, "1", .invalidRequest), (16, "m", "match", 0, "x", .invalidConfig),
+        (32, "", "consumer.session.timeout.ms", 0, "50000", .invalidRequest),
+        (32, "g", "consumer.session.timeout.ms", 0, "10", .invalidConfig), (8, "2", "root", 0, "INFO", .invalidRequest),
     ]
 
     @Test(arguments: refused)
-    func isRefused(_ row: (type: Int8, name: String, key: String, operation: Int8, value: String?, code: ErrorCode)) throws
+    func isRefused(_ row: (type: Int8, name: String, key: String, operation: Int8, value: String?, code: ErrorCode))
+        throws
     {
         var cluster = try TestCluster()
         _ = try cluster.create([topic("t")])
@@ -123,7 +129,8 @@ import Testing
                 resource(2, "a", change), resource(2, "b", change), resource(2, "a", change),
                 resource(2, "b", change + change), resource(32, "a", []),
             ])
-        #expect(responses.map(\.errorCode) == [.invalidRequest, .invalidRequest, .invalidRequest, .invalidRequest, .none])
+        #expect(
+            responses.map(\.errorCode) == [.invalidRequest, .invalidRequest, .invalidRequest, .invalidRequest, .none])
         let doubled = try alter(&cluster, [resource(2, "a", change + change)])
         #expect(doubled.map(\.errorMessage) == ["Error due to duplicate config keys"])
         #expect(stored(cluster, .topic("a")).isEmpty)
@@ -165,17 +172,17 @@ import Testing
     @Test func replacingTakesBackWhatIsNotNamed() throws {
         var cluster = try TestCluster()
         _ = try cluster.create([topic("t", configs: [("retention.ms", "5"), ("max.message.bytes", "6")])])
-        #expect(try replace(&cluster, 2, "t", [("retention.ms", "7")]) == [0])
+        #expect(try replace(&cluster, 2, "t", [("retention.ms", "7")]) == [.none])
         #expect(stored(cluster, .topic("t")) == ["retention.ms": "7"])
-        #expect(try replace(&cluster, 2, "t", [("retention.ms", nil)]) == [42])
-        #expect(try replace(&cluster, 2, "t", [("retention.ms", "x")]) == [40])
-        #expect(try replace(&cluster, 2, "absent", []) == [3])
-        #expect(try replace(&cluster, 99, "t", []) == [42])
+        #expect(try replace(&cluster, 2, "t", [("retention.ms", nil)]) == [.invalidRequest])
+        #expect(try replace(&cluster, 2, "t", [("retention.ms", "x")]) == [.invalidConfig])
+        #expect(try replace(&cluster, 2, "absent", []) == [.unknownTopicOrPartition])
+        #expect(try replace(&cluster, 99, "t", []) == [.invalidRequest])
         // AlterConfigs cannot replace the settings of loggers, since none are stored.
-        #expect(try replace(&cluster, 8, "1", [("root", "INFO")]) == [42])
-        #expect(try replace(&cluster, 4, "", [("log.retention.ms", "7777")]) == [40])
+        #expect(try replace(&cluster, 8, "1", [("root", "INFO")]) == [.invalidRequest])
+        #expect(try replace(&cluster, 4, "", [("log.retention.ms", "7777")]) == [.invalidConfig])
         #expect(stored(cluster, .topic("t")) == ["retention.ms": "7"])
-        #expect(try replace(&cluster, 2, "t", []) == [0])
+        #expect(try replace(&cluster, 2, "t", []) == [.none])
         #expect(stored(cluster, .topic("t")).isEmpty)
     }
 

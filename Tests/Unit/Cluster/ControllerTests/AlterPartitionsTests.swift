@@ -91,7 +91,7 @@ import Testing
 
     @Test func aPartitionMovesWhenItsNewReplicasAreInSync() throws {
         var cluster = try cluster()
-        #expect(try cluster.reassign("t", to: [3, 4]) == 0)
+        #expect(try cluster.reassign("t", to: [3, 4]) == ErrorCode.none)
         #expect(cluster.summary("t") == "leader 1 in sync 1,2 adding 3,4 removing 1,2")
         #expect(cluster.image.topics["t"]?.partitions[0].replicas == [3, 4, 1, 2])
         _ = try cluster.alterInSync("t", to: [1, 2, 3])
@@ -106,7 +106,7 @@ import Testing
 
     @Test func aReassignmentCanBeCancelledAndChanged() throws {
         var cluster = try cluster()
-        #expect(try cluster.reassign("t", to: nil) == 85)
+        #expect(try cluster.reassign("t", to: nil) == .noReassignmentInProgress)
         _ = try cluster.reassign("t", to: [3, 2])
         _ = try cluster.alterInSync("t", to: [1, 2, 3])
         #expect(cluster.summary("t") == "leader 3 in sync 2,3")
@@ -114,7 +114,7 @@ import Testing
         _ = try cluster.alterInSync("t", to: [2, 3, 4])
         _ = try cluster.reassign("t", to: [1, 5])
         #expect(cluster.summary("t") == "leader 3 in sync 2,3 adding 1,5 removing 3,2")
-        #expect(try cluster.reassign("t", to: nil) == 0)
+        #expect(try cluster.reassign("t", to: nil) == ErrorCode.none)
         #expect(cluster.summary("t") == "leader 3 in sync 2,3")
         #expect(cluster.image.topics["t"]?.partitions[0].replicas == [3, 2])
     }
@@ -126,9 +126,9 @@ import Testing
         _ = try cluster.alterInSync("t", to: [1, 3])
         try cluster.fence([1])
         #expect(cluster.summary("t") == "leader 3 in sync 3 adding 3,4 removing 1,2")
-        #expect(try cluster.reassign("t", to: nil) == 39)
+        #expect(try cluster.reassign("t", to: nil) == .invalidReplicaAssignment)
         _ = try cluster.configure(.topic("t"), "unclean.leader.election.enable", "true")
-        #expect(try cluster.reassign("t", to: nil) == 0)
+        #expect(try cluster.reassign("t", to: nil) == ErrorCode.none)
         #expect(cluster.summary("t") == "leader 2 in sync 2")
     }
 
@@ -144,7 +144,7 @@ import Testing
     /// A topic with one replica takes writes while it gets two more, even if two replicas must be in sync.
     @Test func aTopicGrowsWhileItIsUsed() throws {
         var cluster = try cluster([1], minimum: "2")
-        #expect(try cluster.reassign("t", to: [1, 2, 3], mayChangeFactor: false) == 38)
+        #expect(try cluster.reassign("t", to: [1, 2, 3], mayChangeFactor: false) == .invalidReplicationFactor)
         _ = try cluster.reassign("t", to: [1, 2, 3])
         #expect(try #require(cluster.image.topics["t"]).partitions[0].minimumInSyncReplicas(2) == 1)
         _ = try cluster.alterInSync("t", to: [1, 2, 3])
@@ -156,9 +156,9 @@ import Testing
     @Test func aReassignmentWaitsForStoppedBrokers() throws {
         var cluster = try cluster()
         try cluster.fence([3, 4])
-        #expect(try cluster.reassign("t", to: [9]) == 39)
-        #expect(try cluster.reassign("t", to: [3, 4]) == 0)
+        #expect(try cluster.reassign("t", to: [9]) == .invalidReplicaAssignment)
+        #expect(try cluster.reassign("t", to: [3, 4]) == ErrorCode.none)
         #expect(cluster.summary("t") == "leader 1 in sync 1,2 adding 3,4 removing 1,2")
-        #expect(try cluster.reassign("t", to: [3, 2]) == 0)
+        #expect(try cluster.reassign("t", to: [3, 2]) == ErrorCode.none)
     }
 }

@@ -101,7 +101,8 @@ import Testing
             case .stop(let id): try cluster.stop(id)
             case .start(let id, let isComplete):
                 _ = try cluster.start(id) { if !isComplete { $0.keepsReplicas = [] } }
-            case .configure(let key, let value): #expect(try cluster.configure(.topic("t"), key, value) == 0)
+            case .configure(let key, let value):
+                #expect(try cluster.configure(.topic("t"), key, value) == ErrorCode.none)
             }
             #expect(cluster.summary("t") == expected, "after step \(index + 1)")
         }

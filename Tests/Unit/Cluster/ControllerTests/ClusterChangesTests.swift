@@ -69,7 +69,7 @@ import Testing
 }
 
 @Suite struct UnregisterBrokerTests {
-    private func unregister(_ cluster: inout TestCluster, _ id: Int32) throws -> Int16 {
+    private func unregister(_ cluster: inout TestCluster, _ id: Int32) throws -> ErrorCode {
         var request = UnregisterBrokerRequest()
         request.brokerId = id
         let result = cluster.controller.unregisterBroker(request)
@@ -79,11 +79,11 @@ import Testing
 
     @Test func aBrokerThatIsGoneIsForgotten() throws {
         var cluster = try TestCluster(brokers: 2)
-        #expect(try unregister(&cluster, 98765) == 102)
-        #expect(try unregister(&cluster, 2) == 0)
+        #expect(try unregister(&cluster, 98765) == .brokerIdNotRegistered)
+        #expect(try unregister(&cluster, 2) == .none)
         #expect(cluster.controller.image.brokers.keys.sorted() == [1])
         // The running broker cannot be unregistered.
-        #expect(try unregister(&cluster, 1) == 42)
+        #expect(try unregister(&cluster, 1) == .invalidRequest)
         #expect(cluster.controller.image.brokers.keys.sorted() == [1])
     }
 }
@@ -94,7 +94,7 @@ import Testing
     private func alter(
         _ cluster: inout TestCluster, _ entity: [Part], _ operations: [(String, Double, Bool)],
         validateOnly: Bool = false
-    ) throws -> Int16 {
+    ) throws -> ErrorCode {
         var entry = AlterClientQuotasRequest.EntryData()
         entry.entity = entity.map { type, name in
             var part = AlterClientQuotasRequest.EntityData()
@@ -150,12 +150,13 @@ import Testing
     @Test func quotasAreSetFoundAndRemoved() throws {
         var cluster = try TestCluster()
         let client: [Part] = [("client-id", "c")]
-        #expect(try alter(&cluster, client, [("producer_byte_rate", 5, false)], validateOnly: true) == 0)
+        #expect(try alter(&cluster, client, [("producer_byte_rate", 5, false)], validateOnly: true) == .none)
         #expect(try described(cluster, []).isEmpty)
         #expect(
-            try alter(&cluster, client, [("producer_byte_rate", 5, false), ("request_percentage", 0.5, false)]) == 0)
-        #expect(try alter(&cluster, [("client-id", nil), ("user", "u")], [("consumer_byte_rate", 6, false)]) == 0)
-        #expect(try alter(&cluster, [("ip", "10.1.2.3")], [("connection_creation_rate", 7, false)]) == 0)
+            try alter(&cluster, client, [("producer_byte_rate", 5, false), ("request_percentage", 0.5, false)]) == .none
+        )
+        #expect(try alter(&cluster, [("client-id", nil), ("user", "u")], [("consumer_byte_rate", 6, false)]) == .none)
+        #expect(try alter(&cluster, [("ip", "10.1.2.3")], [("connection_creation_rate", 7, false)]) == .none)
         let (one, both, address) = (
             ["producer_byte_rate": 5, "request_percentage": 0.5], ["consumer_byte_rate": 6.0],
             ["connection_creation_rate": 7.0]
@@ -166,7 +167,8 @@ import Testing
         #expect(try described(cluster, [("client-id", 2, nil)]) == [one, both])
         #expect(try described(cluster, [("client-id", 2, nil)], strict: true) == [one])
         #expect(try described(cluster, [("ip", 2, nil)]) == [address])
-        #expect(try alter(&cluster, client, [("producer_byte_rate", 0, true), ("request_percentage", 0, true)]) == 0)
+        #expect(
+            try alter(&cluster, client, [("producer_byte_rate", 0, true), ("request_percentage", 0, true)]) == .none)
         #expect(try described(cluster, [("client-id", 0, "c")]).isEmpty)
     }
 
@@ -182,23 +184,24 @@ import Testing
         ] as [([(String, String?)], String, Double)])
     func isRefused(_ entity: [(String, String?)], _ key: String, _ value: Double) throws {
         var cluster = try TestCluster()
-        #expect(try alter(&cluster, entity.map { ($0.0, $0.1) }, [(key, value, false)]) == 42)
+        #expect(try alter(&cluster, entity.map { ($0.0, $0.1) }, [(key, value, false)]) == .invalidRequest)
         #expect(try described(cluster, []).isEmpty)
     }
 
     @Test(
         arguments: [
-            ([("planet", 0, "x")], 35), ([("client-id", 7, "x")], 42), ([("client-id", 0, nil)], 42),
-            ([("client-id", 1, "x")], 42), ([("client-id", 2, "x")], 42),
-            ([("client-id", 0, "a"), ("client-id", 0, "b")], 42),
-            ([("", 0, "a")], 42), ([("ip", 2, nil), ("user", 2, nil)], 42),
-        ] as [([(String, Int8, String?)], Int16)])
+            ([("planet", 0, "x")], .unsupportedVersion), ([("client-id", 7, "x")], .invalidRequest),
+            ([("client-id", 0, nil)], .invalidRequest),
+            ([("client-id", 1, "x")], .invalidRequest), ([("client-id", 2, "x")], .invalidRequest),
+            ([("client-id", 0, "a"), ("client-id", 0, "b")], .invalidRequest),
+            ([("", 0, "a")], .invalidRequest), ([("ip", 2, nil), ("user", 2, nil)], .invalidRequest),
+        ] as [([(String, Int8, String?)], ErrorCode)])
     func isNoFilter(_ components: [(String, Int8, String?)], _ code: ErrorCode) throws {
         let cluster = try TestCluster()
         #expect {
             try described(cluster, components)
         } throws: { error in
-            (error as? ControllerError)?.code.rawValue == code
+            (error as? ControllerError)?.code == code
         }
     }
 }

@@ -86,11 +86,14 @@ private struct ClusterModel {
         case 14:
             let target = some(brokers, atMost: 3).shuffled(using: &random)
             return
-                "reassign \(name)-\(partition) to \(target): \(try cluster.reassign(name, partition, to: target) ?? -1)"
-        case 15: return "cancel \(name)-\(partition): \(try cluster.reassign(name, partition, to: nil) ?? -1)"
+                "reassign \(name)-\(partition) to \(target): \(try cluster.reassign(name, partition, to: target) ?? .unknownServerError)"
+        case 15:
+            return
+                "cancel \(name)-\(partition): \(try cluster.reassign(name, partition, to: nil) ?? .unknownServerError)"
         case 16:
             let minimum = String(Int.random(in: 1...3, using: &random))
-            return "minimum \(minimum): \(try cluster.configure(.topic(name), "min.insync.replicas", minimum) ?? -1)"
+            return
+                "minimum \(minimum): \(try cluster.configure(.topic(name), "min.insync.replicas", minimum) ?? .unknownServerError)"
         case 17:
             try cluster.take(cluster.controller.upkeep().records)
             return "upkeep"

@@ -27,7 +27,10 @@ import Testing
             deletion("a"), deletion("a"), deletion(id: ids[1]), deletion(id: ids[1]), deletion("c"),
             deletion(id: ids[2]), deletion(), deletion("a", id: ids[0]),
         ])
-        #expect(responses.map(\.errorCode) == [.invalidRequest, .invalidRequest, .invalidRequest, .invalidRequest, .invalidRequest])
+        #expect(
+            responses.map(\.errorCode) == [
+                .invalidRequest, .invalidRequest, .invalidRequest, .invalidRequest, .invalidRequest,
+            ])
         #expect(responses.map(\.name) == ["a", nil, "c", nil, "a"])
         #expect(responses.map(\.topicId) == [.zero, ids[1], ids[2], .zero, ids[0]])
         #expect(cluster.controller.image.topics.count == 3)
@@ -38,8 +41,14 @@ import Testing
         _ = try cluster.create([topic("a")])
         var request = DeleteTopicsRequest()
         request.topicNames = ["a", "x"]
-        #expect(cluster.controller.deleteTopics(request, version: 2).reply.responses.map(\.errorCode) == [.invalidRequest, .invalidRequest])
-        #expect(cluster.controller.deleteTopics(request, version: 3).reply.responses.map(\.errorCode) == [.topicDeletionDisabled, .topicDeletionDisabled])
+        #expect(
+            cluster.controller.deleteTopics(request, version: 2).reply.responses.map(\.errorCode) == [
+                .invalidRequest, .invalidRequest,
+            ])
+        #expect(
+            cluster.controller.deleteTopics(request, version: 3).reply.responses.map(\.errorCode) == [
+                .topicDeletionDisabled, .topicDeletionDisabled,
+            ])
         #expect(try cluster.delete([deletion("a")]).map(\.errorCode) == [.topicDeletionDisabled])
         #expect(cluster.controller.image.topics.count == 1)
     }

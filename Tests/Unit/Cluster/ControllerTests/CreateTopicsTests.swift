@@ -81,16 +81,16 @@ import Testing
         var cluster = try TestCluster()
         _ = try cluster.create([topic("a")])
         let bad: [(String, String?)] = [("no.such", "1")]
-        let cases: [(CreateTopicsRequest.CreatableTopic, Int16)] = [
-            (topic("bad name", partitions: 0, replicas: 0, configs: bad), 17),
-            (topic("a", partitions: 0, replicas: 0, configs: bad), 36),
-            (topic("b", partitions: 0, replicas: 0, configs: bad), 40),
-            (topic("b", partitions: 0, replicas: 0), 38),
-            (topic("b", partitions: 0, replicas: 9), 37),
-            (topic("b", partitions: 1, replicas: 1, assignments: [(0, [])]), 42),
-            (topic("b", partitions: 1, replicas: -1, assignments: [(0, [])]), 42),
-            (topic("b", partitions: -1, replicas: -1, assignments: [(0, [1]), (0, [1])]), 39),
-            (topic("b", partitions: -1, replicas: -1, assignments: [(-1, [1])]), 39),
+        let cases: [(CreateTopicsRequest.CreatableTopic, ErrorCode)] = [
+            (topic("bad name", partitions: 0, replicas: 0, configs: bad), .invalidTopicException),
+            (topic("a", partitions: 0, replicas: 0, configs: bad), .topicAlreadyExists),
+            (topic("b", partitions: 0, replicas: 0, configs: bad), .invalidConfig),
+            (topic("b", partitions: 0, replicas: 0), .invalidReplicationFactor),
+            (topic("b", partitions: 0, replicas: 9), .invalidPartitions),
+            (topic("b", partitions: 1, replicas: 1, assignments: [(0, [])]), .invalidRequest),
+            (topic("b", partitions: 1, replicas: -1, assignments: [(0, [])]), .invalidRequest),
+            (topic("b", partitions: -1, replicas: -1, assignments: [(0, [1]), (0, [1])]), .invalidReplicaAssignment),
+            (topic("b", partitions: -1, replicas: -1, assignments: [(-1, [1])]), .invalidReplicaAssignment),
         ]
         for (topic, code) in cases {
             #expect(try cluster.create([topic])[0].errorCode == code)
@@ -110,8 +110,13 @@ import Testing
 
     @Test func aRequestForTooManyPartitionsIsRefusedWhole() throws {
         var cluster = try TestCluster()
-        #expect(try cluster.create([topic("a", partitions: 10_000), topic("b")]).map(\.errorCode) == [.policyViolation, .policyViolation])
-        #expect(try cluster.create([topic("a", partitions: .max), topic("b", partitions: .max)])[0].errorCode == .policyViolation)
+        #expect(
+            try cluster.create([topic("a", partitions: 10_000), topic("b")]).map(\.errorCode) == [
+                .policyViolation, .policyViolation,
+            ])
+        #expect(
+            try cluster.create([topic("a", partitions: .max), topic("b", partitions: .max)])[0].errorCode
+                == .policyViolation)
         #expect(try cluster.create([topic("a", partitions: 10_000)])[0].errorCode == .none)
         #expect(cluster.controller.image.topics.partitionCount == 10_000)
     }

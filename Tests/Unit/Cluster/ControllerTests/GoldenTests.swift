@@ -34,7 +34,7 @@ import Testing
                 let expected = objects((step["result"] as? Object)?["Topics"])
                 #expect(responses.map(\.name) == expected.compactMap { $0["Name"] as? String }, "\(label)")
                 for (response, row) in zip(responses, expected) {
-                    #expect(Int(response.errorCode) == row["ErrorCode"] as? Int, "\(label)")
+                    #expect(Int(response.errorCode.rawValue) == row["ErrorCode"] as? Int, "\(label)")
                     compare(response.errorMessage, row["ErrorMessage"], label)
                     if let count = row["NumPartitions"] as? Int {
                         #expect(Int(response.numPartitions) == count, "\(label)")
@@ -84,7 +84,8 @@ import Testing
                 let result = cluster.controller.deleteTopics(request, version: version)
                 try cluster.take(result.records)
                 let found = result.reply.responses.map { row in
-                    [row.name ?? "null", String(row.errorCode)] + (version >= 6 ? [row.topicId.description] : [])
+                    [row.name ?? "null", String(row.errorCode.rawValue)]
+                        + (version >= 6 ? [row.topicId.description] : [])
                 }
                 let expected = objects((step["result"] as? Object)?["Responses"]).map { row in
                     let id = row["TopicId"] as? String ?? ""

@@ -33,7 +33,8 @@ import Testing
             topic("c", partitions: 1),
         ]
         let created = cluster.controller.createTopics(request, using: &random, permits: budget.permits)
-        #expect(created.reply.topics.map(\.errorCode) == [.none, .invalidTopicException, .none, .throttlingQuotaExceeded])
+        #expect(
+            created.reply.topics.map(\.errorCode) == [.none, .invalidTopicException, .none, .throttlingQuotaExceeded])
         // Requests that are refused for other reasons do not use the quota.
         #expect(budget.asked == [3, 2, 1])
         try cluster.take(created.records)
@@ -57,7 +58,8 @@ import Testing
         deletion.topicNames = ["a", "x", "b"]
         let one = Budget(1)
         let deleted = cluster.controller.deleteTopics(deletion, version: 5, permits: one.permits)
-        #expect(deleted.reply.responses.map(\.errorCode) == [.none, .unknownTopicOrPartition, .throttlingQuotaExceeded])
+        #expect(
+            deleted.reply.responses.map(\.errorCode) == [.none, .unknownTopicOrPartition, .throttlingQuotaExceeded])
         #expect(one.asked == [3, 2])
         #expect(deleted.records.count == 1)
     }

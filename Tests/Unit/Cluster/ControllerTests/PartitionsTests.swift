@@ -10,7 +10,7 @@ import Testing
     private func grow(
         _ cluster: inout TestCluster, _ name: String, _ count: Int32, _ assignments: [[Int32]]? = nil,
         validateOnly: Bool = false
-    ) throws -> Int16 {
+    ) throws -> ErrorCode {
         var topic = CreatePartitionsRequest.CreatePartitionsTopic()
         topic.name = name
         topic.count = count
@@ -35,21 +35,23 @@ import Testing
         var cluster = try TestCluster(brokers: 3)
         _ = try cluster.create([topic("t", partitions: 2, replicas: 2)])
         let before = replicas(cluster, "t")
-        #expect(try grow(&cluster, "t", 3, validateOnly: true) == 0)
+        #expect(try grow(&cluster, "t", 3, validateOnly: true) == .none)
         #expect(replicas(cluster, "t") == before)
-        #expect(try grow(&cluster, "t", 5) == 0)
+        #expect(try grow(&cluster, "t", 5) == .none)
         #expect(Array(replicas(cluster, "t").prefix(2)) == before)
         #expect(replicas(cluster, "t").map { Set($0).count } == [2, 2, 2, 2, 2])
-        #expect(try grow(&cluster, "t", 7, [[3, 1], [1, 2]]) == 0)
+        #expect(try grow(&cluster, "t", 7, [[3, 1], [1, 2]]) == .none)
         #expect(Array(replicas(cluster, "t").suffix(2)) == [[3, 1], [1, 2]])
         #expect(cluster.controller.image.topics["t"]?.partitions.map(\.leader).suffix(2) == [3, 1])
     }
 
     static let refused: [(name: String, count: Int32, assignments: [[Int32]]?, code: ErrorCode)] = [
-        ("t", 2, nil, 37), ("t", 1, nil, 37), ("t", 0, nil, 37), ("t", -1, nil, 37), ("absent", 3, nil, 3),
-        ("t", 3, [[99]], 39), ("t", 5, [[1]], 39), ("t", 3, [[1], [1]], 39), ("t", 3, [[1, 1]], 39),
-        ("t", 3, [[1, 2]], 39),
-        ("t", 3, [[]], 39), ("t", Int32.max, nil, 44),
+        ("t", 2, nil, .invalidPartitions), ("t", 1, nil, .invalidPartitions), ("t", 0, nil, .invalidPartitions),
+        ("t", -1, nil, .invalidPartitions), ("absent", 3, nil, .unknownTopicOrPartition),
+        ("t", 3, [[99]], .invalidReplicaAssignment), ("t", 5, [[1]], .invalidReplicaAssignment),
+        ("t", 3, [[1], [1]], .invalidReplicaAssignment), ("t", 3, [[1, 1]], .invalidReplicaAssignment),
+        ("t", 3, [[1, 2]], .invalidReplicaAssignment),
+        ("t", 3, [[]], .invalidReplicaAssignment), ("t", Int32.max, nil, .policyViolation),
     ]
 
     @Test(arguments: refused)
@@ -108,13 +110,13 @@ import Testing
         return cluster
     }
 
-    private func codes(_ response: ElectLeadersResponse) -> [Int16] {
+    private func codes(_ response: ElectLeadersResponse) -> [ErrorCode] {
         response.replicaElectionResults.flatMap { $0.partitionResult.map(\.errorCode) }
     }
 
     @Test func leadershipGoesBackToThePreferredReplica() throws {
         var cluster = try cluster(leaders: [1, 2, 2])
-        #expect(codes(try elect(&cluster, 0, [0, 1, 9])) == [84, 0, 3])
+        #expect(codes(try elect(&cluster, 0, [0, 1, 9])) == [.electionNotNeeded, .none, .unknownTopicOrPartition])
         let partitions = try #require(cluster.controller.image.topics["t"]).partitions
         #expect(partitions.map(\.leader) == [1, 1, 2])
         #expect(partitions.map(\.leaderEpoch) == [0, 1, 0])
@@ -125,12 +127,12 @@ import Testing
 
     @Test func aReplicaThatLagsIsNotPreferred() throws {
         var cluster = try cluster(leaders: [2], inSync: [2])
-        #expect(codes(try elect(&cluster, 0, [0])) == [80])
+        #expect(codes(try elect(&cluster, 0, [0])) == [.preferredLeaderNotAvailable])
     }
 
     @Test func anyReplicaLeadsWhereNobodyDid() throws {
         var cluster = try cluster(leaders: [-1, 1], inSync: [2])
-        #expect(codes(try elect(&cluster, 1, [0, 1])) == [0, 84])
+        #expect(codes(try elect(&cluster, 1, [0, 1])) == [.none, .electionNotNeeded])
         let state = try #require(cluster.controller.image.topics["t"]).partitions[0]
         #expect(state.leader == 2)
         #expect(state.inSyncReplicas == [2])
@@ -140,7 +142,7 @@ import Testing
         var cluster = try cluster(leaders: [1])
         let response = try elect(&cluster, 5, [0])
         #expect(response.errorCode == .invalidRequest)
-        #expect(codes(response) == [42])
+        #expect(codes(response) == [.invalidRequest])
     }
 }
 
@@ -148,7 +150,7 @@ import Testing
     private func reassign(
         _ cluster: inout TestCluster, _ replicas: [Int32]?, partition: Int32 = 0, name: String = "t",
         mayChangeFactor: Bool = true
-    ) throws -> Int16 {
+    ) throws -> ErrorCode {
         var row = AlterPartitionReassignmentsRequest.ReassignablePartition()
         row.partitionIndex = partition
         row.replicas = replicas
@@ -167,17 +169,17 @@ import Testing
         var cluster = try TestCluster(brokers: 2)
         _ = try cluster.create([topic("t", partitions: -1, replicas: -1, assignments: [(0, [1, 2])])])
         let before = cluster.controller.image
-        #expect(try reassign(&cluster, nil) == 85)
-        #expect(try reassign(&cluster, [1, 2]) == 0)
-        #expect(try reassign(&cluster, [99]) == 39)
-        #expect(try reassign(&cluster, []) == 39)
-        #expect(try reassign(&cluster, [1, 1]) == 39)
-        #expect(try reassign(&cluster, [-1]) == 39)
-        #expect(try reassign(&cluster, [1], mayChangeFactor: false) == 38)
-        #expect(try reassign(&cluster, [1], partition: 8) == 3)
-        #expect(try reassign(&cluster, [1], name: "absent") == 3)
+        #expect(try reassign(&cluster, nil) == .noReassignmentInProgress)
+        #expect(try reassign(&cluster, [1, 2]) == .none)
+        #expect(try reassign(&cluster, [99]) == .invalidReplicaAssignment)
+        #expect(try reassign(&cluster, []) == .invalidReplicaAssignment)
+        #expect(try reassign(&cluster, [1, 1]) == .invalidReplicaAssignment)
+        #expect(try reassign(&cluster, [-1]) == .invalidReplicaAssignment)
+        #expect(try reassign(&cluster, [1], mayChangeFactor: false) == .invalidReplicationFactor)
+        #expect(try reassign(&cluster, [1], partition: 8) == .unknownTopicOrPartition)
+        #expect(try reassign(&cluster, [1], name: "absent") == .unknownTopicOrPartition)
         #expect(cluster.controller.image == before)
-        #expect(try reassign(&cluster, [2, 1]) == 0)
+        #expect(try reassign(&cluster, [2, 1]) == .none)
         #expect(cluster.controller.image.topics["t"]?.partitions[0].replicas == [2, 1])
         #expect(cluster.controller.image.topics["t"]?.partitions[0].leader == 1)
     }

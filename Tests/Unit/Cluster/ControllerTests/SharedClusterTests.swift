@@ -26,28 +26,28 @@ import Testing
 
     @Test func theDefaultsCanBeChangedButNotRemoved() throws {
         var cluster = try TestCluster.shared(brokers: 1)
-        #expect(try cluster.configure(.allBrokers, "num.partitions", "3") == 0)
+        #expect(try cluster.configure(.allBrokers, "num.partitions", "3") == ErrorCode.none)
         #expect(try cluster.create([topic("t", partitions: -1)])[0].numPartitions == 3)
-        #expect(try cluster.configure(.allBrokers, "num.partitions", "0") == 40)
-        #expect(try cluster.configure(.allBrokers, "num.partitions", nil) == 40)
-        #expect(try cluster.configure(.allBrokers, "log.retention.ms", "5") == 0)
-        #expect(try cluster.configure(.allBrokers, "log.dirs", "/x") == 42)
+        #expect(try cluster.configure(.allBrokers, "num.partitions", "0") == .invalidConfig)
+        #expect(try cluster.configure(.allBrokers, "num.partitions", nil) == .invalidConfig)
+        #expect(try cluster.configure(.allBrokers, "log.retention.ms", "5") == ErrorCode.none)
+        #expect(try cluster.configure(.allBrokers, "log.dirs", "/x") == .invalidRequest)
     }
 
     /// A broker that is alone uses its own settings, and clients see them as such.
     @Test func aBrokerThatIsAloneStoresNoDefaults() throws {
         var cluster = try TestCluster(settings: [("num.partitions", "2")])
         #expect(cluster.image.configuration(of: .allBrokers) == ["min.insync.replicas": "1"])
-        #expect(try cluster.configure(.allBrokers, "num.partitions", "3") == 42)
+        #expect(try cluster.configure(.allBrokers, "num.partitions", "3") == .invalidRequest)
         try cluster.take(cluster.controller.bootstrap(isShared: true).records)
         #expect(cluster.image.configuration(of: .allBrokers)["num.partitions"] == "2")
     }
 
     @Test func anyBrokerChangesTheSettingsOfAnyOther() throws {
         var cluster = try TestCluster.shared(brokers: 2)
-        #expect(try cluster.configure(.broker(2), "log.retention.ms", "5") == 0)
+        #expect(try cluster.configure(.broker(2), "log.retention.ms", "5") == ErrorCode.none)
         #expect(cluster.image.configuration(of: .broker(2)) == ["log.retention.ms": "5"])
-        #expect(try cluster.configure(.broker(3), "log.retention.ms", "5") == 42)
+        #expect(try cluster.configure(.broker(3), "log.retention.ms", "5") == .invalidRequest)
     }
 }
 

@@ -78,7 +78,7 @@ extension TestCluster {
     /// - Parameter replicas: nil cancels the reassignment.
     mutating func reassign(
         _ name: String, _ partition: Int = 0, to replicas: [NodeID]?, mayChangeFactor: Bool = true
-    ) throws -> Int16? {
+    ) throws -> ErrorCode? {
         var row = AlterPartitionReassignmentsRequest.ReassignablePartition()
         row.partitionIndex = Int32(partition)
         row.replicas = replicas?.map(\.rawValue)
@@ -94,7 +94,7 @@ extension TestCluster {
     }
 
     /// Sets, or with nil removes, a setting made at run time.
-    mutating func configure(_ resource: ConfigurationResource, _ key: String, _ value: String?) throws -> Int16? {
+    mutating func configure(_ resource: ConfigurationResource, _ key: String, _ value: String?) throws -> ErrorCode? {
         var config = IncrementalAlterConfigsRequest.AlterableConfig()
         config.name = key
         config.configOperation = value == nil ? 1 : 0

@@ -10,7 +10,7 @@ import Testing
 @Suite struct AdminTests {
     private func alter(
         _ client: WireClient, _ type: Int8, _ name: String, _ settings: [String: String?]
-    ) throws -> [Int16] {
+    ) throws -> [ErrorCode] {
         var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
         resource.resourceType = type
         resource.resourceName = name
@@ -48,11 +48,11 @@ import Testing
         let client = try WireClient(port: server.port)
         try client.createTopic("t", partitions: 6)
         let value = [UInt8](repeating: 1, count: 500)
-        #expect(try alter(client, topic, "t", ["max.message.bytes": "200"]) == [0])
+        #expect(try alter(client, topic, "t", ["max.message.bytes": "200"]) == [.none])
         for partition in Int32(0)..<6 {
             #expect(try client.produce(value, to: "t", partition: partition).error == .messageTooLarge)
         }
-        #expect(try alter(client, topic, "t", ["max.message.bytes": nil]) == [0])
+        #expect(try alter(client, topic, "t", ["max.message.bytes": nil]) == [.none])
         for partition in Int32(0)..<6 {
             #expect(try client.produce(value, to: "t", partition: partition).error == .none)
         }
@@ -67,16 +67,16 @@ import Testing
             try client.produce([UInt8](repeating: 1, count: count), to: "t").error == .none
         }
         #expect(try isTaken(1000))
-        #expect(try alter(client, broker, "", ["message.max.bytes": "900"]) == [0])
+        #expect(try alter(client, broker, "", ["message.max.bytes": "900"]) == [.none])
         #expect(try !isTaken(1000))
-        #expect(try alter(client, broker, "1", ["message.max.bytes": "2000"]) == [0])
+        #expect(try alter(client, broker, "1", ["message.max.bytes": "2000"]) == [.none])
         #expect(try isTaken(1000))
         #expect(try !isTaken(3000))
         let described = try #require(try describe(client, topic, "t", "max.message.bytes"))
         #expect(described.value == "2000")
         #expect(described.synonyms.map(\.source) == [2, 3, 4, 5])
-        #expect(try alter(client, broker, "", ["message.max.bytes": nil]) == [0])
-        #expect(try alter(client, broker, "1", ["message.max.bytes": nil]) == [0])
+        #expect(try alter(client, broker, "", ["message.max.bytes": nil]) == [.none])
+        #expect(try alter(client, broker, "1", ["message.max.bytes": nil]) == [.none])
         #expect(try isTaken(3000))
     }
 
@@ -85,9 +85,9 @@ import Testing
         defer { server.stop() }
         var client: WireClient? = try WireClient(port: server.port)
         try client?.createTopic("t")
-        #expect(try client.map { try alter($0, topic, "t", ["retention.ms": "77"]) } == [0])
-        #expect(try client.map { try alter($0, broker, "1", ["message.max.bytes": "300"]) } == [0])
-        #expect(try client.map { try alter($0, 16, "m", ["interval.ms": "60000"]) } == [0])
+        #expect(try client.map { try alter($0, topic, "t", ["retention.ms": "77"]) } == [.none])
+        #expect(try client.map { try alter($0, broker, "1", ["message.max.bytes": "300"]) } == [.none])
+        #expect(try client.map { try alter($0, 16, "m", ["interval.ms": "60000"]) } == [.none])
         client = nil
         server.stop(keepingData: true)
         try server.start()
@@ -157,9 +157,9 @@ import Testing
         for _ in 0..<20 { _ = try client.produce([UInt8](repeating: 1, count: 200), to: "t", partition: 1) }
         let source = try #require(try places(client).firstIndex { $0.contains(1) })
         let target = 1 - source
-        #expect(try move(client, to: "/no/such") == 57)
-        #expect(try move(client, to: paths[source]) == 0)
-        #expect(try move(client, to: paths[target]) == 0)
+        #expect(try move(client, to: "/no/such") == .logDirNotFound)
+        #expect(try move(client, to: paths[source]) == ErrorCode.none)
+        #expect(try move(client, to: paths[target]) == ErrorCode.none)
         try awaitMove(client, to: target)
         #expect(try places(client)[source].contains(1) == false)
         #expect(try client.fetch("t", partition: 1, from: 0).highWatermark == 20)
@@ -183,7 +183,7 @@ import Testing
         let readers = try (0..<3).map { _ in try WireClient(port: server.port) }
         let target = 1 - (try #require(try places(client).firstIndex { $0.contains(1) }))
         for reader in readers { try reader.sendFetch("t", partition: 1, from: 0, maximumWait: 60_000) }
-        #expect(try move(client, to: paths[target]) == 0)
+        #expect(try move(client, to: paths[target]) == ErrorCode.none)
         try awaitMove(client, to: target)
         for reader in readers { #expect(try reader.receiveFetched().records.isEmpty) }
         for reader in readers { try reader.sendFetch("t", partition: 1, from: 0, maximumWait: 60_000) }
@@ -205,9 +205,9 @@ import Testing
         }
         let target = 1 - (try #require(try places(client).firstIndex { $0.contains(1) }))
         let rate = 400_000
-        #expect(try alter(client, broker, "", ["replica.alter.log.dirs.io.max.bytes.per.second": "\(rate)"]) == [0])
+        #expect(try alter(client, broker, "", ["replica.alter.log.dirs.io.max.bytes.per.second": "\(rate)"]) == [.none])
         let start = MonotonicTime.current()
-        #expect(try move(client, to: paths[target]) == 0)
+        #expect(try move(client, to: paths[target]) == ErrorCode.none)
         try awaitMove(client, to: target)
         // The throttle applies to the whole copy. It ends before the partition is closed for the last part, which is
         // empty here.
@@ -234,7 +234,7 @@ import Testing
         while try !places(client)[target].contains(1) || !isServed(), MonotonicTime.current() < end {}
     }
 
-    private func move(_ client: WireClient, to path: String) throws -> Int16? {
+    private func move(_ client: WireClient, to path: String) throws -> ErrorCode? {
         var topic = AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic()
         topic.name = "t"
         topic.partitions = [1]

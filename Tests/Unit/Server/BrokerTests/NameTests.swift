@@ -112,7 +112,7 @@ import Testing
             return topic
         }
         let codes = try client.call(request, version: 9).topics.map(\.errorCode)
-        #expect(codes == [0, ErrorCode.invalidTopicException])
+        #expect(codes == [.none, ErrorCode.invalidTopicException])
         var delete = DeleteTopicsRequest()
         delete.topicNames = [kelvin]
         #expect(

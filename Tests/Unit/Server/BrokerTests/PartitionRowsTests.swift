@@ -22,7 +22,7 @@ import Testing
         let response = try client.call(request, version: 10)
         #expect(response.topics.map(\.name) == ["t", "missing"])
         let rows = response.topics.map {
-            $0.partitions.map { [Int64($0.partitionIndex), Int64($0.errorCode), $0.offset] }
+            $0.partitions.map { [Int64($0.partitionIndex), Int64($0.errorCode.rawValue), $0.offset] }
         }
         #expect(
             rows == [
@@ -62,7 +62,7 @@ import Testing
         ]
         let response = try client.call(request, version: 2)
         let rows = response.topics.map {
-            $0.partitions.map { [Int64($0.partitionIndex), Int64($0.errorCode), $0.lowWatermark] }
+            $0.partitions.map { [Int64($0.partitionIndex), Int64($0.errorCode.rawValue), $0.lowWatermark] }
         }
         #expect(
             rows == [[[3, 0, 2], [0, 0, 3], [7, 3, -1], [1, 1, -1], [2, 0, 1]], [[0, 17, -1]], [[0, 3, -1]]])
@@ -94,7 +94,7 @@ import Testing
             return topic
         }
         let response = try client.call(request, version: 0)
-        let rows = response.topics.map { $0.partitions.map { [Int($0.partitionIndex), Int($0.errorCode)] } }
+        let rows = response.topics.map { $0.partitions.map { [Int($0.partitionIndex), Int($0.errorCode.rawValue)] } }
         #expect(rows == [[[2, 0], [0, 0], [8, 3], [1, 0]], [[0, 3]], [[1, 17]]])
         let hasMessage = response.topics.map { $0.partitions.map { $0.errorMessage != nil } }
         #expect(hasMessage == [[false, false, false, false], [true], [true]])

@@ -237,12 +237,12 @@ import Testing
             return (response.topics.first?.errorCode, response.throttleTimeMs)
         }
         // While any of the budget is left, any number is allowed.
-        #expect(try create("a", version: 7) == (0, 0))
+        #expect(try create("a", version: 7) == (ErrorCode.none, 0))
         let refused = try create("b", version: 6)
-        #expect(refused.error == 89)
+        #expect(refused.error == .throttlingQuotaExceeded)
         #expect((15_000...19_000).contains(refused.throttleMs))
         let older = try create("b", version: 5)
-        #expect(older.error == 0)
+        #expect(older.error == ErrorCode.none)
         #expect((40_000...49_000).contains(older.throttleMs))
 
         var growing = CreatePartitionsRequest.CreatePartitionsTopic()

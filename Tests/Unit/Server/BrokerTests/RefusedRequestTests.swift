@@ -101,7 +101,7 @@ import Testing
         let client = try client(server)
         let homes = try ["t1", "t2", "t3"].map { try makeTopic($0, client) }
         try #require(Set(homes).count == 3)
-        func move(to path: String) throws -> [Int16] {
+        func move(to path: String) throws -> [ErrorCode] {
             var topic = AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic()
             (topic.name, topic.partitions) = ("t1", [0])
             var directory = AlterReplicaLogDirsRequest.AlterReplicaLogDir()
@@ -119,11 +119,11 @@ import Testing
         }
         disk.withFaults { $0.script(.write, on: "t3-0/00000000000000000000.log", .broken) }
         #expect(try client.produce([1], to: "t3").error == .kafkaStorageError)
-        #expect(try move(to: homes[1]) == [0])
+        #expect(try move(to: homes[1]) == [.none])
         #expect(try destinations() == [homes[1]])
         #expect(try move(to: homes[2]) == [ErrorCode.kafkaStorageError])
         #expect(try destinations() == [homes[1]])
-        #expect(try move(to: homes[0]) == [0])
+        #expect(try move(to: homes[0]) == [.none])
         #expect(try destinations() == [])
     }
 }

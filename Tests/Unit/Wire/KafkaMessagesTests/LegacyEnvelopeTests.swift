@@ -48,7 +48,7 @@ import Testing
 
     @Test func theMessageAndTheMirrorsAreTaggedFields() throws {
         var response = ManageMirrorsResponse()
-        (response.errorCode, response.errorMessage) = (40, "m")
+        (response.errorCode, response.errorMessage) = (.invalidConfig, "m")
         let envelope = try bytes(response) { LegacyEnvelope.wrapResponse(of: .manageMirrors, in: &$0, from: $1) }
         let (message, mirrors): ([UInt8], [UInt8]) = (Self.tag10000 + [2, 2, Self.m], Self.tag10001 + [1, 1])
         #expect(envelope == [0, 0, 40, 2] + message + mirrors)

@@ -111,7 +111,9 @@ struct HandWrittenVectorTests {
         #expect(try encode(response, 9) == wire(flexible, int32(.min), 0))
         #expect(try encode(response, 13) == wire(flexible, int16(0), 0))
         let back = try decode(MetadataResponse.self, wire(flexible, int16(129), 0), 13)
-        #expect(back.errorCode == .rebootstrapRequired && back.brokers.first?.rack == nil && back.clusterAuthorizedOperations == .min)
+        #expect(
+            back.errorCode == .rebootstrapRequired && back.brokers.first?.rack == nil
+                && back.clusterAuthorizedOperations == .min)
     }
 
     @Test("InitProducerId: a version outside the range is refused both ways")

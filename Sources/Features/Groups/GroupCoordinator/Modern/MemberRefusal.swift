@@ -13,7 +13,7 @@ public struct MemberRefusal: Error, Equatable {
     }
 
     /// The error code and the error message of a response.
-    var fields: (Int16, String?) { (code.rawValue, message.isEmpty ? nil : message) }
+    var fields: (ErrorCode, String?) { (code, message.isEmpty ? nil : message) }
 
     static func unknownMember(_ member: Name, of group: Name) -> MemberRefusal {
         MemberRefusal(.unknownMemberId, "Member \(member) is not a member of group \(group).")

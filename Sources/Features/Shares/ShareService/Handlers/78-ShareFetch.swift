@@ -82,10 +82,10 @@ enum ShareFetchHandler {
     {
         var row = ShareFetchResponse.PartitionData()
         (row.partitionIndex, row.errorCode, row.records) = (
-            outcome.records.key.partition, outcome.records.error.rawValue, outcome.records.batches
+            outcome.records.key.partition, outcome.records.error, outcome.records.batches
         )
         (row.acknowledgeErrorCode, row.acknowledgeErrorMessage) = (
-            outcome.acknowledgeError?.code.rawValue ?? 0, outcome.acknowledgeError?.message
+            outcome.acknowledgeError?.code ?? .none, outcome.acknowledgeError?.message
         )
         (row.currentLeader.leaderId, row.currentLeader.leaderEpoch) = hints.fields(
             of: row.partitionIndex, topic, because: outcome.records.error)

@@ -50,7 +50,7 @@ enum ShareAcknowledgeHandler {
                 var row = ShareAcknowledgeResponse.PartitionData()
                 let error = $0.acknowledgeError ?? ShareError(.none)
                 (row.partitionIndex, row.errorCode, row.errorMessage) = (
-                    $0.records.key.partition, error.code.rawValue, error.message
+                    $0.records.key.partition, error.code, error.message
                 )
                 (row.currentLeader.leaderId, row.currentLeader.leaderEpoch) = hints.fields(
                     of: row.partitionIndex, context.topics[id], because: error.code)

@@ -94,7 +94,7 @@ enum AddPartitionsToTxnHandler {
             result.resultsByPartition = topic.partitions.map { index in
                 var row = Response.AddPartitionsToTxnPartitionResult()
                 row.partitionIndex = index
-                row.partitionErrorCode = error(TopicPartition(topic: topic.name, partition: index)).rawValue
+                row.partitionErrorCode = error(TopicPartition(topic: topic.name, partition: index))
                 return row
             }
             return result

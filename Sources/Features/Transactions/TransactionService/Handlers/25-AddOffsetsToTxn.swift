@@ -33,7 +33,7 @@ enum AddOffsetsToTxnHandler {
         var response = AddOffsetsToTxnResponse()
         // The coordinator's shard may learn of the new topic a moment after this one.
         response.errorCode =
-            (reply.error == .unknownTopicOrPartition ? .coordinatorLoadInProgress : reply.error).rawValue
+            reply.error == .unknownTopicOrPartition ? .coordinatorLoadInProgress : reply.error
         return response
     }
 }

@@ -33,7 +33,7 @@ enum WriteTxnMarkersHandler {
                     transactions.markers.write(order, to: TopicPartition(topic: topic.name, partition: index)) {
                         error in
                         pending.response.markers[markerPlace].topics[topicPlace].partitions[place].errorCode =
-                            error.rawValue
+                            error
                         pending.outstanding -= 1
                     }
                 }

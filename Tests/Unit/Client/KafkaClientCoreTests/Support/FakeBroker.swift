@@ -181,7 +181,7 @@ final class FakeBroker: ScriptedBroker {
         var topic = MetadataResponse.MetadataResponseTopic()
         topic.name = name
         let members = logs.filter { $0.key.topic == name }
-        topic.errorCode = members.isEmpty ? ErrorCode.unknownTopicOrPartition : 0
+        topic.errorCode = members.isEmpty ? ErrorCode.unknownTopicOrPartition : .none
         topic.topicId = members.first?.value.id ?? .zero
         topic.partitions = members.keys.sorted().map { key in
             var partition = MetadataResponse.MetadataResponsePartition()

@@ -48,7 +48,7 @@ final class FakeTransactionCoordinator {
 
     func end(_ request: EndTxnRequest, _ code: ErrorCode) -> EndTxnResponse {
         var response = EndTxnResponse()
-        response.errorCode = (code == .none ? end(request) : code).rawValue
+        response.errorCode = code == .none ? end(request) : code
         (response.producerId, response.producerEpoch) = (7, epoch)
         return response
     }

@@ -143,7 +143,7 @@ import Testing
         try bench.pass(1_000)
         try one.beat()
         #expect(one.epoch == 3)
-        func back(_ partitions: [Int32]?, to epoch: Int32 = 2) throws -> Int16 {
+        func back(_ partitions: [Int32]?, to epoch: Int32 = 2) throws -> ErrorCode {
             try one.send(
                 one.request { request in
                     request.memberEpoch = epoch
@@ -158,7 +158,7 @@ import Testing
         #expect(try back(nil) == ErrorCode.fencedMemberEpoch)
         #expect(try back([0, 9]) == ErrorCode.fencedMemberEpoch)
         #expect(try back([0, 1], to: 1) == ErrorCode.fencedMemberEpoch)
-        #expect(try back([0, 1]) == 0)
+        #expect(try back([0, 1]) == .none)
         #expect(one.epoch == 3)
     }
 

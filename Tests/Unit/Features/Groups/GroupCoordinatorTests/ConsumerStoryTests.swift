@@ -61,7 +61,8 @@ import Testing
             case 1 where classics.count < 3: try joinClassic()
             case 2 where consumers.count > 1:
                 #expect(
-                    try consumers.remove(at: .random(in: consumers.indices, using: &generator)).leave().errorCode == .none)
+                    try consumers.remove(at: .random(in: consumers.indices, using: &generator)).leave().errorCode
+                        == .none)
             case 3 where consumers.count > 1:
                 // The client stops without leaving the group.
                 consumers.remove(at: .random(in: consumers.indices, using: &generator))

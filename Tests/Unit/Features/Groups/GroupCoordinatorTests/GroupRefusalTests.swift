@@ -12,7 +12,7 @@ import Testing
         GroupClient(version: version, clientID: "c", host: "/10.0.0.1")
     }
 
-    private func error(of request: SyncGroupRequest, _ version: Int16) -> Int16? {
+    private func error(of request: SyncGroupRequest, _ version: Int16) -> ErrorCode? {
         guard
             case .syncGroup(let response) = GroupOperation.syncGroup(request, client(version)).refusal(by: rules)?.reply
         else { return nil }

@@ -1,5 +1,6 @@
 import Bytes
 import KafkaMessages
+import KafkaProtocol
 import Testing
 
 @testable import GroupCoordinator

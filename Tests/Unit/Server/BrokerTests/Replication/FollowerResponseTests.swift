@@ -33,8 +33,7 @@ import Testing
         request.dirs = [.init()]
         (request.dirs[0].path, request.dirs[0].topics) = (path, [.init()])
         (request.dirs[0].topics[0].name, request.dirs[0].topics[0].partitions) = (topic, [0])
-        return ErrorCode(
-            rawValue: try #require(try client.call(broker, request, 2...2).results.first?.partitions.first).errorCode)
+        return try #require(try client.call(broker, request, 2...2).results.first?.partitions.first).errorCode
     }
 
     /// The log directories with the partition; one that it is still moving to has a question mark.
@@ -53,7 +52,7 @@ import Testing
         request.topics = [.init()]
         (request.topics[0].name, request.topics[0].partitionIndexes) = ("t", [0])
         let errors = try (1...3).map { try client.call($0, request, 0...0).topics[0].partitions[0].errorCode }
-        #expect(errors == [0, 0, ErrorCode.notLeaderOrFollower])
+        #expect(errors == [.none, .none, ErrorCode.notLeaderOrFollower])
     }
 
     @Test func onlyTheDebuggingReplicaGetsAFollowersOffsets() throws {
@@ -102,7 +101,8 @@ import Testing
         let (old, new) = try (client.call(1, request, 0...0), client.call(1, request, 1...1))
         #expect(old.topics[0].partitions.map(\.replicaNodes) == [[1]])
         #expect(old.topics[0].partitions[0].errorCode == .replicaNotAvailable)
-        #expect(new.topics[0].partitions.map(\.replicaNodes) == [[1, 2]] && new.topics[0].partitions[0].errorCode == .none)
+        #expect(
+            new.topics[0].partitions.map(\.replicaNodes) == [[1, 2]] && new.topics[0].partitions[0].errorCode == .none)
     }
 
     @Test func aProduceWithoutALeaderGetsNotLeader() throws {

@@ -161,7 +161,7 @@ struct ClassicMemberAdapter {
                 }
             }
         } else {
-            response.errorCode = group.absence(of: request.member, request.instance).rawValue
+            response.errorCode = group.absence(of: request.member, request.instance)
         }
         effects.reply(token, .heartbeat(response))
     }

@@ -66,12 +66,12 @@ enum GroupText {
         case .syncGroup(let response): described(response.errorCode, response)
         case .heartbeat(let response): described(response.errorCode, response)
         case .leaveGroup(let response): described(response.errorCode, response)
-        case .commitOffsets(let response): described(0, response)
+        case .commitOffsets(let response): described(.none, response)
         case .endTransaction: TranscriptReply()
         case .fetchOffsets(let response): described(response.errorCode, response)
         case .deleteOffsets(let response): described(response.errorCode, response)
         case .describeGroup(let row): described(row.errorCode, row)
-        case .listGroups(let rows): described(0, rows)
+        case .listGroups(let rows): described(.none, rows)
         case .deleteGroup(let error): TranscriptReply(error)
         case .explainGroup(let explanation): described(explanation)
         case .consumerGroupHeartbeat(let response): described(response.errorCode, response)
@@ -82,7 +82,7 @@ enum GroupText {
     }
 
     private static func described(_ error: ErrorCode, _ response: Any) -> TranscriptReply {
-        TranscriptReply(ErrorCode(rawValue: error), text.fields(of: response, except: ["errorCode"]))
+        TranscriptReply(error, text.fields(of: response, except: ["errorCode"]))
     }
 
     private static func described(_ error: ErrorCode, _ rows: [ListGroupsResponse.ListedGroup]) -> TranscriptReply {
