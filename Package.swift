@@ -467,7 +467,7 @@ let toolTargets: [Target] = [
     executable("Tools/MessageGenerator", exclude: ["README.md"]),
     tests("Tools/MessageGenerator"),
     executable("Tools/ClientExerciser", ["MartletClient"]),
-    executable("Tools/PlantedBugs", ["BugInjection", "Files", "MartletLogging", "Simulator"]),
+    executable("Tools/PlantedBugs", ["BugInjection", "Files", "MartletLogging", "Simulator"], exclude: ["README.md"]),
     executable(
         "Tools/Simulate", ["MartletLogging", "Runtime", "Simulator"], exclude: ["CAMPAIGNS.md", "campaign.py"]),
 ]
