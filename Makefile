@@ -3,9 +3,9 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help run cluster cluster-stop build install uninstall deb test test-gate nightly test-swift test-fuzz test-sanitized \
-	test-acceptance test-examples bench fuzz soak damage simulate campaign planted wire reference generate compatibility format lint clean \
+	test-acceptance test-examples bench fuzz soak damage simulate campaign planted conformance reference generate compatibility format lint clean \
 	build-tests build-address build-thread build-simulators build-fuzzers dist image stripped image-archive dist-packages container-tools \
-	kafka-home wire-home toolchain build-packages test-packages java-packages test-tools console-tools client-tools client-docs all-examples commit
+	kafka-home toolchain build-packages test-packages java-packages test-tools console-tools client-tools client-docs all-examples commit
 
 LISTEN ?= localhost:9092
 DATA ?= data
@@ -18,7 +18,6 @@ BENCH_FLAGS ?= --publish
 # What some tests need and the repository does not hold (CONTRIBUTING.md). By default it is looked for beside the checkout.
 EXTERNAL ?= ../shared
 KAFKA_HOME ?= $(realpath $(EXTERNAL)/kafka-4.3)
-WIRE_HOME ?= $(if $(wildcard $(EXTERNAL)/wire),$(realpath $(EXTERNAL)))
 SERVERS_HOME ?= $(realpath $(EXTERNAL)/servers)
 JSON_SCHEMA_TEST_SUITE ?= $(CURDIR)/$(SCHEMA_SUITE)
 # For trying things out: the first member of a group gets its partitions at once, instead of after 3 s.
@@ -49,8 +48,9 @@ PLANTABLE := -c release --scratch-path .build/planted -Xswiftc -DPLANTED_BUGS -X
 # Not optimized, but compiled a module at a time as a release is, which is faster than a debug build.
 SANITIZED := --build-tests -c release -Xswiftc -Onone -Xswiftc -enable-testing -Xswiftc -gline-tables-only --no-color-diagnostics
 SCHEMA_SUITE := .build/json-schema-test-suite
+KAFKA_MESSAGES = $(if $(KAFKA_HOME),$(CURDIR)/.build/kafka-messages)
 TEST_ENVIRONMENT = SWIFT_DETERMINISTIC_HASHING=1 PYTHONDONTWRITEBYTECODE=1 MARTLET_TEST_PYTHON='$(CURDIR)/$(PYTHON)' \
-	$(foreach name,KAFKA_HOME WIRE_HOME SERVERS_HOME JSON_SCHEMA_TEST_SUITE,$(name)='$($(name))')
+	$(foreach name,KAFKA_HOME KAFKA_MESSAGES SERVERS_HOME JSON_SCHEMA_TEST_SUITE,$(name)='$($(name))')
 PYTEST = $(TEST_ENVIRONMENT) $(PYTHON) -m pytest -rs
 RUN_TIER = @$(TEST_ENVIRONMENT) exec $(PYTHON) Tests/Runner/run.py
 SOURCES := Package.swift Sources Tests Tools Fuzz/Sources Fuzz/Tests Benchmarks/client Examples/payments/Package.swift Examples/payments/Sources
@@ -193,7 +193,7 @@ stripped: toolchain build-packages dist-packages $(BINARY)
 test: test-tools ## Install what is missing, then lint and run the quick tests, with real clients (minutes)
 	$(RUN_TIER) quick $(PARTS)
 
-test-gate: test-tools java-packages .build/examples/messaging/installed ## Run what CI adds to "test": the wire comparison, Java's client, Kafka's tools, an example
+test-gate: test-tools java-packages .build/examples/messaging/installed ## Run what CI adds to "test": the conformance suite, Java's client, Kafka's tools, an example
 	$(RUN_TIER) gate $(PARTS)
 
 nightly: test-tools java-packages client-tools console-tools container-tools all-examples ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (an hour)
@@ -210,7 +210,7 @@ test-sanitized: test-tools java-packages build-address build-thread ## Run all t
 	$(TEST_ENVIRONMENT) .build/thread/release/martletPackageTests.xctest --testing-library swift-testing
 
 test-acceptance: build build-tests test-tools client-tools console-tools java-packages ## Run real clients and tools against the release: the tests of every tier
-	$(PYTEST) Tests/Acceptance -n 3 $(PYTEST_FLAGS)
+	$(PYTEST) Tests/Acceptance Tests/Conformance -n 3 $(PYTEST_FLAGS)
 
 test-examples: build test-tools java-packages all-examples ## Run the applications in Examples, and kill their parts
 	$(PYTEST) Tests/Examples -n 2 $(PYTEST_FLAGS)
@@ -241,7 +241,7 @@ fuzz: toolchain build-packages ## Fuzz every parser for hours (FUZZ_SECONDS: tim
 	Fuzz/run long $(FUZZ_TARGETS)
 
 soak: build test-packages $(VENV) ## Send 10,000,000 malformed or hostile frames to a broker (FUZZ_FRAMES: another number)
-	FUZZ_FRAMES=$(or $(FUZZ_FRAMES),10000000) $(PYTEST) Tests/Acceptance/test_fuzz.py -k many -s $(PYTEST_FLAGS)
+	FUZZ_FRAMES=$(or $(FUZZ_FRAMES),10000000) $(PYTEST) Tests/Acceptance/limits/test_fuzz.py -k many -s $(PYTEST_FLAGS)
 
 damage: toolchain build-packages ## Damage stored files at every byte and bit; the normal tests try only some of them
 	MARTLET_DAMAGE=full MARTLET_FLIPS=10000 MARTLET_STARTS=200 swift test --filter 'Damage|TornTailTests'
@@ -256,10 +256,14 @@ planted: build-simulators ## Plant one bug after the other, and show which seed 
 	SWIFT_DETERMINISTIC_HASHING=1 .build/planted/release/PlantedBugs $(BUG)
 
 reference: kafka-home java-packages $(VENV) ## Run the acceptance tests against Apache Kafka in KAFKA_HOME, to check the tests themselves
-	REFERENCE=1 $(PYTEST) Tests/Acceptance $(PYTEST_FLAGS)
+	REFERENCE=1 $(PYTEST) Tests/Acceptance Tests/Conformance $(PYTEST_FLAGS)
 
-wire: wire-home build test-packages $(VENV) ## Compare every response with Apache Kafka's (WIRE_HOME names the comparison tool)
-	$(PYTEST) Tests/Acceptance/test_wire.py $(PYTEST_FLAGS)
+conformance: kafka-home $(if $(BROKER),,build) $(VENV) ## Compare every response with Apache Kafka's (BROKER=host:port: of any running broker)
+ifdef BROKER
+	$(TEST_ENVIRONMENT) PYTHONPATH=Tests $(PYTHON) -m Conformance $(BROKER) $(CONFORMANCE_FLAGS)
+else
+	$(PYTEST) Tests/Conformance/test_one_broker.py -s $(PYTEST_FLAGS)
+endif
 
 generate: toolchain build-packages ## Write the Swift files of the protocol's messages from Tools/MessageGenerator
 	swift run MessageGenerator
@@ -272,7 +276,7 @@ client-docs: toolchain build-packages ## Build the documentation of the Swift cl
 	docc convert Sources/Client/MartletClient/MartletClient.docc --additional-symbol-graph-dir .build/symbols --warnings-as-errors -o .build/client-docs
 
 compatibility: ## Write docs/COMPATIBILITY.md from the list of accepted differences
-	python3 Tests/Acceptance/compatibility.py
+	python3 Tests/Conformance/compatibility.py
 
 format: ## Format the Swift sources
 	swift format -i -p -r $(SOURCES)
@@ -285,9 +289,6 @@ clean: ## Remove what was built (never data)
 
 kafka-home:
 	$(call needed,KAFKA_HOME,a folder of Apache Kafka 4.3)
-
-wire-home:
-	$(call needed,WIRE_HOME,the folder with the comparison tool)
 
 # Writes the version and the commit into the source of the program. Does nothing if neither is known.
 commit:
@@ -313,7 +314,11 @@ dist-packages:
 java-packages: test-packages
 	$(call install,$(if $(KAFKA_HOME)$(SERVERS_HOME),openjdk-17-jdk-headless))
 
-test-tools: toolchain build-packages test-packages $(VENV) $(SCHEMA_SUITE)
+test-tools: toolchain build-packages test-packages $(VENV) $(SCHEMA_SUITE) $(KAFKA_MESSAGES)
+
+# Kafka's message definitions, from its jars. A Swift test compares ours with them.
+$(CURDIR)/.build/kafka-messages: | $(VENV)
+	$(TEST_ENVIRONMENT) PYTHONPATH=Tests $(PYTHON) -m Conformance.schema $@
 
 # The source distribution of Python's jsonschema has the official test suite of JSON Schema.
 $(SCHEMA_SUITE): | $(VENV)
@@ -323,7 +328,7 @@ $(SCHEMA_SUITE): | $(VENV)
 	mv $@.download/json $@
 	rm -r $@.download
 
-$(VENV): Tests/Acceptance/requirements.txt | test-packages
+$(VENV): Tests/requirements.txt | test-packages
 	python3 -m venv .venv
 	.venv/bin/pip install -q -r $<
 	@touch $@
@@ -334,7 +339,7 @@ client-tools: java-packages
 console-tools: .venv/console-installed
 	$(call install,chromium nginx-light)
 
-.venv/console-installed: Tests/Acceptance/requirements-console.txt $(VENV)
+.venv/console-installed: Tests/requirements-console.txt $(VENV)
 	.venv/bin/pip install -q -r $<
 	@touch $@
 

@@ -15,6 +15,7 @@ import tempfile
 
 import instructions
 import run
+from testkit.paths import RELEASE_BINARY
 
 
 def measure(folder, options):
@@ -36,7 +37,7 @@ def measure(folder, options):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", default=str(run.HERE.parent / ".build/release/martlet"))
+    parser.add_argument("--binary", default=str(RELEASE_BINARY))
     parser.add_argument("--cell", default="produce-1k", choices=run.CELLS)
     parser.add_argument("--acls", type=int, default=10_000)
     parser.add_argument("--starts", type=int, default=12)

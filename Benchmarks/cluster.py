@@ -23,6 +23,8 @@ from confluent_kafka.admin import AdminClient
 
 import run
 from clusters_compared import QUIET, Compared, LibraryLoad, RawLoad
+from testkit import brokers
+from testkit.paths import RELEASE_BINARY
 
 RATE = 25_000_000
 SMALL = {"segment.bytes": 64 << 20, "retention.bytes": 64 << 20}
@@ -162,6 +164,7 @@ def main():
     parser.add_argument("--kafka-runs", type=int, default=20, help="of the cells in which a broker starts again")
     parser.add_argument("--minutes", type=float, default=10)
     options = parser.parse_args()
+    brokers.Martlet.binary = RELEASE_BINARY
     runs = {"Martlet": options.runs} | ({"Kafka": options.kafka_runs} if os.environ.get("KAFKA_HOME") else {})
     with tempfile.TemporaryDirectory(dir=run.HERE.parent / ".build") as name:
         folder = pathlib.Path(name)

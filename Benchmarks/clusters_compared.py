@@ -1,19 +1,17 @@
 """Three brokers of Martlet or of Apache Kafka on this machine, and steady producers that note when they were acknowledged."""
 import os
 import shutil
-import sys
 import threading
 import time
 
 from confluent_kafka import ElectionType, KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
+import producing
 import run
-import wire
-
-sys.path.append(str(run.HERE.parent / "Tests/Acceptance"))
-import clusters
-from reserved_ports import reserve_ports
+from testkit import clusters
+from testkit.record_batches import build_batch
+from testkit.reserved_ports import reserve_ports
 
 SETTINGS = {"min.insync.replicas": 2, "log.retention.check.interval.ms": 5_000, "log.segment.delete.delay.ms": 1_000}
 QUIET = {"log_level": 0}
@@ -131,13 +129,13 @@ class RawLoad(SteadyLoad):
     """One request at a time for the same partitions. After an error it asks the next broker, without a library's pauses."""
 
     def write(self):
-        request = wire.produce(self.topic, dict.fromkeys(self.acknowledged, wire.batch([(None, b"probe")])), acks=-1)
+        request = producing.produce(self.topic, dict.fromkeys(self.acknowledged, build_batch([(None, b"probe")])), acks=-1)
         connection, turn = None, 0
         while not self.stopping.wait(0.005):
             try:
-                connection = connection or wire.Connection(self.cluster.brokers[turn % 3].port)
-                connection.send(request)
-                wire.check_produced(connection.receive())
+                connection = connection or producing.Connection(self.cluster.brokers[turn % 3].port)
+                connection.socket.sendall(request)
+                producing.check_produced(connection.read_frame())
                 for times in self.acknowledged.values():
                     times.append(time.monotonic())
             except (OSError, RuntimeError):

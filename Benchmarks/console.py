@@ -16,15 +16,16 @@ import pathlib
 import random
 import shutil
 import statistics
-import struct
 import subprocess
 import tempfile
 import threading
 import time
 
+import producing
 import run
-import wire
 from scale import HERE, Broker
+from testkit.paths import RELEASE_BINARY
+from testkit.record_batches import build_batch
 
 
 class Api:
@@ -66,12 +67,11 @@ def order(number, state="paid"):
 
 def commit(port, numbers):
     """Each group commits the ten partitions of one topic, by OffsetCommit 2."""
-    connection = wire.Connection(port)
+    connection = producing.Connection(port)
     for number in numbers:
-        body = struct.pack(">hhi", 8, 2, 0) + wire.text("bench") + wire.text(f"group-{number}") + struct.pack(">ihqi", -1, 0, -1, 1)
-        body += wire.text(f"topic-{number % 4000}") + struct.pack(">i", 10) + b"".join(struct.pack(">iqh", p, 0, 0) for p in range(10))
-        connection.send(struct.pack(">i", len(body)) + body)
-        if connection.receive()[-2:] != b"\0\0":
+        topic = {"name": f"topic-{number % 4000}", "partitions": [{"partitionIndex": index} for index in range(10)]}
+        response = connection.call("OffsetCommit", 2, groupId=f"group-{number}", topics=[topic])
+        if response["topics"][0]["partitions"][-1]["errorCode"]:
             raise RuntimeError(f"group-{number} cannot commit")
 
 
@@ -80,8 +80,8 @@ def lists(options, start, _):
     for first in range(0, 4000, 500):
         subprocess.run([options.binary, "topic", "create", *(f"topic-{n}" for n in range(first, first + 500)), "--partitions", "10",
                         "--bootstrap", f"127.0.0.1:{broker.port}", "--timeout", "120"], check=True, stdout=subprocess.DEVNULL)
-    record = wire.batch([(b"key", order(1).encode())])
-    wire.Connection(broker.port).pour([wire.produce(f"topic-{n}", {0: record}) for n in range(4000)], in_flight=64)
+    record = build_batch([(b"key", order(1).encode())])
+    producing.Connection(broker.port).pour([producing.produce(f"topic-{n}", {0: record}) for n in range(4000)], in_flight=64)
     subprocess.run([options.binary, "group", "reset-offsets", "group-0", "--topic", "topic-0", "--to-earliest", "--execute",
                     "--bootstrap", f"127.0.0.1:{broker.port}"], check=True, capture_output=True)
     time.sleep(2)
@@ -173,22 +173,22 @@ def produce(options, start, _):
     body = ('{"records":[' + ",".join(f'{{"key":"{key}","value":{value}}}' for key, value in records) + "]}").encode()
     request = (b"POST /api/v1/topics/t/records HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
                b"Content-Length: %d\r\n\r\n%s" % (len(body), body))
-    frame = wire.produce("t", {p: wire.batch([(k.encode(), v.encode()) for k, v in records[p::16]]) for p in range(16)}, acks=-1)
+    frame = producing.produce("t", {p: build_batch([(k.encode(), v.encode()) for k, v in records[p::16]]) for p in range(16)}, acks=-1)
 
     def by_http(_):
-        connection = wire.Connection(int(broker.http.rsplit(":", 1)[1]))
+        connection = producing.Connection(int(broker.http.rsplit(":", 1)[1]))
         responses = connection.socket.makefile("rb")
         for _ in range(500):
-            connection.send(request)
+            connection.socket.sendall(request)
             assert responses.readline().startswith(b"HTTP/1.1 200")
             headers = dict(line.split(b": ", 1) for line in iter(responses.readline, b"\r\n"))
             assert responses.read(int(headers[b"Content-Length"])).count(b'"offset"') == len(records)
 
     def by_kafka(_):
-        connection = wire.Connection(broker.port)
+        connection = producing.Connection(broker.port)
         for _ in range(500):
-            connection.send(frame)
-            wire.check_produced(connection.receive())
+            connection.socket.sendall(frame)
+            producing.check_produced(connection.read_frame())
 
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         rates = [[4 * 500 * 100 / timed(lambda: list(pool.map(way, range(4)))) for way in (by_kafka, by_http)] for _ in range(options.rounds)]
@@ -213,7 +213,7 @@ def main():
     parts = {part.__name__: part for part in (lists, search, produce, idle)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("what", choices=parts)
-    parser.add_argument("--binary", default=str(HERE.parent / ".build/release/martlet"))
+    parser.add_argument("--binary", default=str(RELEASE_BINARY))
     parser.add_argument("--rounds", type=int, default=5)
     options, brokers = parser.parse_args(), []
     with tempfile.TemporaryDirectory(dir=HERE.parent, prefix=".scale-") as folder:

@@ -13,19 +13,15 @@ import argparse
 import os
 import pathlib
 import statistics
-import struct
 import subprocess
 import sys
 import tempfile
 
-import wire
-from run import HERE, cpu_seconds
-
-sys.path.append(str(HERE.parent / "Tests/Acceptance"))
-import brokers  # noqa: E402
-
-# Benchmarks measure the default number of shards, unlike the tests.
-brokers.Martlet.base_settings = {}
+import producing
+from run import HERE, PAGE_CACHE, cpu_seconds, use_martlet
+from testkit import brokers, wire
+from testkit.codec import sized
+from testkit.paths import RELEASE_BINARY
 
 PARTITIONS = 10
 CELLS = {
@@ -36,55 +32,37 @@ CELLS = {
     "group-10": (True, 10, 64, 1, 50_000),
     "few-1": (True, 1, 4, 16, 50_000),
 }
-PAGE_CACHE = {"log.flush.interval.messages": (1 << 63) - 1}
 DELAY = {"group.initial.rebalance.delay.ms": 0}
-
-
-def request(api, version, body):
-    return struct.pack(">ihhi", 8 + 8 + len(body) - 2, api, version, 7) + wire.text("load") + body
-
-
-def call(connection, api, version, body):
-    connection.send(request(api, version, body))
-    return connection.receive()
 
 
 def become_member(connection, group):
     """Generation and member id of the only member of a group."""
-    body = wire.text(group) + struct.pack(">ii", 300_000, 300_000) + wire.text("") + wire.text("consumer")
-    body += struct.pack(">i", 1) + wire.text("range") + struct.pack(">i", 0)
-    response = call(connection, 11, 1, body)
-    error, generation = struct.unpack_from(">hi", response, 4)
-    assert error == 0, error
-    at = 10
-    for _ in range(3):
-        size = struct.unpack_from(">h", response, at)[0]
-        member, at = response[at + 2:at + 2 + size].decode(), at + 2 + size
-    body = wire.text(group) + struct.pack(">i", generation) + wire.text(member) + struct.pack(">i", 1)
-    response = call(connection, 14, 0, body + wire.text(member) + struct.pack(">i", 0))
-    assert struct.unpack_from(">h", response, 4)[0] == 0
+    joined = connection.call("JoinGroup", 1, groupId=group, sessionTimeoutMs=300_000, rebalanceTimeoutMs=300_000, protocolType="consumer", protocols=[{"name": "range"}])
+    assert joined["errorCode"] == 0, joined
+    generation = joined["generationId"]
+    member = joined["memberId"]
+    synced = connection.call("SyncGroup", 0, groupId=group, generationId=generation, memberId=member, assignments=[{"memberId": member}])
+    assert synced["errorCode"] == 0, synced
     return generation, member
 
 
 def commit(group, generation, member, partitions):
     """An OffsetCommit of version 7."""
-    body = wire.text(group) + struct.pack(">i", generation) + wire.text(member) + struct.pack(">h", -1)
-    body += struct.pack(">i", 1) + wire.text("t") + struct.pack(">i", partitions)
-    body += b"".join(struct.pack(">iqih", number, 1_000_000, -1, 0) for number in range(partitions))
-    return request(8, 7, body)
+    rows = [{"partitionIndex": number, "committedOffset": 1_000_000} for number in range(partitions)]
+    values = {"groupId": group, "generationIdOrMemberEpoch": generation, "memberId": member, "topics": [{"name": "t", "partitions": rows}]}
+    return wire.frame("OffsetCommit", 7, values, correlation=7, client="load")
 
 
 def committed(partitions):
-    rows = b"".join(struct.pack(">ih", number, 0) for number in range(partitions))
-    content = struct.pack(">iii", 7, 0, 1) + wire.text("t") + struct.pack(">i", partitions) + rows
-    return struct.pack(">i", len(content)) + content
+    rows = [{"partitionIndex": number} for number in range(partitions)]
+    return sized(wire.CODEC.encode_response("OffsetCommit", 7, correlation_id=7, values={"topics": [{"name": "t", "partitions": rows}]}))
 
 
 def wait_for_coordinator(connection, group):
     while True:
-        response = call(connection, 10, 1, wire.text(group) + b"\0")
-        listed = call(connection, 15, 0, struct.pack(">i", 1) + wire.text(group))
-        if struct.unpack_from(">h", response, 8)[0] == 0 and struct.unpack_from(">h", listed, 8)[0] == 0:
+        found = connection.call("FindCoordinator", 1, key=group)
+        described = connection.call("DescribeGroups", 0, groups=[group])
+        if found["errorCode"] == 0 and described["groups"][0]["errorCode"] == 0:
             return
 
 
@@ -93,7 +71,7 @@ class Server:
         self.name, self.broker, self.share = name, broker, share
         broker.start()
         create(broker)
-        self.connection = wire.Connection(broker.port)
+        self.connection = producing.Connection(broker.port)
         self.groups = 0
 
     def pairs(self, is_group, partitions, connections):
@@ -136,13 +114,13 @@ def create_with_martlet(binary):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--binary", default=str(HERE.parent / ".build/release/martlet"))
+    parser.add_argument("--binary", default=str(RELEASE_BINARY))
     parser.add_argument("--kafka", default=os.environ.get("KAFKA_HOME"))
     parser.add_argument("--shards", type=int, help="martlet.shards; by default one less than the cores")
     parser.add_argument("--cells", default=",".join(CELLS))
     options = parser.parse_args()
-    brokers.BINARY, brokers.KAFKA_HOME = options.binary, options.kafka
-    brokers.Martlet.binary = options.binary
+    use_martlet(options.binary)
+    brokers.KAFKA_HOME = options.kafka
     create = create_with_martlet(options.binary)
     settings = DELAY | ({"martlet.shards": options.shards} if options.shards else {})
     with tempfile.TemporaryDirectory(dir=HERE.parent) as name:

@@ -20,6 +20,7 @@ import sys
 import tempfile
 
 import run
+from testkit.paths import RELEASE_BINARY
 
 FEW, MANY = 1_000, 20_000
 AUTHORIZER = [
@@ -126,7 +127,7 @@ def system_calls(folder, binary, cell):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", default=str(run.HERE.parent / ".build/release/martlet"))
+    parser.add_argument("--binary", default=str(RELEASE_BINARY))
     parser.add_argument("--cells", default=",".join(run.CELLS))
     parser.add_argument("--functions", type=int, default=0)
     parser.add_argument("--acls", type=int, default=0, help="count instructions with an authorizer that has this many rules")

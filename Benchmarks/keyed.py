@@ -17,8 +17,9 @@ from dataclasses import dataclass
 import confluent_kafka
 
 import keyed_report
-from groups import brokers
-from run import HERE, precise_cpu_seconds
+from run import HERE, precise_cpu_seconds, use_martlet
+from testkit import brokers
+from testkit.cli import martlet
 
 PARTITIONS = [1, 16, 256, 2048]
 # Bytes a second of the paced loads. Real clients need most of a core for more.
@@ -136,9 +137,7 @@ def measure(clients, broker, load, seconds):
 
 def prepare(broker, clients, loads, warm_up_seconds):
     for topic, partitions in {load.topic: load.partitions for load in loads}.items():
-        subprocess.run(
-            [brokers.BINARY, "topic", "create", topic, "--partitions", str(partitions), "--bootstrap", broker.address, "--timeout", "120"],
-            check=True, stdout=subprocess.DEVNULL)
+        martlet("topic", "create", topic, "--partitions", str(partitions), "--timeout", "120", broker=broker, status=0, timeout=None)
         # Kafka responds before its broker knows the topic, and that before the partitions have their logs.
         deadline = time.monotonic() + 120
         while (read := subprocess.run(["kcat", "-C", "-q", "-e", "-b", broker.address, "-t", topic], capture_output=True)).returncode:
@@ -156,6 +155,7 @@ def main():
     parser.add_argument("--groups", nargs="+", choices=GROUPS, default=list(GROUPS))
     parser.add_argument("--publish", action="store_true")
     options = parser.parse_args()
+    use_martlet()
     if options.publish and options.groups != list(GROUPS):
         parser.error("--publish needs all groups")
     if not brokers.KAFKA_HOME:
@@ -175,7 +175,7 @@ def main():
                 for name in reversed(servers) if number % 2 else servers:
                     results[load][name].append(measure(clients, servers[name], load, options.seconds))
             print(f"round {number + 1} of {options.rounds}", file=sys.stderr, flush=True)
-    version = subprocess.check_output([brokers.BINARY, "--version"], text=True).strip()
+    version = martlet("--version", status=0).stdout.strip()
     text = keyed_report.table(results) + keyed_report.conditions(version, brokers.KAFKA_HOME, options.rounds, options.seconds)
     print(text)
     if options.publish:

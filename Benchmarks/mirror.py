@@ -16,32 +16,26 @@ import os
 import pathlib
 import signal
 import statistics
-import struct
 import subprocess
 import tempfile
 import threading
 import time
 
-import wire
-from groups import PAGE_CACHE, brokers
-from run import HERE, precise_cpu_seconds
+import producing
+from run import HERE, PAGE_CACHE, precise_cpu_seconds, use_martlet
+from testkit import brokers, raw, record_batches, wire
+from testkit.cli import martlet
+from testkit.record_batches import build_batch
 from transactions import summary
-
-import raw  # of the acceptance tests, whose folder `groups` has made known
 
 PARTITIONS, RECORDS = 8, 64
 HEAP = ["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]
 
 
-def martlet(broker, *arguments):
-    subprocess.run([brokers.BINARY, *arguments, "-b", broker.address, "--timeout", "60"], check=True, capture_output=True)
-
-
 def end_of(connection, topic, partitions):
     """The sum of the end offsets; negative while a partition is missing."""
-    rows = b"".join(struct.pack(">iq", each, -1) for each in range(partitions))
-    connection.send(raw.Raw.LIST_OFFSETS, 1, struct.pack(">ii", -1, 1) + raw.string(topic) + struct.pack(">i", partitions) + rows)
-    ends = [row[3] for row in struct.iter_unpack(">ihqq", connection.receive()[1][-22 * partitions:])]
+    response = connection.call("ListOffsets", 1, **wire.end_offsets_values(topic, range(partitions)))
+    ends = [row["offset"] for row in response["topics"][0]["partitions"]]
     return -1 if -1 in ends else sum(ends)
 
 
@@ -49,13 +43,13 @@ class Mirror:
     def __init__(self, name, source, folder, stack):
         self.name, self.broker = name, stack.enter_context(brokers.Martlet(folder / name, {} if name == "synced" else PAGE_CACHE))
         self.idle_bytes, self.pids = self.broker.resident_bytes(), [self.broker.pid]
-        martlet(self.broker, "mirror", "create", "--name", "m", "--from", source.address, "bulk", f"live-{name}")
+        martlet("mirror", "create", "--name", "m", "--from", source.address, "bulk", f"live-{name}", "--timeout", "60", broker=self.broker, status=0, timeout=None)
 
     def pause(self):
-        martlet(self.broker, "mirror", "pause", "m")
+        martlet("mirror", "pause", "m", "--timeout", "60", broker=self.broker, status=0, timeout=None)
 
     def resume(self):
-        martlet(self.broker, "mirror", "resume", "m")
+        martlet("mirror", "resume", "m", "--timeout", "60", broker=self.broker, status=0, timeout=None)
 
 
 class MirrorMaker:
@@ -96,23 +90,23 @@ def catch_up(target, end, megabytes):
 def lateness(source, target, batch, seconds):
     """Milliseconds from each acknowledgement until a reader of the mirrored topic has the batch."""
     topic, pace = f"live-{target.name}", len(batch) / 10e6
-    reader, writer, count = raw.Raw(target.broker), wire.Connection(source.port), int(seconds / pace)
+    reader, writer, count = raw.Raw(target.broker), producing.Connection(source.port), int(seconds / pace)
     first, acknowledged, seen = end_of(reader, topic, 1), [], []
 
     def read():
         offset = first
         while len(seen) < count:
-            reader.send(raw.Raw.FETCH, 4, struct.pack(">ii", -1, 500) + raw.fetch_request(topic, 0, offset, 1 << 20)[8:])
-            offset = max([offset, *(last + 1 for _, last, _ in raw.batch_spans(raw.parse_fetch(reader.receive()[1])[1]))])
+            reader.send("Fetch", 4, **wire.fetch_values(topic, {0: offset}, maxWaitMs=500))
+            offset = max([offset, *(last + 1 for _, last, _ in record_batches.batch_spans(raw.parse_fetch(reader.receive()[1])[1]))])
             seen.extend([time.monotonic()] * ((offset - first) // RECORDS - len(seen)))
 
     reading = threading.Thread(target=read)
     reading.start()
-    request, began = wire.produce(topic, {0: batch}, acks=-1), time.monotonic()
+    request, began = producing.produce(topic, {0: batch}, acks=-1), time.monotonic()
     for number in range(count):
         time.sleep(max(began + number * pace - time.monotonic(), 0))
-        writer.send(request)
-        wire.check_produced(writer.receive())
+        writer.socket.sendall(request)
+        producing.check_produced(writer.read_frame())
         acknowledged.append(time.monotonic())
     reading.join()
     cuts = statistics.quantiles([max(late - early, 0) * 1000 for early, late in zip(acknowledged, seen)], n=100)
@@ -125,21 +119,22 @@ def main():
     parser.add_argument("--megabytes", type=int, default=500)
     parser.add_argument("--seconds", type=float, default=5)
     options = parser.parse_args()
-    batch = wire.batch([(None, os.urandom(1_014)) for _ in range(RECORDS)])
-    requests = [wire.produce("bulk", dict.fromkeys(range(PARTITIONS), batch))] * (options.megabytes * 10**6 // len(batch) // PARTITIONS)
+    use_martlet()
+    batch = build_batch([(None, os.urandom(1_014)) for _ in range(RECORDS)])
+    requests = [producing.produce("bulk", dict.fromkeys(range(PARTITIONS), batch))] * (options.megabytes * 10**6 // len(batch) // PARTITIONS)
     kinds, found = {"martlet": Mirror, "synced": Mirror, "mm2": MirrorMaker}, collections.defaultdict(lambda: collections.defaultdict(list))
     with tempfile.TemporaryDirectory(dir=HERE.parent) as name, contextlib.ExitStack() as stack:
         folder = pathlib.Path(name)
         source = stack.enter_context(brokers.Kafka(folder / "source", prefix=HEAP))
-        martlet(source, "topic", "create", "bulk", "--partitions", str(PARTITIONS))
-        martlet(source, "topic", "create", *(f"live-{name}" for name in kinds))
+        martlet("topic", "create", "bulk", "--partitions", str(PARTITIONS), "--timeout", "60", broker=source, status=0, timeout=None)
+        martlet("topic", "create", *(f"live-{name}" for name in kinds), "--timeout", "60", broker=source, status=0, timeout=None)
         targets = [kind(name, source, folder, stack) for name, kind in kinds.items()]
         while any(end_of(raw.Raw(target.broker), f"live-{target.name}", 1) < 0 for target in targets):
             time.sleep(0.2)
         for number in range(options.rounds + 1):
             for target in targets:
                 target.pause()
-            wire.Connection(source.port).pour(requests)
+            producing.Connection(source.port).pour(requests)
             for target in targets[::1 if number % 2 else -1]:
                 os.sync()
                 figures = catch_up(target, (number + 1) * len(requests) * PARTITIONS * RECORDS, options.megabytes)

@@ -15,15 +15,17 @@ import contextlib
 import os
 import pathlib
 import statistics
-import struct
 import subprocess
 import sys
 import tempfile
 import time
 
-import wire
-from groups import brokers, call
-from run import HERE
+import producing
+from run import HERE, use_martlet
+from testkit import brokers, wire
+from testkit.cli import martlet
+from testkit.paths import RELEASE_BINARY
+from testkit.record_batches import build_batch
 from transactions import some_of
 
 PARTITIONS = 6
@@ -47,26 +49,22 @@ class Server:
         self.name, self.program, self.groups = kind.__name__, folder / "queues", 0
         self.results = collections.defaultdict(list)
         self.broker = stack.enter_context(kind(folder / self.name, prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]))
-        subprocess.run(
-            [brokers.Martlet.binary, "topic", "create", "backlog", "live", "--partitions", str(PARTITIONS), "--bootstrap",
-             self.broker.address, "--timeout", "60"], check=True, stdout=subprocess.DEVNULL)
-        self.connection = wire.Connection(self.broker.port)
+        martlet("topic", "create", "backlog", "live", "--partitions", str(PARTITIONS), "--timeout", "60", broker=self.broker, status=0, timeout=None)
+        self.connection = producing.Connection(self.broker.port)
         while not all(self.leads(topic, partition) for topic in ("backlog", "live") for partition in range(PARTITIONS)):
             time.sleep(0.05)
-        batch, batches = wire.batch([(None, os.urandom(100))] * BATCH_RECORDS), records // PARTITIONS // BATCH_RECORDS
-        self.connection.pour([wire.produce("backlog", dict.fromkeys(range(PARTITIONS), batch))] * batches, in_flight=32)
+        batch, batches = build_batch([(None, os.urandom(100))] * BATCH_RECORDS), records // PARTITIONS // BATCH_RECORDS
+        self.connection.pour([producing.produce("backlog", dict.fromkeys(range(PARTITIONS), batch))] * batches, in_flight=32)
         self.backlog = batches * BATCH_RECORDS
 
     def leads(self, topic, partition):
-        """ListOffsets v1."""
-        response = call(self.connection, 2, 1, struct.pack(">ii", -1, 1) + wire.text(topic) + struct.pack(">iiq", 1, partition, -1))
-        return response[-18:-16] == b"\0\0"
+        response = self.connection.call("ListOffsets", 1, **wire.end_offsets_values(topic, [partition]))
+        return response["topics"][0]["partitions"][0]["errorCode"] == 0
 
     def begin_at_earliest(self, group):
-        """IncrementalAlterConfigs v0."""
-        setting = wire.text("share.auto.offset.reset") + b"\0" + wire.text("earliest")
-        response = call(self.connection, 44, 0, struct.pack(">ib", 1, 32) + wire.text(group) + struct.pack(">i", 1) + setting + b"\0")
-        assert response[12:14] == b"\0\0", response
+        resource = {"resourceType": 32, "resourceName": group, "configs": [{"name": "share.auto.offset.reset", "value": "earliest"}]}
+        response = self.connection.call("IncrementalAlterConfigs", 0, resources=[resource])
+        assert response["responses"][0]["errorCode"] == 0, response
 
     def run(self, load, seconds):
         self.groups += 1
@@ -113,12 +111,12 @@ def main():
     parser.add_argument("--warm", type=float, default=50, help="seconds of load for Kafka before the first round")
     parser.add_argument("--records", type=int, default=20_000_000, help="in the backlog")
     parser.add_argument("--loads", type=some_of(LOADS), default=list(LOADS))
-    parser.add_argument("--binary", default=brokers.BINARY)
+    parser.add_argument("--binary", default=str(RELEASE_BINARY))
     parser.add_argument("--without-kafka", action="store_true")
     options = parser.parse_args()
     if not options.without_kafka and not brokers.KAFKA_HOME:
         parser.error("set KAFKA_HOME, or pass --without-kafka")
-    brokers.Martlet.binary = options.binary
+    use_martlet(options.binary)
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent)))
         system = HERE.parent / "Sources/System/CMartletSystem"

@@ -17,8 +17,11 @@ import subprocess
 import tempfile
 import time
 
+import producing
 import scale
-import wire
+from testkit.codec import signed_varint
+from testkit.paths import RELEASE_BINARY
+from testkit.record_batches import build_batch
 
 
 class Registry(scale.Broker):
@@ -111,7 +114,7 @@ def lookups(options, registry, data):
 def validation(options, data):
     text = b"twenty bytes of text"
     payloads = {
-        "AVRO": (b"\x02" + wire.varint(len(text)) + text) * 10,
+        "AVRO": (b"\x02" + signed_varint(len(text)) + text) * 10,
         "PROTOBUF": b"\0" + b"".join(bytes([number << 3 | 2, len(text)]) + text for number in range(1, 11)),
         "JSON": compact({f"field_{index}": text.decode() for index in range(10)}).encode()}
     levels, batches, each = ("false", "true", "full"), 2000, 250
@@ -120,11 +123,11 @@ def validation(options, data):
         for level in levels:
             registry.create(level, 1, f"martlet.value.schema.validation={level}")
             registry.call("POST", f"/subjects/{level}-value/versions", {"schemaType": kind, "schema": schema_of(kind, 1)})
-        batch, connection = wire.batch([(None, b"\0\0\0\0\1" + payload)] * each), wire.Connection(registry.port)
+        batch, connection = build_batch([(None, b"\0\0\0\0\1" + payload)] * each), producing.Connection(registry.port)
         costs = {level: [] for level in levels}
         for level in levels * options.rounds:
             before = registry.cpu()
-            connection.pour([wire.produce(level, {0: batch})] * batches, in_flight=16)
+            connection.pour([producing.produce(level, {0: batch})] * batches, in_flight=16)
             costs[level].append((registry.cpu() - before) / (len(batch) * batches / 1e9))
         print(f"{kind}, records of {len(payload) + 5} bytes, CPU s/GB: " + ", ".join(
             f"{level} {spread(costs[level])}" for level in levels))
@@ -134,7 +137,7 @@ def validation(options, data):
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("measurement", choices=["load", "validation"])
-    parser.add_argument("--binary", default=str(scale.HERE.parent / ".build/release/martlet"))
+    parser.add_argument("--binary", default=str(RELEASE_BINARY))
     parser.add_argument("--count", type=int, default=100_000)
     parser.add_argument("--rounds", type=int, default=5)
     arguments = parser.parse_args()

@@ -21,9 +21,12 @@ import sys
 import tempfile
 import time
 
+from testkit import brokers
+from testkit.paths import RELEASE_BINARY
+from testkit.reserved_ports import reserve_port
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "Tests/Acceptance"))
-from reserved_ports import reserve_port
+PAGE_CACHE = {"log.flush.interval.messages": (1 << 63) - 1}
 
 CELLS = {
     # name: kind, batch bytes, records, connections, in flight, requests
@@ -32,6 +35,12 @@ CELLS = {
     "produce-1k": ("produce", 1_100, 1, 4, 5, 200_000),
     "fetch-64k": ("fetch", 65_000, 64, 4, 1, 40_000),
 }
+
+
+def use_martlet(binary=RELEASE_BINARY):
+    """Makes the test kit run this binary, and with the default number of shards, unlike in the tests."""
+    brokers.Martlet.binary = binary
+    brokers.Martlet.base_settings = {}
 
 
 def build(folder):
@@ -113,7 +122,7 @@ def measure(server_class, folder, binary, cell):
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--rounds", type=int, default=7)
-    parser.add_argument("--binary", default=str(HERE.parent / ".build/release/martlet"))
+    parser.add_argument("--binary", default=str(RELEASE_BINARY))
     parser.add_argument("--cells", default=",".join(CELLS))
     parser.add_argument("--beside")
     options = parser.parse_args()

@@ -23,8 +23,10 @@ import threading
 import time
 import urllib.request
 
+import producing
 import run
-import wire
+from testkit.paths import RELEASE_BINARY
+from testkit.record_batches import build_batch, use_crc32c_of
 
 HERE = pathlib.Path(__file__).resolve().parent
 
@@ -99,12 +101,12 @@ def partitions(options, data):
     for number in range(topics):
         broker.create(f"topic-{number}", each)
     print(f"create {topics} × {each} partitions   {time.monotonic() - began:6.2f} s, {broker.cpu() - before:.2f} s of CPU")
-    small = wire.batch([(b"key", b"x" * 100)])
-    connection = wire.Connection(broker.port)
+    small = build_batch([(b"key", b"x" * 100)])
+    connection = producing.Connection(broker.port)
     began = time.monotonic()
     before = broker.cpu()
     connection.pour([
-        wire.produce(f"topic-{number}", {partition: small for partition in range(start, min(start + 500, each))})
+        producing.produce(f"topic-{number}", {partition: small for partition in range(start, min(start + 500, each))})
         for number in range(topics) for start in range(0, each, 500)])
     print(f"a record to each of them      {time.monotonic() - began:6.2f} s, {broker.cpu() - before:.2f} s of CPU")
     report_memory(broker)
@@ -137,13 +139,13 @@ def recovery(options, data):
     settings = [f"log.flush.interval.messages={options.flush_messages}"] if options.flush_messages else []
     broker = Broker(options.binary, data, *settings)
     broker.create("t", options.partitions)
-    large = wire.batch([(None, os.urandom(1_000)) for _ in range(64)])
+    large = build_batch([(None, os.urandom(1_000)) for _ in range(64)])
     group = 16
     requests = [
-        wire.produce("t", {partition: large for partition in range(start, min(start + group, options.partitions))})
+        producing.produce("t", {partition: large for partition in range(start, min(start + group, options.partitions))})
         for start in range(0, options.partitions, group)]
     rounds = int(options.gib * (1 << 30) / len(large) / options.partitions)
-    connection = wire.Connection(broker.port)
+    connection = producing.Connection(broker.port)
     began = time.monotonic()
     connection.pour(requests * rounds, in_flight=8)
     elapsed = time.monotonic() - began
@@ -165,15 +167,15 @@ def recovery(options, data):
 
 def replay(options, data):
     """The write-ahead log is fullest shortly before a checkpoint ends."""
-    small = wire.batch([(None, os.urandom(950))])
+    small = build_batch([(None, os.urandom(950))])
     requests = [
-        wire.produce("t", {partition: small for partition in range(start, min(start + 16, options.partitions))})
+        producing.produce("t", {partition: small for partition in range(start, min(start + 16, options.partitions))})
         for start in range(0, options.partitions, 16)]
     broker = Broker(options.binary, data)
     broker.create("t", options.partitions)
     for number in range(options.rounds):
         megabytes = 140 + 25 * number
-        wire.Connection(broker.port).pour(requests * (megabytes * 1_000_000 // len(small) // options.partitions), in_flight=20)
+        producing.Connection(broker.port).pour(requests * (megabytes * 1_000_000 // len(small) // options.partitions), in_flight=20)
         memory = broker.memory()[1]
         broker.kill()
         broker = Broker(options.binary, data)
@@ -194,7 +196,7 @@ def compaction(options, data):
         library = folder / "crc.so"
         source = HERE.parent / "Sources/System/CMartletSystem"
         subprocess.run(["cc", "-O2", "-shared", "-fPIC", f"-I{source}/include", "-o", library, source / "crc32c.c"], check=True)
-        wire.use(library)
+        use_crc32c_of(library)
         return compact(options, data, folder)
     finally:
         shutil.rmtree(folder, ignore_errors=True)
@@ -210,10 +212,10 @@ def compact(options, data, folder):
     keys = iter(random.Random(1).sample(range(options.keys), options.keys))
     batches = []
     while group := list(itertools.islice(keys, each)):
-        batches.append(wire.batch([(b"key-%012d" % key, b"%08d" % key * 10) for key in group]))
-    requests = [wire.produce("c", {0: b}) for b in batches]
+        batches.append(build_batch([(b"key-%012d" % key, b"%08d" % key * 10) for key in group]))
+    requests = [producing.produce("c", {0: b}) for b in batches]
     rounds = max(int(options.gib * (1 << 30) / sum(map(len, batches))), 2)
-    wire.Connection(broker.port).pour(requests * rounds, in_flight=64)
+    producing.Connection(broker.port).pour(requests * rounds, in_flight=64)
     total = sum(map(len, batches)) * rounds
     print(f"{options.keys} keys, each {rounds} times, {total / 1e6:.0f} MB in batches of {each} records of about 110 bytes")
     broker.stop()
@@ -240,7 +242,7 @@ def compact(options, data, folder):
 
 def pour_until_killed(port, requests):
     try:
-        connection = wire.Connection(port)
+        connection = producing.Connection(port)
         while True:
             connection.pour(requests, in_flight=8)
     except OSError:
@@ -250,7 +252,7 @@ def pour_until_killed(port, requests):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("what", choices=["partitions", "recovery", "replay", "compaction"])
-    parser.add_argument("--binary", default=str(HERE.parent / ".build/release/martlet"))
+    parser.add_argument("--binary", default=str(RELEASE_BINARY))
     parser.add_argument("--count", type=int, default=10_000)
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--gib", type=float)

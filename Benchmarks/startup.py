@@ -14,12 +14,9 @@ import subprocess
 import sys
 import tempfile
 import time
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[1]
-sys.path.append(str(ROOT / "Tests/Acceptance"))
-
-import brokers
+from testkit import brokers
+from testkit.paths import ROOT
 
 INSIDE = """
 start=$EPOCHREALTIME

@@ -3,7 +3,7 @@
 
     sudo apt install librdkafka-dev
     make build test-tools
-    .venv/bin/python Benchmarks/client/run.py [--rounds 5] [--unsynced] [--directory /dev/shm]
+    .venv/bin/python Benchmarks/swift_client.py [--rounds 5] [--unsynced] [--directory /dev/shm]
 
 The library is that of the tests' confluent-kafka, which is newer than Debian's. Both clients have their defaults, except that librdkafka is
 idempotent too, has the same partitioner, and does not pause for a second whenever its consumer's queue is full. It checks no checksums;
@@ -13,19 +13,16 @@ import argparse
 import os
 import statistics
 import subprocess
-import sys
 import sysconfig
 import tempfile
 from collections import defaultdict
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path.append(str(HERE.parents[1] / "Tests/Acceptance"))
+from testkit import brokers, cli
+from testkit.paths import RELEASE_BINARY, ROOT
 
-import brokers
-import clusters
-
-BUILD = brokers.ROOT / ".build/client-load"
+SOURCES = ROOT / "Benchmarks/client"
+BUILD = ROOT / ".build/client-load"
 PROGRAMS = {"Swift": BUILD / "release/load", "C": BUILD / "load-c"}
 PRODUCING = ["enable.idempotence=true", "partitioner=murmur2_random"]
 SETTINGS = {
@@ -35,9 +32,9 @@ LOADS = [(["produce", "consume"], 3_000_000, 100), (["produce", "consume"], 500_
 
 
 def build():
-    subprocess.run(["swift", "build", "-q", "-c", "release", "--package-path", HERE, "--scratch-path", BUILD], check=True)
+    subprocess.run(["swift", "build", "-q", "-c", "release", "--package-path", SOURCES, "--scratch-path", BUILD], check=True)
     library = next(Path(sysconfig.get_path("platlib")).glob("confluent_kafka.libs/librdkafka*"))
-    subprocess.run(["cc", "-O2", HERE / "load.c", library, f"-Wl,-rpath,{library.parent}", "-o", PROGRAMS["C"]], check=True)
+    subprocess.run(["cc", "-O2", SOURCES / "load.c", library, f"-Wl,-rpath,{library.parent}", "-o", PROGRAMS["C"]], check=True)
 
 
 def measure(broker, rounds):
@@ -47,13 +44,13 @@ def measure(broker, rounds):
         for modes, count, size in LOADS:
             for client in sorted(PROGRAMS, reverse=number % 2):
                 topic = f"{client}-{number}-{count}"
-                clusters.call(broker, "topic", "create", topic, "--partitions", "16")
+                cli.call(broker, "topic", "create", topic, "--partitions", "16")
                 for mode in modes:
                     os.sync()
                     times = subprocess.check_output([
                         PROGRAMS[client], mode, broker.address, topic, str(count), str(size), *(SETTINGS[mode] if client == "C" else [])])
                     results[mode, size][client].append([float(each) / count * 1e6 for each in times.split()])
-                clusters.call(broker, "topic", "delete", topic, "--yes")
+                cli.call(broker, "topic", "delete", topic, "--yes")
     return results
 
 
@@ -73,6 +70,7 @@ def main():
     parser.add_argument("--unsynced", action="store_true", help="the broker does not sync, as Kafka does not")
     parser.add_argument("--directory", help="for the broker's data")
     options = parser.parse_args()
+    brokers.Martlet.binary = RELEASE_BINARY
     build()
     settings = {"log.segment.delete.delay.ms": 0} | ({"log.flush.interval.messages": 2 ** 63 - 1} if options.unsynced else {})
     with tempfile.TemporaryDirectory(dir=options.directory) as directory, brokers.Martlet(Path(directory), settings) as broker:

@@ -14,19 +14,19 @@ import contextlib
 import os
 import pathlib
 import ssl
-import struct
 import subprocess
 import sys
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import wire
-from groups import PAGE_CACHE, brokers, request
-from run import HERE, precise_cpu_seconds
+import producing
+from run import HERE, PAGE_CACHE, precise_cpu_seconds, use_martlet
+from testkit import brokers, wire
+from testkit.certificates import Identity
+from testkit.paths import RELEASE_BINARY
+from testkit.record_batches import build_batch
 from transactions import summary
-
-from certificates import Identity  # of the acceptance tests, whose folder `groups` has made known
 
 # How many of each make one measurement.
 CELLS = {"produce": 3_000, "fetch": 500, "handshake": 1_000}
@@ -45,10 +45,10 @@ class Server:
         self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         self.context.check_hostname, self.context.verify_mode = False, ssl.CERT_NONE
         self.connection = self.connect()
-        self.large = wire.produce("tls", {0: wire.batch([(None, os.urandom(1_014)) for _ in range(64)])})
+        self.large = producing.produce("tls", {0: build_batch([(None, os.urandom(1_014)) for _ in range(64)])})
 
     def connect(self):
-        connection = wire.Connection(self.broker.port)
+        connection = producing.Connection(self.broker.port)
         connection.socket = self.context.wrap_socket(connection.socket)
         assert connection.socket.version() == "TLSv1.3" and not connection.socket.session_reused
         return connection
@@ -56,15 +56,16 @@ class Server:
     def produce(self, count, frame=None):
         for number in range(count + IN_FLIGHT):
             if number >= IN_FLIGHT:
-                wire.check_produced(self.connection.receive())
+                producing.check_produced(self.connection.read_frame())
             if number < count:
-                self.connection.send(frame or self.large)
+                self.connection.socket.sendall(frame or self.large)
 
     def fetch(self, count):
         """Reads the first 100 MiB again and again."""
-        head, space = struct.pack(">iiiibi", -1, 0, 1, 1 << 20, 0, 1) + wire.text("tls"), bytearray(16 << 10)
+        requests = [wire.frame("Fetch", 4, wire.fetch_values("tls", {0: 1 + number * 16 * 64}), client="load") for number in range(100)]
+        space = bytearray(16 << 10)
         for number in range(count):
-            self.connection.send(request(1, 4, head + struct.pack(">iiqi", 1, 0, 1 + number % 100 * 16 * 64, 1 << 20)))
+            self.connection.socket.sendall(requests[number % 100])
             left = int.from_bytes(self.connection.exactly(4), "big")
             assert left > 1_040_000, left
             while left:
@@ -73,15 +74,15 @@ class Server:
     def handshake(self, count):
         def one(_):
             connection = self.connect()
-            connection.send(request(18, 0, b""))
-            connection.receive()
+            connection.socket.sendall(wire.frame("ApiVersions", 0, {}, client="load"))
+            connection.read_frame()
             connection.socket.close()
         with ThreadPoolExecutor(IN_FLIGHT) as pool:
             list(pool.map(one, range(count)))
 
     def warm(self, seconds):
         self.produce(1_600)
-        small, end = wire.produce("tls", {0: wire.batch([(None, bytes(1_000))])}), time.monotonic() + seconds
+        small, end = producing.produce("tls", {0: build_batch([(None, bytes(1_000))])}), time.monotonic() + seconds
         while time.monotonic() < end:
             self.produce(300)
             self.produce(1_500, small)
@@ -103,11 +104,12 @@ def main():
     parser.add_argument("--scale", type=float, default=1, help="of the work in each measurement")
     parser.add_argument("--warm", type=float, default=120, help="seconds of load for Kafka before the first round")
     parser.add_argument("--suite", default="TLS_AES_256_GCM_SHA384", help="by default the one that Kafka prefers")
-    parser.add_argument("--binary", default=str(brokers.BINARY))
+    parser.add_argument("--binary", default=str(RELEASE_BINARY))
     parser.add_argument("--kafka", default=brokers.KAFKA_HOME, required=not brokers.KAFKA_HOME, help="by default KAFKA_HOME")
     options = parser.parse_args()
-    brokers.BINARY, brokers.KAFKA_HOME = options.binary, options.kafka
-    brokers.Martlet.binary = options.binary
+    use_martlet(options.binary)
+    brokers.KAFKA_HOME = options.kafka
+    use_martlet(options.binary)
     found = collections.defaultdict(lambda: {"martlet": [], "kafka": []})
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent)))

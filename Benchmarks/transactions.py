@@ -24,9 +24,11 @@ import sys
 import tempfile
 import time
 
-import wire
-from groups import PAGE_CACHE, brokers, request
-from run import HERE, precise_cpu_seconds
+import producing
+from run import HERE, PAGE_CACHE, precise_cpu_seconds, use_martlet
+from testkit import brokers, wire
+from testkit.cli import martlet
+from testkit.paths import RELEASE_BINARY
 
 BROKERS = {
     "martlet": (brokers.Martlet, PAGE_CACHE),
@@ -65,9 +67,7 @@ class Server:
         kind, settings = BROKERS[name]
         self.name, self.clients = name, clients
         self.broker = stack.enter_context(kind(folder / name, settings, prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]))
-        subprocess.run(
-            [brokers.BINARY, "topic", "create", "written", "read", "--partitions", str(PARTITIONS), "--bootstrap",
-             self.broker.address, "--timeout", "60"], check=True, stdout=subprocess.DEVNULL)
+        martlet("topic", "create", "written", "read", "--partitions", str(PARTITIONS), "--timeout", "60", broker=self.broker, status=0, timeout=None)
         self.connection, self.buffer = None, bytearray(2 << 20)
         self.committed = {"read": int(clients.java("fill", self.broker.port, "read", PARTITIONS, 1600)), "written": 0}
 
@@ -85,8 +85,9 @@ class Server:
 
     def fetch(self, offset, isolation):
         """Fetch v4: the offset after the last whole batch, and the last stable offset."""
-        body = struct.pack(">iiiibi", -1, 0, 1, 1 << 20, isolation, 1) + wire.text("read")
-        self.connection.send(request(1, 4, body + struct.pack(">iiqi", 1, 0, offset, 1 << 20)))
+        values = wire.fetch_values("read", {0: offset}, isolationLevel=isolation)
+        self.connection.socket.sendall(wire.frame("Fetch", 4, values, client="load"))
+        # The response is scanned in its buffer: the codec would copy a megabyte while the time is measured.
         size, got = int.from_bytes(self.connection.exactly(4), "big"), 0
         while got < size:
             got += self.connection.socket.recv_into(memoryview(self.buffer)[got:size]) or sys.exit(f"{self.name} hung up")
@@ -101,7 +102,7 @@ class Server:
         return offset, stable
 
     def read(self, seconds):
-        self.connection = wire.Connection(self.broker.port)
+        self.connection = producing.Connection(self.broker.port)
         cpu, fetches, deadline = [0, 0], [0, 0], time.monotonic() + seconds
         while time.monotonic() < deadline:
             for isolation in (0, 1, 1, 0):
@@ -181,11 +182,12 @@ def main():
     parser.add_argument("--cells", type=some_of(CELLS), default=CELLS)
     parser.add_argument("--clients", type=some_of(["java", "lean"]), default="java,lean")
     parser.add_argument("--brokers", type=some_of(BROKERS), default="martlet,synced,kafka", help="compared with the last")
-    parser.add_argument("--binary", default=str(brokers.BINARY))
+    parser.add_argument("--binary", default=str(RELEASE_BINARY))
     parser.add_argument("--kafka", default=brokers.KAFKA_HOME, required=not brokers.KAFKA_HOME, help="by default KAFKA_HOME")
     options = parser.parse_args()
-    brokers.BINARY, brokers.KAFKA_HOME = options.binary, options.kafka
-    brokers.Martlet.binary = options.binary
+    use_martlet(options.binary)
+    brokers.KAFKA_HOME = options.kafka
+    use_martlet(options.binary)
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent)))
         clients = Clients(folder, stack)

@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
-"""Writes inputs from real bytes, from which fuzzing starts: Fuzz/seed.py FOLDER makes FOLDER/TARGET/….
+"""Writes inputs from real bytes, from which fuzzing starts: `PYTHONPATH=Tests Fuzz/seed.py FOLDER` makes FOLDER/TARGET/….
 
-They come from the vectors and data directories that the tests have, and from the properties files of KAFKA_HOME and the
-vectors of WIRE_HOME where these are set.
+They come from the vectors and data directories that the tests have, and from the properties files of KAFKA_HOME if that is set.
 """
 import hashlib
 import json
@@ -13,7 +12,10 @@ import sys
 import tarfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[1]
+from testkit.paths import ROOT
+from testkit.record_batches import split_batches
+from testkit.wire import CODEC
+
 FIXTURES = ROOT / "Tests/Fixtures"
 KINDS = {".log": 0, ".index": 1, ".timeindex": 2, ".txnindex": 3, ".snapshot": 4}
 BASES = {0: 0, 1: 1, 3: 2, 10: 3, 100: 4, 1000: 5}
@@ -38,33 +40,23 @@ def part(content):
 
 def messages(seeds):
     """Every message in every version, behind a header."""
-    keys, flexible = {}, {}
-    for path in sorted((ROOT / "Protocol").glob("*.message")):
-        text = path.read_text()
-        api = re.search(r"^api (\d+) (\w+)", text, re.M)
-        if api:
-            keys[api[2]] = int(api[1])
-            for kind, first in re.findall(r"^(request|response) .*?flexible (\d+)\+", text, re.M):
-                flexible[api[2] + kind.capitalize()] = int(first)
     stored = ROOT / "Tests/Unit/Wire/KafkaMessagesTests/Resources/vectors.txt"
     vectors = [line.split() for line in stored.read_text().splitlines()]
     vectors = [(words[0], int(words[1]), words[2] if len(words) > 2 else "") for words in vectors if words[0] != "#"]
-    if os.environ.get("WIRE_HOME"):
-        with_code = {name for name, _, _ in vectors}
-        for line in Path(os.environ["WIRE_HOME"], "wire/vectors.jsonl").read_text().splitlines():
-            vector = json.loads(line)
-            if vector["message"] in with_code:
-                vectors.append((vector["message"], vector["version"], vector["bytes"]))
+    with_code = {name for name, _, _ in vectors}
+    for line in (ROOT / "Tests/Conformance/vectors.jsonl").read_text().splitlines():
+        vector = json.loads(line)
+        if vector["message"] in with_code:
+            vectors.append((vector["message"], vector["version"], vector["bytes"]))
     contents = sorted({name for name, _, _ in vectors if not name.endswith(("Request", "Response"))})
     for name, version, text in vectors:
         body = bytes.fromhex(text)
-        tags = b"\0" if version >= flexible.get(name, 1 << 15) else b""
+        message = CODEC.messages.get(name)
         if name.endswith("Request"):
-            header = struct.pack(">hhih", keys[name.removesuffix("Request")], version, 7, 1) + b"c" + tags
-            seeds.add("requests", header + body)
+            seeds.add("requests", CODEC.request_header(message.api, version, 7, "c") + body)
         elif name.endswith("Response"):
-            key = keys[name.removesuffix("Response")]
-            seeds.add("responses", struct.pack(">hhi", key, version, 7) + (b"" if key == 18 else tags) + body)
+            tags = b"\0" if CODEC.response_header_has_tags(message.api, version) else b""
+            seeds.add("responses", struct.pack(">hhi", message.key, version, 7) + tags + body)
         else:
             seeds.add("contents", bytes([contents.index(name)]) + struct.pack(">h", version) + body)
 
@@ -74,16 +66,6 @@ def archives():
     for path in sorted(FIXTURES.glob("*.tar.gz")):
         with tarfile.open(path) as archive:
             yield {member.name: archive.extractfile(member).read() for member in archive if member.isfile()}
-
-
-def batches_of(log):
-    at = 0
-    while at + 61 <= len(log):
-        size = 12 + struct.unpack_from(">i", log, at + 8)[0]
-        if size < 61 or at + size > len(log):
-            return
-        yield log[at:at + size]
-        at += size
 
 
 def logs(seeds, files):
@@ -101,10 +83,10 @@ def logs(seeds, files):
                 seeds.add("checkpoints", b"\0" + content)
             elif suffix in KINDS and name.split(".")[0].isdigit():
                 if suffix == ".log":
-                    for number, batch in enumerate(batches_of(content)):
+                    for number, batch in enumerate(split_batches(content)):
                         if number < 4:
                             batch_seeds(seeds, batch)
-                    content = b"".join(list(batches_of(content))[:4])
+                    content = b"".join(list(split_batches(content))[:4])
                 base = int(name.split(".")[0])
                 if base in BASES and len(content) < 4096:
                     segment += bytes([KINDS[suffix], BASES[base]]) + part(content)

@@ -1,23 +1,20 @@
+"""The fixtures and hooks of all Python tests."""
 import os
-import random
 import shutil
 import subprocess
-from pathlib import Path
+import sys
 
 import pytest
 
-import brokers
-import clients
-import registries
-from reserved_ports import release_ports
-from tools import Tools
+from testkit import brokers, registries
+from testkit.paths import JAVA_SOURCES
+from testkit.reserved_ports import release_ports
+from testkit.selection import SEED, need
+from testkit.tools import Tools
 
 # `make test` runs these tests; the makes that they start themselves shall behave as a user's do.
 for name in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL"):
     os.environ.pop(name, None)
-
-# Of all random choices. The workers of pytest inherit it.
-SEED = int(os.environ.setdefault("MARTLET_SEED", str(random.randrange(1_000_000_000))))
 
 
 def pytest_report_header():
@@ -97,24 +94,9 @@ def java_classes(tmp_path_factory):
     place = tmp_path_factory.mktemp("java")
     done = subprocess.run(
         [compiler, "-J-XX:TieredStopAtLevel=1", "-proc:none", "-Xlint:all,-classfile,-path", "-Werror", "-cp", f"{home}/libs/*",
-         "-d", place, *Path(__file__).parent.glob("java/*.java")], capture_output=True, text=True)
+         "-d", place, *JAVA_SOURCES.glob("*.java")], capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
     return place
-
-
-def each_client():
-    """The parameters for a long test of every client. `make test` runs it with librdkafka, `make nightly` with the others."""
-    return [
-        pytest.param(client, id=client.name, marks=() if isinstance(client, clients.Confluent) else pytest.mark.nightly)
-        for client in clients.ALL]
-
-
-def need(variable):
-    """The value of the environment variable; without it the test is skipped."""
-    value = os.environ.get(variable)
-    if not value:
-        pytest.skip(f"{variable} is not set")
-    return value
 
 
 @pytest.fixture
@@ -135,3 +117,14 @@ def small_disk(tmp_path):
     yield mount
     for place in mounted:
         subprocess.run(["umount", "-l", str(place)], check=True)
+
+
+@pytest.fixture(scope="module")
+def protos(tmp_path_factory):
+    """The folder of the .proto files, whose modules can be imported."""
+    folder = tmp_path_factory.mktemp("protos")
+    for name, text in registries.PROTO_FILES.items():
+        (folder / name).write_text(text)
+    subprocess.run(["protoc", "--python_out=.", *registries.PROTO_FILES], cwd=folder, check=True)
+    sys.path.append(str(folder))
+    return folder

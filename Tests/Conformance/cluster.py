@@ -1,18 +1,13 @@
-"""Raw requests to each of three brokers, Martlet's or Apache Kafka's, with the responses in a form that can be compared.
-
-The codec and the normalisation are those of the wire comparison, the package `wire` in WIRE_HOME.
-"""
+"""Raw requests to each of three brokers, Martlet's or Apache Kafka's, with the responses in a form that can be compared."""
 import contextlib
-import importlib
 import itertools
-import sys
-import time
 import types
 from concurrent.futures import ThreadPoolExecutor
 
-import brokers
-import clusters
-from reserved_ports import reserve_ports
+from Conformance import client, normalise, records
+from testkit import brokers, clusters
+from testkit.reserved_ports import reserve_ports
+from testkit.waiting import wait_for_value
 
 SETTINGS = {
     "num.partitions": 1, "default.replication.factor": 1, "min.insync.replicas": 1, "auto.create.topics.enable": "false",
@@ -23,14 +18,6 @@ SETTINGS = {
 }
 # Each cluster chooses these by itself.
 NOT_COMPARED = ("ControllerId",)
-
-
-def load_wire():
-    if brokers.WIRE_HOME not in sys.path:
-        sys.path.append(brokers.WIRE_HOME)
-    sys.dont_write_bytecode = True
-    names = ("client", "compare", "normalise", "records", "schema")
-    return types.SimpleNamespace(**{name: importlib.import_module(f"wire.{name}") for name in names})
 
 
 def log_directories(broker):
@@ -97,14 +84,13 @@ class Session:
     """The scenarios' access to a cluster. `responses` has what is compared, by scenario and step."""
 
     def __init__(self, nodes):
-        self.wire = load_wire()
         self.brokers = dict(enumerate(nodes, 1))
         self.running = list(self.brokers)
         self.responses, self.steps, self.topic_ids = {}, {}, {}
         self.changes = itertools.count(1_000_000)
         cluster = self.wait(1, "Metadata", 12, {"Topics": []}, lambda response: len(response["Brokers"]) == 3)
         identity = types.SimpleNamespace(cluster_id=cluster["ClusterId"], host="127.0.0.1", port=None, node_id=None)
-        self.normaliser = self.wire.normalise.Normaliser(identity, "no names are made up")
+        self.normaliser = normalise.Normaliser(identity, "no names are made up")
         self.create("barrier", [1])
 
     def play(self, scenario):
@@ -135,16 +121,12 @@ class Session:
     # Preparations
 
     def call(self, node, api, version, fields):
-        with contextlib.closing(self.wire.client.Connection("127.0.0.1", self.brokers[node].port, "wire", 60)) as connection:
+        with contextlib.closing(client.Connection("127.0.0.1", self.brokers[node].port, "wire", 60)) as connection:
             return connection.send(api, version, fields)
 
     def wait(self, node, api, version, fields, is_done):
         """Repeats a request until its response is the expected one."""
-        deadline = time.monotonic() + 90
-        while not is_done(response := self.call(node, api, version, fields)):
-            assert time.monotonic() < deadline, f"{api} at {node}: {response}"
-            time.sleep(0.05)
-        return response
+        return wait_for_value(lambda: self.call(node, api, version, fields), is_done, seconds=90)
 
     def settle(self):
         """Waits until all running brokers have applied the changes so far. Kafka shows a change before it has applied it."""
@@ -187,7 +169,7 @@ class Session:
     def produce_request(self, topic, producer=None, transactional_id=None, partition=0, sequence=0):
         """Two records in one batch."""
         options = producer and {"producer_id": producer["ProducerId"], "producer_epoch": producer["ProducerEpoch"], "sequence": sequence}
-        batch = self.wire.records.batch(["a", "b"], transactional=bool(transactional_id), **options or {})
+        batch = records.batch(["a", "b"], transactional=bool(transactional_id), **options or {})
         return {"TransactionalId": transactional_id, "Acks": -1, "TimeoutMs": 30_000, "TopicData": [
             {"Name": topic, "TopicId": self.topic_ids[topic], "PartitionData": [{"Index": partition, "Records": batch}]}]}
 

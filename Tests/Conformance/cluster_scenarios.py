@@ -3,7 +3,7 @@
 Unless a scenario says otherwise, broker 1 leads a partition, broker 2 follows, and broker 3 does not have it. That is also true of the
 partition with GROUP and TRANSACTION. In the later scenarios broker 3 is stopped.
 """
-from wire_cluster import assigned, election, log_directories, name_in_partition, reassignment
+from Conformance.cluster import assigned, election, log_directories, name_in_partition, reassignment
 
 SCENARIOS = []
 GROUP, TRANSACTION = name_in_partition("group", 0), name_in_partition("transaction", 0)

@@ -1,16 +1,16 @@
-"""Writes docs/COMPATIBILITY.md from the lists of differences that the wire comparisons accept."""
+"""Writes docs/COMPATIBILITY.md from the lists of differences that the conformance suite accepts."""
 from itertools import groupby
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-ACCEPTED = ROOT / "Tests/Acceptance/wire-accept.txt"
-ACCEPTED_IN_A_CLUSTER = ROOT / "Tests/Acceptance/wire-cluster-accept.txt"
+ACCEPTED = ROOT / "Tests/Conformance/accepted.txt"
+ACCEPTED_IN_A_CLUSTER = ROOT / "Tests/Conformance/accepted-in-a-cluster.txt"
 DOCUMENT = ROOT / "docs/COMPATIBILITY.md"
 
 INTRODUCTION = """\
 # Where Martlet differs from Apache Kafka 4.3
 
-This page is made by `make compatibility` from `wire-accept.txt` and `wire-cluster-accept.txt` in `Tests/Acceptance`: do not edit it.
+This page is made by `make compatibility` from `accepted.txt` and `accepted-in-a-cluster.txt` in `Tests/Conformance`: do not edit it.
 
 Martlet's responses to some 690 scenarios of raw requests (framing, ApiVersions, Metadata, Produce, idempotence, Fetch and
 fetch sessions, offsets, topics, configuration, the cluster's own APIs, and groups: coordinators, the classic protocol, the
@@ -18,7 +18,7 @@ consumer protocol of KIP-848, share groups, streams groups, and committed offset
 are the differences that are known and meant; any other fails the tests. A line goes when the feature that it waits for
 comes.
 
-Some 850 further responses are [compared on three brokers](../Tests/Acceptance/test_wire_cluster.py): at a partition's leader, at its
+Some 850 further responses are [compared on three brokers](../Tests/Conformance/test_three_brokers.py): at a partition's leader, at its
 follower, at a broker without it, at the wrong coordinator, while a broker is stopped, and with names that a request repeats.
 
 What the comparison leaves open, because a broker is free there: ids, epochs and addresses of its own, the texts of error
@@ -57,7 +57,7 @@ Logins by SASL:
 * A user's name and a salt have at most 1,024 bytes. The owner of a delegation token must be a `User`. There are at most 20,000 tokens,
   2,000 of one requester, each with 2,048 bytes of principals; a further one gets POLICY_VIOLATION.
 
-With an authorizer ([the comparison](../Tests/Acceptance/test_authorization_matrix.py) has each difference):
+With an authorizer ([the comparison](../Tests/Acceptance/security/test_authorization_matrix.py) has each difference):
 
 * A fetch session serves only the user who has opened it.
 * A rule or filter with a wrong code fails by itself, where Kafka fails the whole request or closes the connection.

@@ -1,5 +1,5 @@
 """The same raw requests at three brokers of Martlet and at three of Apache Kafka: at a partition's leader, at its follower, at a broker
-without it, and while a broker is stopped. The responses are the same, except as wire-cluster-accept.txt says.
+without it, and while a broker is stopped. The responses are the same, except as accepted-in-a-cluster.txt says.
 
 With REFERENCE=1 Kafka is compared with a second Kafka, which shows that the responses do not depend on chance.
 """
@@ -7,11 +7,11 @@ import re
 
 import pytest
 
-import brokers
-import compatibility
-import wire_cluster
-from conftest import need
-from wire_cluster_scenarios import SCENARIOS, prepare
+from Conformance import compare, compatibility, schema
+from Conformance.cluster import Session, kafka_cluster, martlet_cluster
+from Conformance.cluster_scenarios import SCENARIOS, prepare
+from testkit import brokers
+from testkit.selection import need
 
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(900)]
 # They name no partition, broker, group or transaction. DescribeQuorum is about Kafka's controllers.
@@ -21,9 +21,9 @@ NOT_ASKED = {
 
 
 def play_all(cluster, directory):
-    need("WIRE_HOME")
+    need("KAFKA_HOME")
     with cluster(directory) as nodes:
-        session = wire_cluster.Session(nodes)
+        session = Session(nodes)
         session.served = [row["ApiKey"] for row in session.call(1, "ApiVersions", 0, {})["ApiKeys"]]
         prepare(session)
         for scenario in SCENARIOS:
@@ -33,21 +33,20 @@ def play_all(cluster, directory):
 
 @pytest.fixture(scope="module")
 def kafka(tmp_path_factory):
-    need("KAFKA_HOME")
-    return play_all(wire_cluster.kafka_cluster, tmp_path_factory.mktemp("kafka"))
+    return play_all(kafka_cluster, tmp_path_factory.mktemp("kafka"))
 
 
 @pytest.fixture(scope="module")
 def martlet(tmp_path_factory):
-    cluster = wire_cluster.kafka_cluster if brokers.REFERENCE else wire_cluster.martlet_cluster
+    cluster = kafka_cluster if brokers.REFERENCE else martlet_cluster
     return play_all(cluster, tmp_path_factory.mktemp("martlet"))
 
 
-def differences(wire, expected, found):
+def differences(expected, found):
     """For each: the step with the path in its response, and both values."""
     outcomes = ({"steps": [{"step": step, "result": result} for step, result in steps.items()]} for steps in (expected, found))
-    for path, ours, theirs in ((path, got, wanted) for path, wanted, got in wire.compare.compare(*outcomes)):
-        yield path, f"{wire.compare.show(ours, path)}, Kafka's {wire.compare.show(theirs, path)}"
+    for path, ours, theirs in ((path, got, wanted) for path, wanted, got in compare.compare(*outcomes)):
+        yield path, f"{compare.show(ours, path)}, Kafka's {compare.show(theirs, path)}"
 
 
 @pytest.mark.parametrize("name", [scenario.__name__ for scenario in SCENARIOS])
@@ -55,7 +54,7 @@ def test_responses_are_those_of_kafka(kafka, martlet, name):
     rows = [] if brokers.REFERENCE else compatibility.differences(compatibility.ACCEPTED_IN_A_CLUSTER.read_text())
     accepted = {".*".join(map(re.escape, part.split("*"))) for scenario, part, _ in rows if scenario == name}
     used, unexpected = set(), []
-    for path, values in differences(kafka.wire, kafka.responses[name], martlet.responses[name]):
+    for path, values in differences(kafka.responses[name], martlet.responses[name]):
         matching = {pattern for pattern in accepted if re.search(pattern, path)}
         used |= matching
         if not matching:
@@ -68,4 +67,4 @@ def test_responses_are_those_of_kafka(kafka, martlet, name):
 @pytest.mark.martlet
 def test_every_api_that_is_served_is_asked(martlet):
     asked = {step.split()[0] for steps in martlet.responses.values() for step in steps}
-    assert {martlet.wire.schema.api_name(key) for key in martlet.served} - asked == NOT_ASKED
+    assert {schema.codec().api_names[key] for key in martlet.served} - asked == NOT_ASKED

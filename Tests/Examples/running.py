@@ -1,21 +1,11 @@
 """An example as its reader runs it: `make example-NAME` in one terminal, commands in a second one."""
 import os
-import re
 import signal
 import subprocess
-import time
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-
-
-def eventually(condition, what, seconds=120):
-    """The first true value of `condition()`."""
-    deadline = time.monotonic() + seconds
-    while not (value := condition()):
-        assert time.monotonic() < deadline, f"not within {seconds} s: {what}"
-        time.sleep(0.1)
-    return value
+from testkit.pages import run_script, shell_blocks
+from testkit.paths import BINARY, ROOT
+from testkit.waiting import wait_until
 
 
 class Running:
@@ -24,7 +14,7 @@ class Running:
     def __init__(self, name, directory, **variables):
         self.name, self.data, self.terminal = name, directory / name, directory / f"{name}.txt"
         inherited = {key: value for key, value in os.environ.items() if key not in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL")}
-        self.environment = inherited | variables | {"EXAMPLE_DATA": str(directory)}
+        self.environment = inherited | variables | {"EXAMPLE_DATA": str(directory), "MARTLET_BINARY": str(BINARY)}
 
     def __enter__(self):
         with open(self.terminal, "w") as terminal:
@@ -32,7 +22,7 @@ class Running:
                 ["make", "--assume-old=build", f"example-{self.name}"], cwd=ROOT, env=self.environment,
                 stdin=subprocess.DEVNULL, stdout=terminal, stderr=subprocess.STDOUT, start_new_session=True)
         try:
-            eventually(lambda: "The example is running" in self.output() or self.make.poll() is not None, "the start", 600)
+            wait_until(lambda: "The example is running" in self.output() or self.make.poll() is not None, seconds=600, what="the start")
             assert self.make.poll() is None, "the example has ended"
         except BaseException:
             self.__exit__()
@@ -50,27 +40,22 @@ class Running:
 
     def shell(self, script):
         """What commands print in the second terminal. All of them have to succeed."""
-        done = subprocess.run(
-            ["bash", "-euo", "pipefail", "-c", f"source {self.data}/env\n{script}"], env=self.environment,
-            stdin=subprocess.DEVNULL, text=True, capture_output=True, timeout=180)
-        assert done.returncode == 0, f"{script}\n{done.stdout}\n{done.stderr}"
-        return done.stdout
+        return run_script(f"source {self.data}/env\n{script}", timeout=180, env=self.environment, stdin=subprocess.DEVNULL).stdout
 
     def variable(self, name):
         return self.shell(f'printf %s "${name}"')
 
     def page_commands(self):
         """The `sh` blocks of the example's page."""
-        page = (ROOT / "Examples" / self.name / "README.md").read_text()
-        return re.findall(r"^```sh\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
+        return shell_blocks(f"Examples/{self.name}/README.md")
 
     def pid(self, part):
         return int((self.data / f"{part}.pid").read_text())
 
     def kill(self, *parts):
         """kill -9; returns when the parts have been started again."""
-        before = {part: eventually(lambda: self.try_to_kill(part), f"a running {part}") for part in parts}
-        eventually(lambda: all(self.pid(part) != pid for part, pid in before.items()), f"a new start of {parts}")
+        before = {part: wait_until(lambda: self.try_to_kill(part), seconds=120, what=f"a running {part}") for part in parts}
+        wait_until(lambda: all(self.pid(part) != pid for part, pid in before.items()), seconds=120, what=f"a new start of {parts}")
 
     def try_to_kill(self, part):
         try:

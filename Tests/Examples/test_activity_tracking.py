@@ -15,7 +15,8 @@ from datetime import datetime, timedelta, timezone
 import pytest
 from confluent_kafka import Consumer, TopicPartition
 
-from running import Running, eventually
+from running import Running
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.nightly
 # The example runs in a time zone in which it is about noon, so that "today" does not end during a test.
@@ -40,10 +41,10 @@ class Shop(Running):
 
     def track(self, event):
         """Sends an event until it is confirmed, as the pages do."""
-        eventually(lambda: self.request("shop", "/events", event)[0] == 204, f"the confirmation of {event}")
+        wait_until(lambda: self.request("shop", "/events", event)[0] == 204, seconds=120, what=f"the confirmation of {event}")
 
     def report(self):
-        today = json.loads(eventually(lambda: self.request("report", "/today")[1], "the report"))
+        today = json.loads(wait_until(lambda: self.request("report", "/today")[1], seconds=120, what="the report"))
         del today["latest"]
         return today | {"pages": dict(today["pages"]), "funnel": [count for _, count in today["funnel"]]}
 
@@ -55,8 +56,7 @@ class Shop(Running):
     def settled_report(self):
         """Pauses the visitors, and waits until the report says exactly what the topic holds."""
         (self.data / "pause").touch()
-        return eventually(
-            lambda: (report := self.report()) == expected_report(self.events()) and report, "an exact report")
+        return wait_until(lambda: (report := self.report()) == expected_report(self.events()) and report, seconds=120, what="an exact report")
 
     def offsets(self):
         """The report's committed offsets, and the ends of the partitions."""
@@ -97,7 +97,7 @@ def shop(tmp_path):
     example.data.mkdir()
     (example.data / "pause").touch()
     with example:
-        eventually(lambda: "history are in the topic" in example.output(), "the history")
+        wait_until(lambda: "history are in the topic" in example.output(), seconds=120, what="the history")
         yield example
 
 
@@ -110,7 +110,7 @@ def test_the_page(shop):
 
     before, events = shop.settled_report(), shop.events()
     assert min(event["time"] for event in events) < MIDNIGHT - 2 * 24 * 60 * MINUTE
-    offsets = eventually(lambda: (pair := shop.offsets())[0] == pair[1] and pair, "the report's commit")
+    offsets = wait_until(lambda: (pair := shop.offsets())[0] == pair[1] and pair, seconds=120, what="the report's commit")
     assert "Nothing is known yet" in shop.request("shop", "/products/tent")[1]
     campers = {event["visitor"] for event in events if event["page"] == "/products/tent"}
     assert f"tent: {len(campers)} visitors" in shop.shell(train)
@@ -133,7 +133,7 @@ def test_the_page(shop):
     assert (after["pages"]["/night"], after["sessions"]) == (3, before["sessions"] + 2)
 
     shop.shell(kill)
-    eventually(lambda: shop.report()["events"] > after["events"], "live visitors in the report")
+    wait_until(lambda: shop.report()["events"] > after["events"], seconds=120, what="live visitors in the report")
     shop.settled_report()
 
 
@@ -151,7 +151,7 @@ def test_each_event_counts_once_whatever_is_killed(tmp_path):
     with new_shop(tmp_path) as shop, ThreadPoolExecutor() as pool:
         def await_progress():
             goal = shop.report()["pages"].get("/sale", 0) + 10
-            eventually(lambda: shop.report()["pages"].get("/sale", 0) >= goal, "more clicks in the report")
+            wait_until(lambda: shop.report()["pages"].get("/sale", 0) >= goal, seconds=120, what="more clicks in the report")
 
         done = threading.Event()
         clicks = pool.submit(click_until, shop, done)

@@ -5,8 +5,10 @@ import signal
 import subprocess
 
 import pytest
+
 from databases import remove_clusters, traffic
-from running import Running, eventually
+from running import Running
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.nightly
 PSQL = ["/usr/lib/postgresql/15/bin/psql", "-XAtq", "--set=ON_ERROR_STOP=1"]
@@ -27,7 +29,7 @@ class CommitLog(Running):
         return done.stdout
 
     def wait_for(self, query):
-        eventually(lambda: self.attempt(query).stdout == "t\n", query)
+        wait_until(lambda: self.attempt(query).stdout == "t\n", seconds=120, what=query)
 
     def view(self, query="SELECT * FROM orders_per_customer"):
         return self.shell(f'sqlite3 -readonly "$DATA/view.db" "{query}" || true')
@@ -48,7 +50,7 @@ class CommitLog(Running):
             f"SELECT active AND confirmed_flush_lsn >= '{position}' FROM pg_replication_slots WHERE NOT temporary")
         end = self.records(-1)[0][0] + 1
         progress = "SELECT next_offset FROM progress"
-        eventually(lambda: self.attempt(progress, "REPLICA").stdout == self.view(progress) == f"{end}\n", "followers")
+        wait_until(lambda: self.attempt(progress, "REPLICA").stdout == self.view(progress) == f"{end}\n", seconds=120, what="followers")
         assert self.attempt(ROWS, "REPLICA").stdout == self.sql(ROWS)
         assert self.view() == self.sql(TOTALS)
         return end
@@ -95,7 +97,7 @@ def follow_the_page(example):
     assert example.view() == "Ann|1|1201\nBob|2|4802\n"
     example.shell(cut_off)
     example.check_followers()
-    eventually(lambda: "copied 4 rows, and deleted 1" in example.output().partition("cut off")[2], "a new copy")
+    wait_until(lambda: "copied 4 rows, and deleted 1" in example.output().partition("cut off")[2], seconds=120, what="a new copy")
     assert example.view() == "Ann|1|1201\nBob|1|301\n"
     assert "orders/3" in example.shell(inspect)
 
@@ -139,7 +141,7 @@ def an_interrupted_copy_starts_again(example):
         ALTER TABLE customers RENAME notes TO "Remarks";
         ALTER TABLE customers ADD tags text[] DEFAULT '{a,"b c"}', ADD credit numeric(6, 2) DEFAULT 1.5;
         COMMIT""")
-    eventually(lambda: example.pid("capture") != capture, "a copy that fails")
+    wait_until(lambda: example.pid("capture") != capture, seconds=120, what="a copy that fails")
     assert example.sql("SELECT count(*) FROM pg_replication_slots WHERE NOT temporary") == "0\n"
     example.shell("martlet config unset --topic shop.changes max.message.bytes")
     example.check_followers()
@@ -160,7 +162,7 @@ def every_part_is_killed_during_writes(example):
         example.sql("ALTER TABLE orders ADD gift boolean DEFAULT true")
         for parts in (["replica", "view"], ["capture"], ["broker"], ["shop-db", "replica-db"]):
             newest = 1000 + 3 * len(writes)
-            eventually(lambda: stored() > newest, "new orders in the replica")
+            wait_until(lambda: stored() > newest, seconds=120, what="new orders in the replica")
             example.kill(*parts)
     example.check_followers()
 
@@ -170,7 +172,7 @@ def a_new_follower_reads_the_compacted_topic(example):
         martlet config set --broker 1 log.cleaner.backoff.ms=100
         martlet config set --topic shop.changes segment.ms=1 min.cleanable.dirty.ratio=0""")
     example.check_followers()
-    eventually(lambda: example.records()[0][0] > 0, "compaction")
+    wait_until(lambda: example.records()[0][0] > 0, seconds=120, what="compaction")
     assert example.attempt("DROP TABLE customers, orders, progress", "REPLICA").returncode == 0
     example.kill("replica")
     example.check_followers()

@@ -9,7 +9,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from running import Running, eventually
+from running import Running
+from testkit.waiting import wait_until
 
 MAIL = "ann@example.org"
 SENDERS = ["sender-1", "sender-2", "sender-3"]
@@ -34,7 +35,7 @@ class Messaging(Running):
             for letter in letters for header in letter["headers"] if header["key"] == "__dlq.errors.delivery.count"}
 
     def await_empty_queue(self):
-        eventually(lambda: json.loads(self.shell("martlet group describe senders --json"))["lag"] == 0, "an empty queue")
+        wait_until(lambda: json.loads(self.shell("martlet group describe senders --json"))["lag"] == 0, seconds=120, what="an empty queue")
 
     def inbox(self):
         return (self.data / "inbox").read_text().splitlines()
@@ -47,7 +48,7 @@ class Messaging(Running):
         """Inside, one of the messages has arrived, and its sender waits for the response."""
         (self.data / "stall").touch()
         self.call(requests)
-        eventually(lambda: self.arrivals().keys() & requests, "a handover")
+        wait_until(lambda: self.arrivals().keys() & requests, seconds=120, what="a handover")
         yield
         (self.data / "stall").unlink()
 
@@ -66,7 +67,7 @@ def example(tmp_path):
 def test_the_page(example):
     order, outage, redrive, kill = example.page_commands()
     example.shell(order)
-    eventually(lambda: len(example.inbox()) == 2, "the first order")
+    wait_until(lambda: len(example.inbox()) == 2, seconds=120, what="the first order")
     assert sorted(example.inbox()) == [
         "<receipt-1@shop.example> to ann@example.org: Thank you for order 1", "pack-1 to /warehouse: Pack order 1"]
 
@@ -87,7 +88,7 @@ def test_wrong_requests_are_dead_without_retries(example):
         "two-lines": request(f"{MAIL}\nBcc: eve@example.org"), "not-found": request(example.url("/nowhere")),
     }
     example.call(wrong | {"closed": request("http://127.0.0.1:1/"), "right": request()})
-    eventually(lambda: "closed" in example.dead(), "the last attempt")
+    wait_until(lambda: "closed" in example.dead(), seconds=120, what="the last attempt")
     example.await_empty_queue()
     assert example.dead() == dict.fromkeys(wrong, 1) | {"closed": 4}
     assert example.arrivals() == {"right": 1}

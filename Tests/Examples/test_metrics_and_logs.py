@@ -4,10 +4,12 @@ import re
 from pathlib import Path
 
 import pytest
+
 from databases import remove_clusters, traffic
-from programs import Program
-from reserved_ports import reserve_port
-from running import Running, eventually
+from running import Running
+from testkit.programs import Program
+from testkit.reserved_ports import reserve_port
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.nightly
 TEAPOT = ["kitchen warning: the teapot is empty", "shop warning: GET /teapot HTTP/1.1 responded with 404"]
@@ -31,16 +33,16 @@ class MetricsAndLogs(Running):
         return sorted(line.split(" ", 1)[1] for line in lines)
 
     def expect(self, store, words, lines):
-        eventually(lambda: set(self.search(store, words)) >= set(lines), f"{words} in {store}")
+        wait_until(lambda: set(self.search(store, words)) >= set(lines), seconds=120, what=f"{words} in {store}")
         assert self.search(store, words) == sorted(lines)
 
     def expect_in_prometheus(self, query):
         command = f"promtool query instant http://127.0.0.1:$PROMETHEUS_PORT '{query}' || true"
-        eventually(lambda: "=>" in self.shell(command), query)
+        wait_until(lambda: "=>" in self.shell(command), seconds=120, what=query)
 
     def expect_new_line(self, store, sent, word="parcel"):
         number = len(sent) + 2
-        eventually(lambda: self.search(store, f"{word} {number}"), f"a new line in {store}")
+        wait_until(lambda: self.search(store, f"{word} {number}"), seconds=120, what=f"a new line in {store}")
 
 
 @pytest.fixture
@@ -56,7 +58,7 @@ def test_postgres_then_sqlite(directory):
         the_broker_shows_the_lag(example)
         example.kill("shop", "rsyslog", "visitor")
         listening = "(: </dev/tcp/127.0.0.1/$SHOP_PORT && : </dev/tcp/127.0.0.1/$SYSLOG_PORT && echo yes) || true"
-        eventually(lambda: example.shell(listening), "the producers")
+        wait_until(lambda: example.shell(listening), seconds=120, what="the producers")
         example.expect("sqlite", "back", example.send("back", 1))
         example.expect_in_prometheus(f"{NOT_FOUND} == 1")
     with MetricsAndLogs(directory) as example:
@@ -128,7 +130,7 @@ def kill_all_but_the_producers(example):
     _, look, _, kill, _ = example.page_commands()
     before = example.search("sqlite", "parcel")
     with traffic(lambda number: example.send("parcel", f"kill/{number}")) as sent:
-        eventually(lambda: sent, "traffic")
+        wait_until(lambda: sent, seconds=120, what="traffic")
         example.shell(kill)
         example.expect_new_line("sqlite", sent, "kill")
     lines = sum(sent, [])
@@ -136,7 +138,7 @@ def kill_all_but_the_producers(example):
     count = len(before + lines) // 2 + 1
     example.expect_in_prometheus(f"{NOT_FOUND} == {count}")
     example.expect_in_prometheus(f"resets({NOT_FOUND}[1h]) == 0")
-    eventually(lambda: re.search(rf'(?s)\(2 from sqlite\).*"404"}} => {count} ', example.shell(look)), "the page")
+    wait_until(lambda: re.search(rf'(?s)\(2 from sqlite\).*"404"}} => {count} ', example.shell(look)), seconds=120, what="the page")
     return lines
 
 
@@ -149,5 +151,5 @@ def the_broker_shows_the_lag(example):
         shown = example.shell(example.page_commands()[-1])
         return all(re.search(pattern, shown) for pattern in patterns)
 
-    eventually(is_shown, "the lag of a frozen indexer")
+    wait_until(is_shown, seconds=120, what="the lag of a frozen indexer")
     example.expect_in_prometheus('kafka_consumergroup_lag_seconds{consumergroup="logs-to-postgres"} > 0')

@@ -6,7 +6,8 @@ from collections import defaultdict
 
 import pytest
 
-from running import Running, eventually
+from running import Running
+from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(1200)]
 
@@ -35,7 +36,7 @@ def test_balances_are_right_after_kills(tmp_path):
             os.kill(sleeper, signal.SIGCONT)
         finally:
             os.kill(load, signal.SIGKILL)
-        eventually(lambda: example.shell("payments balances") == example.shell("payments balances"), "the last payments")
+        wait_until(lambda: example.shell("payments balances") == example.shell("payments balances"), seconds=120, what="the last payments")
 
         expected = defaultdict(lambda: {"cents": 0, "accepted": 0, "declined": 0})
         for record in records(example, "payments"):

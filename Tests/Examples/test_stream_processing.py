@@ -8,7 +8,9 @@ from contextlib import contextmanager
 
 import pytest
 
-from running import ROOT, Running, eventually
+from running import Running
+from testkit.paths import ROOT
+from testkit.waiting import wait_until
 
 # One worker runs them all, as they share the running example.
 pytestmark = [pytest.mark.nightly, pytest.mark.xdist_group("group-stream-processing")]
@@ -20,7 +22,7 @@ NOT_SALES = [
 @pytest.fixture(scope="module")
 def example(tmp_path_factory):
     with Running("stream-processing", tmp_path_factory.mktemp("example")) as running:
-        eventually(lambda: len(read(running, "totals")) > 300, "the totals of the past hours")
+        wait_until(lambda: len(read(running, "totals")) > 300, seconds=120, what="the totals of the past hours")
         yield running
 
 
@@ -46,7 +48,7 @@ def agreed(example, topic):
 
     os.kill(tills := example.pid("tills"), signal.SIGSTOP)
     try:
-        return eventually(same, f"the batch's numbers in {topic}")
+        return wait_until(same, seconds=120, what=f"the batch's numbers in {topic}")
     finally:
         os.kill(tills, signal.SIGCONT)
 
@@ -65,10 +67,10 @@ def sell_over_a_crash(example, topic, shop, crash):
     send(example, shop, [(opening + 9 * HOUR, value) for value in NOT_SALES] + [
         sale(0, "Tea, tea", 1), sale(HOUR, "café", 2), sale(3 * HOUR - 1, "", 4), sale(HOUR - 1, "late tea", 8),
         sale(3 * HOUR, "closing", 16), sale(HOUR - 1, "too late", 32)])
-    eventually(lambda: len(written()) >= 5, "the totals before the crash")
+    wait_until(lambda: len(written()) >= 5, seconds=120, what="the totals before the crash")
     crash()
     send(example, shop, [sale(0, "still too late", 64), sale(HOUR, "late café", 128)])
-    eventually(lambda: any({"late", "café"} <= set(total["words"]) for total in written()), "the correction")
+    wait_until(lambda: any({"late", "café"} <= set(total["words"]) for total in written()), seconds=120, what="the correction")
     found = {(start - opening) // HOUR: (total["sales"], total["cents"], total["words"])
              for (_, start), total in newest(written()).items()}
     assert found == {
@@ -93,7 +95,7 @@ def test_the_commands_of_the_page(example):
     assert "final" in hours[0] and hours[0].endswith("same") and all("open" in hour for hour in hours[-3:])
     assert "of which 1 came too late" in cakes
     assert sum(total["words"].get("wedding", 0) for total in totals.values()) == 1
-    eventually(lambda: "airport: a sale of 90000 cents is not counted" in example.output(), "the cake's report")
+    wait_until(lambda: "airport: a sale of 90000 cents is not counted" in example.output(), seconds=120, what="the cake's report")
     assert "VmRSS" in broker
 
 
@@ -109,8 +111,8 @@ def test_all_parts_are_killed_and_the_stream_loses_its_disk(example):
 
     sell_over_a_crash(example, "totals", "kiosk", crash)
     before = len(read(example, "totals"))
-    eventually(lambda: len(read(example, "totals")) > before, "new sales from the tills")
-    eventually(lambda: example.output().count("batch | read") >= 2, "a new run of the batch")
+    wait_until(lambda: len(read(example, "totals")) > before, seconds=120, what="new sales from the tills")
+    wait_until(lambda: example.output().count("batch | read") >= 2, seconds=120, what="a new run of the batch")
 
 
 @contextmanager

@@ -6,9 +6,9 @@ from contextlib import closing
 
 import pytest
 
-from clients import wait_until
 from containers import Network, podman, unique_name
-from programs import need_program
+from testkit.programs import need_program
+from testkit.waiting import wait_until
 
 
 @pytest.fixture(scope="session")

@@ -5,8 +5,8 @@ import subprocess
 import uuid
 from pathlib import Path
 
-from brokers import ROOT
-from clients import wait_until
+from testkit.paths import ROOT
+from testkit.waiting import wait_until
 
 DIST = ROOT / ".build/dist"
 os.environ["CONTAINERS_CONF"] = str(Path(__file__).with_name("containers.conf"))

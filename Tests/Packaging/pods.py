@@ -4,7 +4,7 @@ import os
 import re
 import subprocess
 
-from clients import wait_until
+from testkit.waiting import wait_until
 
 NODE_ADDRESS = "192.0.2.1"
 

@@ -9,11 +9,11 @@ import pytest
 import yaml
 
 import pods
-from brokers import ROOT
-from certificates import Identity
-from clients import wait_until
 from containers import run
-from programs import need_program
+from testkit.certificates import Identity
+from testkit.paths import ROOT
+from testkit.programs import need_program
+from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 CHART = ROOT / "deploy/helm/martlet"

@@ -7,12 +7,13 @@ import urllib.request
 
 import pytest
 
-import records
-from brokers import ROOT
-from clients import Background, Confluent, Progress, wait_until
 from containers import Container, podman, run, unique_name
-from programs import need_program
-from reserved_ports import reserve_port
+from testkit import records
+from testkit.clients import Background, Confluent, Progress
+from testkit.paths import ROOT
+from testkit.programs import need_program
+from testkit.reserved_ports import reserve_port
+from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 BROKERS = ["broker-1", "broker-2", "broker-3"]

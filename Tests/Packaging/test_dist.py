@@ -10,8 +10,8 @@ import pytest
 from cyclonedx.schema import SchemaVersion
 from cyclonedx.validation.json import JsonStrictValidator
 
-from brokers import BINARY, ROOT
 from containers import DIST, run
+from testkit.paths import RELEASE_BINARY, ROOT
 
 pytestmark = pytest.mark.nightly
 USERS_TEST = """
@@ -49,7 +49,7 @@ def artifact(pattern):
 def test_every_file_has_a_checksum_and_the_programs_version():
     checked = run("sha256sum", "--check", "SHA256SUMS", cwd=DIST).splitlines()
     assert len(checked) == len(list(DIST.iterdir())) - 1 == 6
-    version = run(BINARY, "--version").split()[1]
+    version = run(RELEASE_BINARY, "--version").split()[1]
     assert run("dpkg-deb", "--field", artifact("*.deb"), "Version") == version.replace("-", "~")
     assert artifact("*.whl").name.startswith(f"martlet-{version.replace('-dev.', '.dev')}-py3-none-manylinux_")
     assert artifact(f"martlet-{version}-*-image.tar.gz").stat().st_size <= 60_000_000
@@ -58,7 +58,7 @@ def test_every_file_has_a_checksum_and_the_programs_version():
 def test_the_symbols_are_apart_and_fit_the_program(tmp_path):
     shutil.unpack_archive(artifact(f"*-{os.uname().machine}.tar.gz"), tmp_path)
     program, = tmp_path.glob("*/bin/martlet")
-    assert run(program, "--version") == run(BINARY, "--version")
+    assert run(program, "--version") == run(RELEASE_BINARY, "--version")
     assert "no symbols" in run("nm", program)
     assert "OpenSSL" in (program.parents[1] / "share/doc/martlet/THIRD-PARTY-LICENSES").read_text()
     shutil.unpack_archive(artifact("*-symbols.tar.gz"), tmp_path)

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from cryptography.hazmat.primitives.serialization import pkcs12
 
-from certificates import Identity, encryption
 from outside import carry_record
+from testkit.certificates import Identity, encryption
 
 pytestmark = pytest.mark.nightly
 SERVICES = json.loads(Path(__file__).with_name("compose-environments.json").read_text())

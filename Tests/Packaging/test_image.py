@@ -5,9 +5,9 @@ import shlex
 
 import pytest
 
-from certificates import Identity
 from containers import podman
 from outside import carry_record
+from testkit.certificates import Identity
 
 pytestmark = pytest.mark.nightly
 LOCKED_DOWN = ["--read-only", "--read-only-tmpfs=false", "--cap-drop=all", "--security-opt=no-new-privileges"]

@@ -139,7 +139,7 @@ def test_swift_tests_are_divided_by_target_or_by_suite(monkeypatch):
 def test_each_file_of_acceptance_tests_is_in_one_nightly_part():
     parts = [part for part in tiers.TIERS["nightly"].parts if part.name in ("acceptance", *tiers.ACCEPTANCE_FILES)]
     files = [Path(word).name for part in parts for step in part.steps() for word in step.command if word.endswith(".py")]
-    assert sorted(files) == sorted(path.name for path in (ROOT / "Tests/Acceptance").glob("test_*.py"))
+    assert sorted(files) == sorted(path.name for folder in ("Acceptance", "Conformance") for path in (ROOT / "Tests" / folder).rglob("test_*.py"))
 
 
 def test_an_unknown_part_is_refused_with_the_known_ones():

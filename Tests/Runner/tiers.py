@@ -26,6 +26,7 @@ SINGLE_THREADED = (
     r"ModelTests|DamageTests|CrashTests|ProducerLossTests|LogCommandTests|"
     r"^(AvroSchemas|Controller|EtcdStore|Fuzz|GroupCoordinator|JSONSchemas|KafkaMessages|LogStorage|Metadata|Records|Tidy)Tests\.")
 ADDRESS_SANITIZER = {"ASAN_OPTIONS": "detect_leaks=0"}
+ACCEPTANCE_FOLDERS = ["Tests/Acceptance", "Tests/Conformance"]
 # The nightly acceptance tests by part. The part `acceptance` has those of all other files.
 ACCEPTANCE_FILES = {
     "kills": ["test_*kill*.py", "test_cluster_losses.py"],
@@ -113,13 +114,13 @@ def quick_swift():
 def quick_acceptance():
     # Without these variables the tier is the same on every machine.
     yield Pytest(
-        "acceptance", ["Tests/Acceptance", "Tests/Examples", "Tests/Runner"], "not gate and not nightly", MUCH_WAITING,
-        KAFKA_HOME=None, WIRE_HOME=None, SERVERS_HOME=None)
+        "acceptance", [*ACCEPTANCE_FOLDERS, "Tests/Examples", "Tests/Runner"], "not gate and not nightly", MUCH_WAITING,
+        KAFKA_HOME=None, SERVERS_HOME=None)
 
 
 def nightly_acceptance(name):
     def files(patterns):
-        return {path.relative_to(ROOT) for pattern in patterns for path in (ROOT / "Tests/Acceptance").glob(pattern)}
+        return {path.relative_to(ROOT) for pattern in patterns for folder in ACCEPTANCE_FOLDERS for path in (ROOT / folder).rglob(pattern)}
 
     if name in ACCEPTANCE_FILES:
         own, workers = files(ACCEPTANCE_FILES[name]), PROCESSORS
@@ -184,7 +185,7 @@ TIERS = {
         Part("acceptance", quick_acceptance, ("build",)),
     ]),
     "gate": Tier("test-gate", lambda: 1, [
-        Part("gate", lambda: [Pytest("gate", ["Tests/Acceptance", "Tests/Examples"], "gate")], ("build",)),
+        Part("gate", lambda: [Pytest("gate", [*ACCEPTANCE_FOLDERS, "Tests/Examples"], "gate")], ("build",)),
     ]),
     "nightly": Tier("nightly", lambda: random.randrange(2, 1_000_000_000), goes_on_after_failed_build=True, parts=[
         Part("containers", containers, ("build",)),

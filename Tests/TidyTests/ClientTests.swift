@@ -19,7 +19,7 @@ struct ClientTests {
         #expect(Repository.modules.keys.filter { $0.wholeMatch(of: taken) != nil } == [])
     }
 
-    /// The manifest is built by Tests/Acceptance/test_swift_client.py.
+    /// The manifest is built by Tests/Acceptance/clients/test_swift_client.py.
     @Test func everySnippetIsCompiled() throws {
         func squeezed(_ code: String) -> String {
             code.split(separator: "\n").filter { !$0.hasPrefix("import ") }.joined().filter { !$0.isWhitespace }

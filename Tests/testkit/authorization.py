@@ -5,13 +5,11 @@ import enum
 import functools
 import re
 import socket
-import time
 
-import brokers
-import group_protocol
-import hostile
-from reserved_ports import reserve_ports
-from transaction_protocol import Request
+from testkit import brokers, hostile, wire
+from testkit.reserved_ports import reserve_ports
+from testkit.transaction_protocol import Request
+from testkit.waiting import wait_for_value
 
 Resource = enum.IntEnum("Resource", "topic group cluster transaction token user", start=2)
 Operation = enum.IntEnum(
@@ -191,7 +189,7 @@ def row_order(row):
 
 
 # Most users get the same few responses.
-parse = functools.lru_cache(group_protocol.parse)
+parse = functools.lru_cache(wire.parse)
 
 
 class Stage:
@@ -245,11 +243,7 @@ class Stage:
 
     def until(self, condition, user, api, version, **values):
         """The first response that meets the condition."""
-        deadline = time.monotonic() + 30
-        while not condition(response := self.call(user, self.request(api, version, **values))):
-            assert time.monotonic() < deadline, response
-            time.sleep(0.002)
-        return response
+        return wait_for_value(lambda: self.call(user, self.request(api, version, **values)), condition, seconds=30, interval=0.002)
 
     def settle(self):
         """Kafka responds to a change before it applies it. Once a second change shows, all its parts have applied the first."""

@@ -1,12 +1,28 @@
 """What every user of authorization.py asks, and the topics, groups, transactions and tokens that it is about."""
 import hashlib
 
-from kafka.record.default_records import DefaultRecordBatchBuilder
-
-from authorization import (
-    APART, APART_ABSENT, APART_CONSUMERS, APART_SPARE, APART_STREAMS, APART_WORKERS, RULED, RULED_ABSENT, RULED_CONSUMERS, RULED_INVALID,
-    RULED_QUEUE, RULED_SPARE, RULED_STREAMS, RULED_WORKERS, USERS, known, rule, rule_filter)
-from transaction_protocol import errors
+from testkit.authorization import (
+    APART,
+    APART_ABSENT,
+    APART_CONSUMERS,
+    APART_SPARE,
+    APART_STREAMS,
+    APART_WORKERS,
+    RULED,
+    RULED_ABSENT,
+    RULED_CONSUMERS,
+    RULED_INVALID,
+    RULED_QUEUE,
+    RULED_SPARE,
+    RULED_STREAMS,
+    RULED_WORKERS,
+    USERS,
+    known,
+    rule,
+    rule_filter,
+)
+from testkit.record_batches import build_batch
+from testkit.transaction_protocol import errors
 
 EXISTING, ABSENT, SPARE = [RULED, APART], [RULED_ABSENT, APART_ABSENT], [RULED_SPARE, APART_SPARE]
 NAMES, CONSUMERS = EXISTING + ABSENT, [RULED_CONSUMERS, APART_CONSUMERS]
@@ -71,9 +87,7 @@ def by_id(names):
 
 def batch(producer=-1):
     first = 0 if producer >= 0 else -1
-    builder = DefaultRecordBatchBuilder(2, 0, producer >= 0, producer, first, first, 1 << 20)
-    builder.append(0, None, b"key", b"value", [])
-    return bytes(builder.build())
+    return build_batch([("key", "value")], transactional=producer >= 0, producer_id=producer, producer_epoch=first, sequence=first)
 
 
 def produce(names=NAMES, records=lambda _: batch(), partition=0):

@@ -1,9 +1,37 @@
 """What takes several requests, or rules that change. A story yields its steps: a name, and the broker's response."""
-from authorization import (
-    ALLOW, ANY, APART, CLUSTER, DENY, LITERAL, MATCH, PREFIXED, RULED, Operation, Resource, comparable, known, rule, rule_filter)
-from authorization_scenarios import (
-    BITS, EXISTING, LONG, await_assignment, create, fetch, join_streams, named, owner, produce, share_request, start_offsets, subscribe)
-from transaction_protocol import errors
+from testkit.authorization import (
+    ALLOW,
+    ANY,
+    APART,
+    CLUSTER,
+    DENY,
+    LITERAL,
+    MATCH,
+    PREFIXED,
+    RULED,
+    Operation,
+    Resource,
+    comparable,
+    known,
+    rule,
+    rule_filter,
+)
+from testkit.authorization_scenarios import (
+    BITS,
+    EXISTING,
+    LONG,
+    await_assignment,
+    create,
+    fetch,
+    join_streams,
+    named,
+    owner,
+    produce,
+    share_request,
+    start_offsets,
+    subscribe,
+)
+from testkit.transaction_protocol import errors
 
 TOPIC_AUTHORIZATION_FAILED = 29
 

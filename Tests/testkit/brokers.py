@@ -9,13 +9,11 @@ import threading
 import uuid
 from pathlib import Path
 
-from reserved_ports import reserve_port, reserve_ports
+from testkit.paths import BINARY
+from testkit.reserved_ports import reserve_port, reserve_ports
 
-ROOT = Path(__file__).resolve().parents[2]
-BINARY = Path(os.environ.get("MARTLET_BINARY", ROOT / ".build/release/martlet"))
 REFERENCE = os.environ.get("REFERENCE") == "1"
 KAFKA_HOME = os.environ.get("KAFKA_HOME")
-WIRE_HOME = os.environ.get("WIRE_HOME")
 
 
 class StartFailed(Exception):

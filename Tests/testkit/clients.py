@@ -16,18 +16,11 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from kafka import KafkaConsumer, KafkaProducer
 from kafka import TopicPartition as PythonTopicPartition
 
-import records
-from records import Record
+from testkit import records
+from testkit.records import Record
 
 MAXIMUM_OUTSTANDING = 5_000
 DELIVERY_SECONDS = 180
-
-
-def wait_until(condition, seconds=60):
-    deadline = time.monotonic() + seconds
-    while not condition():
-        assert time.monotonic() < deadline, "it did not happen"
-        time.sleep(0.05)
 
 
 class Background:
@@ -302,3 +295,35 @@ class Kcat(Client):
 
 
 ALL = [Kcat(), Confluent(), KafkaPython(), AIOKafka()]
+
+
+class Writer:
+    """A client that writes records to a partition of its own, so many a second, until `check`."""
+
+    rate = 200
+
+    def __init__(self, client, cluster, topic, partition):
+        self.client, self.cluster, self.topic, self.partition = client, cluster, topic, partition
+        self.progress = Progress()
+        self.stopping = threading.Event()
+        self.work = Background(
+            client.produce, cluster, topic, partition, "none", self.numbers(), self.progress)
+
+    def numbers(self):
+        began, number = time.monotonic(), 0
+        while not self.stopping.wait(max(0, began + number / self.rate - time.monotonic())):
+            yield number
+            number += 1
+
+    def goes_on(self):
+        """Waits until records are acknowledged that were sent after this call."""
+        sent = self.progress.sent
+        self.progress.wait_until(lambda: self.progress.delivered > sent)
+
+    def check(self):
+        self.stopping.set()
+        self.work.finish()
+        count, progress = self.progress.sent, self.progress
+        assert not progress.failed and progress.delivered == count
+        found = self.client.consume(self.cluster, self.topic, self.partition)
+        records.check(found, count, self.client, progress.acknowledged)

@@ -1,15 +1,18 @@
 """Three brokers over an etcd, each a process of its own."""
+import contextlib
 import os
 import shutil
 import signal
+import socket
 import subprocess
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-import brokers
-import networks
-from reserved_ports import reserve_port, reserve_ports
+from testkit import brokers, networks
+from testkit.cli import call, run
+from testkit.reserved_ports import reserve_port, reserve_ports
 
 
 def etcd_path():
@@ -18,19 +21,6 @@ def etcd_path():
     if not shutil.which("etcd", path=path):
         pytest.skip("there is no etcd, neither in SERVERS_HOME nor in PATH")
     return path
-
-
-def run(broker, *arguments):
-    """Runs a command of Martlet."""
-    return subprocess.run(
-        [brokers.BINARY, *arguments, "--bootstrap", broker.address], text=True, capture_output=True, timeout=300)
-
-
-def call(broker, *arguments):
-    """What a command of Martlet prints."""
-    done = run(broker, *arguments)
-    assert done.returncode == 0, done.stderr
-    return done.stdout
 
 
 class Etcd:
@@ -168,3 +158,49 @@ class KafkaCluster(Cluster):
         self.directory, ports = directory, reserve_ports(4)
         settings = {"default.replication.factor": 3, "min.insync.replicas": 2} | settings
         self.etcd, *self.brokers = (KafkaNode(directory, node, ports, settings) for node in range(4))
+
+
+class Relay:
+    """The way of one broker to etcd, which can be cut."""
+
+    def __init__(self, etcd, broker):
+        host, port = etcd.store.split("/")[2].split(":")
+        self.target = (host, int(port))
+        self.listener = socket.create_server((host, 0))
+        self.is_cut = False
+        broker.settings["martlet.metadata.store"] = etcd.store.replace(f":{port}", f":{self.listener.getsockname()[1]}")
+
+    def __enter__(self):
+        threading.Thread(target=self.accept, daemon=True).start()
+        return self
+
+    def __exit__(self, *_):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self.serve, args=(self.listener.accept()[0],), daemon=True).start()
+
+    def serve(self, near):
+        with contextlib.suppress(OSError), near, socket.create_connection(self.target) as far:
+            back = threading.Thread(target=self.copy, args=(far, near), daemon=True)
+            back.start()
+            self.copy(near, far)
+            back.join()
+
+    def copy(self, source, target):
+        with contextlib.suppress(OSError):
+            while (data := source.recv(1 << 16)) and not self.is_cut:
+                target.sendall(data)
+        with contextlib.suppress(OSError):
+            target.shutdown(socket.SHUT_RDWR)
+
+
+@contextlib.contextmanager
+def stopped_etcd(cluster):
+    """The data directory of etcd, which is started again afterwards."""
+    cluster.etcd.__exit__()
+    yield cluster.directory / "etcd"
+    cluster.etcd.__enter__()

@@ -8,14 +8,13 @@ import socket
 import subprocess
 from urllib.parse import quote, urlencode
 
-import brokers
-import clusters
-import sasl
-from certificates import Identity
-from clients import wait_until
-from programs import Program, need_program
-from reserved_ports import reserve_port
-from secured import AUTHORIZER, Secured, output, password_of, trusting
+from testkit import clusters, sasl
+from testkit.certificates import Identity
+from testkit.paths import BINARY, ROOT
+from testkit.programs import Program, need_program
+from testkit.reserved_ports import reserve_port
+from testkit.secured import AUTHORIZER, Secured, output, password_of, trusting
+from testkit.waiting import wait_until
 
 PATIENCE_MS = 60_000
 SETTINGS = {
@@ -45,7 +44,7 @@ class Site:
     def shell(self, command, stdin=""):
         """Runs a command as the console shows it, with the administrator's login."""
         login = f"--command-config {self.brokers[0].file(self.client)}" if self.key else ""
-        script = f'martlet() {{ {shlex.quote(str(brokers.BINARY))} "$@" {login}; }}; {command}'
+        script = f'martlet() {{ {shlex.quote(str(BINARY))} "$@" {login}; }}; {command}'
         output(subprocess.run(["bash", "-c", script], input=stdin, text=True, capture_output=True, timeout=120))
 
     def create(self, topic, records=(), partitions=1):
@@ -96,7 +95,7 @@ def secured_cluster(directory):
 @contextlib.contextmanager
 def behind_nginx(site, directory):
     """The site under the path /kafka/ of an nginx with the configuration that CONSOLE.md shows."""
-    documented, = re.findall(r"```nginx\n(.*?)```", (brokers.ROOT / "docs/CONSOLE.md").read_text(), re.DOTALL)
+    documented, = re.findall(r"```nginx\n(.*?)```", (ROOT / "docs/CONSOLE.md").read_text(), re.DOTALL)
     port = reserve_port()
     identity = Identity(directory).issue("CN=proxy", "localhost")
     temporary = " ".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))

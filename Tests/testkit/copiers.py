@@ -4,12 +4,12 @@ import re
 import signal
 import sys
 import time
-from pathlib import Path
 
-from conftest import need
-from programs import Program
-from tools import Tools
-from transactions import PATIENCE_SECONDS
+from testkit.paths import TESTS
+from testkit.programs import Program
+from testkit.selection import need
+from testkit.tools import Tools
+from testkit.transactions import PATIENCE_SECONDS
 
 # For copiers that do not fence who they were before, and so wait until its transaction has timed out.
 SHORT_TIMEOUT_MILLISECONDS = 2000
@@ -86,7 +86,7 @@ class Copier:
 
 class Confluent(Copier):
     def launch(self):
-        return Program(sys.executable, Path(__file__).with_name("confluent_copier.py"), self.servers.address, self.protocol)
+        return Program(sys.executable, "-m", "testkit.confluent_copier", self.servers.address, self.protocol, cwd=TESTS)
 
 
 class Java(Copier):

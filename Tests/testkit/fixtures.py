@@ -1,7 +1,7 @@
 """Data directories that earlier versions wrote, kept in Tests/Fixtures as NAME.tar.gz: later versions open them.
 
 Each is packed with `records.json`, which says what is in it. To keep the format of another version:
-`MARTLET_BINARY=… .venv/bin/python Tests/Acceptance/fixtures.py NAME` writes NAME-stopped and NAME-killed.
+`MARTLET_BINARY=… PYTHONPATH=Tests .venv/bin/python -m testkit.fixtures NAME` writes NAME-stopped and NAME-killed.
 """
 import json
 import sys
@@ -12,10 +12,10 @@ from pathlib import Path
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-import brokers
-import records
+from testkit import brokers, records
+from testkit.paths import ROOT
 
-FOLDER = brokers.ROOT / "Tests/Fixtures"
+FOLDER = ROOT / "Tests/Fixtures"
 MANIFEST = "records.json"
 START = 1_764_000_000_000
 # So far ahead that the state of a producer, which ages by the time of its last record, is never forgotten.

@@ -1,4 +1,4 @@
-"""Frames for a broker that are valid, or nearly: `python frames.py HOST PORT --seed S --frames N` sends them.
+"""Frames for a broker that are valid, or nearly: `python -m testkit.frames HOST PORT --seed S --frames N` sends them.
 
 Each burst goes over a connection that may be new: some valid requests, then one that was changed. The valid ones must
 get a response, in order, by what the notation says. After the changed one the connection is half closed: the broker responds
@@ -20,9 +20,10 @@ import time
 import cramjam
 import lz4.frame
 import zstandard
-from aiokafka.record.util import calc_crc32c
 
-import notation
+from testkit import definitions
+from testkit.codec import AnyTextDecoder, Codec, DecodeError, Encoder, sized, unsigned_varint
+from testkit.record_batches import ATTRIBUTES_POSITION, build_batch, encode_record, with_prefix
 
 TOPICS = [f"fuzz-{number}" for number in range(12)]
 WORDS = ["", "a", "fuzz", "user", "client-id", "ip", "10.9.8.7", "none", "0", "-1", "1", "\N{SNOWMAN}", "x" * 300]
@@ -49,7 +50,9 @@ RESOURCES = [
     (8, ["9", "x"], {"root": ["WARN"]}), (16, ["fuzz-metrics"], {"interval.ms": ["1000"], "metrics": ["x"]}),
     (32, ["fuzz-group"], {"consumer.session.timeout.ms": ["45000"]}),
 ]
-FETCH, API_VERSIONS = 1, 18
+# A changed request can leave names in the broker that are not UTF-8.
+CODEC = Codec(definitions.own_messages(), decoder=AnyTextDecoder)
+FETCH = 1
 # Martlet's own, which ApiVersions does not list.
 SHARE_STATE = 1004
 # It takes longer than all others together, and leaves them less to work on.
@@ -62,22 +65,48 @@ class Values:
 
     def __init__(self, dice, topic_ids, paths):
         self.dice, self.topic_ids, self.paths = dice, topic_ids, paths
-        self.last_unknown_tags = 0
         self.resource = RESOURCES[0]
 
     def chance(self, share):
         return self.dice.random() < share
 
-    def unknown_tags(self):
-        self.last_unknown_tags = self.dice.choice((1, 3, 60)) if self.chance(0.03) else 0
-        return self.last_unknown_tags
+
+    def structure(self, message, structure, version):
+        values = {}
+        tagged = []
+        for field in structure.fields_in(version):
+            if field.tag is None:
+                values[field.name] = self.field(message, field, version)
+            elif version in message.flexible and self.chance(0.3):
+                tagged.append(field)
+        for field in sorted(tagged, key=lambda field: field.tag):
+            values[field.name] = self.field(message, field, version)
+        if version in message.flexible and self.chance(0.03):
+            values["_tags"] = {100 + number: b"ab" for number in range(self.dice.choice((1, 3, 60)))}
+        return values
+
+    def field(self, message, field, version):
+        if version in field.nullable and self.is_null(message, field):
+            return None
+        if field.is_array:
+            return [self.element(message, field, version) for _ in range(self.count(message, field))]
+        return self.element(message, field, version)
+
+    def element(self, message, field, version):
+        if field.structure:
+            return self.structure(message, field.structure, version)
+        if field.type in definitions.NUMBERS:
+            return self.number(message, field)
+        if field.type == "uuid":
+            return self.uuid(message, field)
+        return self.content(message, field, version)
 
     def is_null(self, message, field):
         # No name stands for everybody: that a quota or a setting of all clients is changed is for no fuzzer to do.
         return field.name not in ("entityName", "resourceName") and self.chance(0.1)
 
     def count(self, message, field):
-        if field.name == "components" and message.name == "DescribeClientQuotas":
+        if field.name == "components" and message.api == "DescribeClientQuotas":
             return self.dice.choice((0, 1))
         return self.dice.choice((0, 1, 1, 1, 2, 3))
 
@@ -126,7 +155,7 @@ class Values:
         dice, name = self.dice, field.name
         if name == "resourceName":
             return dice.choice(self.resource[1])
-        if message.name in ("AlterConfigs", "IncrementalAlterConfigs", "CreateTopics") and field.name == "name":
+        if message.api in ("AlterConfigs", "IncrementalAlterConfigs", "CreateTopics") and field.name == "name":
             # Topics and settings are called the same in the notation; a setting that is no topic's name does no harm.
             return dice.choice(TOPICS if self.chance(0.7) else list(self.resource[2]))
         if name == "value":
@@ -148,26 +177,19 @@ class Values:
         body = b""
         for number in range(count):
             key, value = dice.randbytes(dice.randrange(8)), dice.randbytes(dice.choice((0, 10, 100)))
-            inner = b"\0" + zigzag(number) + zigzag(number)
-            inner += zigzag(len(key)) + key + zigzag(len(value)) + value + b"\0"
-            body += zigzag(len(inner)) + inner
+            body += encode_record(number, number, key, value)
         codec = dice.choice(CODECS)
         if codec in PACKERS and self.chance(0.9):
             body = PACKERS[codec](body)
             if self.chance(0.3):
                 body = change_bytes(dice, body, [])
-        producer = (dice.randrange(3), 0, dice.randrange(3)) if self.chance(0.1) else (-1, -1, -1)
+        producer_id, epoch, sequence = (dice.randrange(3), 0, dice.randrange(3)) if self.chance(0.1) else (-1, -1, -1)
         now = int(time.time() * 1000)
-        tail = struct.pack(">hiqqqhii", codec, count - 1, now, now + count - 1, *producer, count) + body
+        tail = build_batch([None] * count, payload=body, codec=codec, timestamp=now, max_timestamp=now + count - 1, producer_id=producer_id, producer_epoch=epoch, sequence=sequence)[ATTRIBUTES_POSITION:]
         if self.chance(0.2):
             tail = change_bytes(dice, tail, [])
-        checksum = calc_crc32c(tail) if self.chance(0.95) else dice.randrange(1 << 32)
-        batch = struct.pack(">qiibI", 0, len(tail) + 9, -1, 2, checksum) + tail
+        batch = with_prefix(tail, crc=None if self.chance(0.95) else dice.randrange(1 << 32))
         return batch * 2 if self.chance(0.02) else batch
-
-
-def zigzag(number):
-    return notation.unsigned_varint(number << 1 ^ number >> 63)
 
 
 def change_bytes(dice, content, lengths):
@@ -179,7 +201,7 @@ def change_bytes(dice, content, lengths):
             at, size, is_varint = dice.choice(lengths)
             if is_varint:
                 value = dice.choice((0, 1, 2, 0x7F, 0x80, 0x3FFF, 0x7FFFFFFF, 0xFFFFFFFF, 1 << 35, (1 << 63) - 1))
-                changed = notation.unsigned_varint(value)
+                changed = unsigned_varint(value)
             else:
                 value = dice.choice((-2, -1, 0, 1, 2, 0x7F, (1 << 8 * size - 1) - 1, -(1 << 8 * size - 1)))
                 changed = value.to_bytes(size, "big", signed=True)
@@ -213,7 +235,7 @@ class Frames:
         self.dice, self.apis, self.values = dice, apis, values
         self.served = [
             (key, version) for key, (first, last) in sorted(served.items()) if key in apis
-            for version in range(max(first, apis[key][0].versions[0]), min(last, apis[key][0].versions[1]) + 1)]
+            for version in range(max(first, apis[key].versions[0]), min(last, apis[key].versions[1]) + 1)]
         self.pool = {}
 
     def valid(self):
@@ -231,13 +253,13 @@ class Frames:
         return (*place, correlation, frame[:4] + struct.pack(">i", correlation) + frame[8:], lengths)
 
     def make(self, key, version):
-        request = self.apis[key][0]
-        header = struct.pack(">hhi", key, version, 0) + self.dice.choice((b"\xff\xff", b"\0\0", b"\0\4fuzz"))
-        if version >= request.flexible:
-            header += self.dice.choice((b"\0", b"\0", b"\0", b"\1\x63\2ab"))
-        writer = notation.Writer(request, version, self.values).write()
-        lengths = [(len(header) + at, size, is_varint) for at, size, is_varint in writer.lengths]
-        return bytes(header + writer.bytes), lengths
+        request = self.apis[key]
+        client_id = self.dice.choice((None, "", "fuzz"))
+        tags = self.dice.choice((None, None, None, {99: b"ab"})) if version in request.flexible else None
+        encoder = Encoder(request, version)
+        encoder.content += CODEC.request_header(request.api, version, 0, client_id, tags)
+        frame = encoder.encode(self.values.structure(request, request.structure, version))
+        return frame, encoder.lengths
 
     def changed(self):
         """The bytes of a frame with its length, either of them wrong."""
@@ -264,7 +286,7 @@ class Fuzzer:
     def __init__(self, address, seed, paths):
         self.address = address
         self.dice = random.Random(seed)
-        self.apis = notation.load()
+        self.apis = {request.key: request for request in CODEC.requests.values()}
         self.values = Values(self.dice, [], paths)
         self.frames = Frames(self.dice, self.ask_versions() | {SHARE_STATE: (0, 0)}, self.apis, self.values)
         self.counts = collections.Counter()
@@ -273,35 +295,27 @@ class Fuzzer:
         self.connection = None
 
     def ask_versions(self):
-        body = self.call(API_VERSIONS, 0, b"")
-        count = struct.unpack_from(">i", body, 2)[0]
-        rows = (struct.unpack_from(">hhh", body, 6 + 6 * row) for row in range(count))
-        return {key: (first, last) for key, first, last in rows}
+        return {row["apiKey"]: (row["minVersion"], row["maxVersion"]) for row in self.call("ApiVersions", 0)["apiKeys"]}
 
-    def call(self, key, version, body):
-        """The body of the response to a request of a classic version."""
-        with socket.create_connection(self.address, WAIT_SECONDS) as asking:
-            asking.sendall(frame_of(struct.pack(">hhih", key, version, 1, 0) + body))
-            return receive_exactly(asking, struct.unpack(">i", receive_exactly(asking, 4))[0])[4:]
+    def call(self, api, version, **values):
+        """The response to a valid request on a connection of its own."""
+        with socket.create_connection(self.address, WAIT_SECONDS) as connection:
+            connection.sendall(sized(CODEC.encode_request(api, version, 1, "", values)))
+            response = receive_exactly(connection, int.from_bytes(receive_exactly(connection, 4), "big"))
+        return CODEC.decode_response(api, version, response)[1]
 
     def refresh_topics(self):
         """Learns the topics that there are, and removes those that changed requests have made beside the known ones."""
-        request, response = self.apis[3]
-        topics = notation.Reader(response, 12, self.ask_flexible(3, 12, b"\0\0\0\0")).all()["topics"]
-        known = [topic for topic in topics if topic["name"].decode() in TOPICS]
+        topics = self.call("Metadata", 12, topics=None)["topics"]
+        known = [topic for topic in topics if topic["name"] in TOPICS]
         self.values.topic_ids = [topic["topicId"] for topic in known]
-        strange = [topic for topic in topics if b"bystander" not in topic["name"] and topic not in known]
+        strange = [topic for topic in topics if "bystander" not in topic["name"] and topic not in known]
         partitions = sum(len(topic["partitions"]) for topic in topics)
         doomed = strange + (known if partitions > 500 else [])
         if doomed:
-            names = b"".join(struct.pack(">h", len(topic["name"])) + topic["name"] for topic in doomed)
-            self.call(20, 1, struct.pack(">i", len(doomed)) + names + struct.pack(">i", 30_000))
+            self.call("DeleteTopics", 1, topicNames=[topic["name"] for topic in doomed], timeoutMs=30_000)
         self.counts["topics removed"] += len(doomed)
 
-    def ask_flexible(self, key, version, body):
-        with socket.create_connection(self.address, WAIT_SECONDS) as asking:
-            asking.sendall(frame_of(struct.pack(">hhih", key, version, 1, 0) + b"\0" + body))
-            return receive_exactly(asking, struct.unpack(">i", receive_exactly(asking, 4))[0])[5:]
 
     def run(self, frames):
         refreshed = 0
@@ -315,7 +329,7 @@ class Fuzzer:
         valid = [self.frames.valid() for _ in range(self.dice.choice((0, 1, 2, 4, 8, 16, 32)))]
         changed = self.frames.changed() if self.dice.random() < 0.9 else b""
         expected = [(key, version, correlation) for key, version, correlation, _, _ in valid]
-        content = b"".join(frame_of(frame) for _, _, _, frame, _ in valid) + changed
+        content = b"".join(sized(frame) for _, _, _, frame, _ in valid) + changed
         self.sent.append((content, changed))
         self.exchange(content, expected, changed)
 
@@ -351,17 +365,16 @@ class Fuzzer:
             self.counts["frames"] += 1
             self.counts["responses"] += 1
             if struct.unpack_from(">i", response)[0] != correlation:
-                raise Failure(f"a response out of order to {self.apis[key][0].name} {version}")
+                raise Failure(f"a response out of order to {self.apis[key].api} {version}")
             if self.dice.random() < 0.05:
                 self.check(key, version, response)
 
     def check(self, key, version, result):
-        response = self.apis[key][1]
-        is_flexible = version >= response.flexible and key != API_VERSIONS
+        api = self.apis[key].api
         try:
-            notation.Reader(response, version, result, at=5 if is_flexible else 4).all()
-        except (AssertionError, struct.error) as error:
-            raise Failure(f"a response that is none of {response.name} {version}: {error}; {result.hex()}") from error
+            CODEC.decode_response(api, version, result)
+        except DecodeError as error:
+            raise Failure(f"a response that is none of {api} {version}: {error}; {result.hex()}") from error
         self.counts["responses read"] += 1
 
     def take_last(self, peer, changed):
@@ -424,10 +437,6 @@ class Peer:
             if not part:
                 return None
             self.buffer += part
-
-
-def frame_of(content):
-    return struct.pack(">i", len(content)) + content
 
 
 def receive_exactly(connection, count):

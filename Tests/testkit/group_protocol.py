@@ -5,100 +5,13 @@ import struct
 import time
 import uuid
 
-import notation
+from testkit.wire import CODEC, frame, parse
 
-APIS = {request.name: (request, response) for request, response in notation.load().values()}
 # Error codes.
 NONE, LOADING, NOT_AVAILABLE, NOT_COORDINATOR = 0, 14, 15, 16
 ILLEGAL_GENERATION, UNKNOWN_MEMBER, REBALANCE = 22, 25, 27
 MEMBER_ID_REQUIRED, FULL, FENCED_EPOCH = 79, 81, 110
 RETRIED = (LOADING, NOT_AVAILABLE, NOT_COORDINATOR)
-
-
-class Reader(notation.Reader):
-    """Strings are text."""
-
-    def value(self, each):
-        value = super().value(each)
-        return value.decode() if each.type == "string" and value is not None else value
-
-
-def encode(message, version, values, fields=None):
-    """A message with these values by name; what is not named has its default."""
-    compact = version >= message.flexible
-    content, tags = bytearray(), []
-    for each in message.fields if fields is None else fields:
-        if not notation.within(each.versions, version):
-            continue
-        if each.tag is None or not compact:
-            content += encode_field(message, version, each, values)
-        elif each.name in values:
-            inner = encode_field(message, version, each, values)
-            tags.append((each.tag, inner))
-    if compact:
-        content += notation.unsigned_varint(len(tags))
-        for tag, inner in sorted(tags):
-            content += notation.unsigned_varint(tag) + notation.unsigned_varint(len(inner)) + inner
-    return bytes(content)
-
-
-def encode_field(message, version, each, values):
-    compact = version >= message.flexible and not each.is_classic
-    is_nullable = notation.within(each.nullable, version)
-    value = values.get(each.name)
-    if each.name not in values and not (is_nullable and each.default == "null"):
-        value = standard(message, each)
-    if each.is_array:
-        if value is None:
-            return size(None, ">i", compact)
-        return size(len(value), ">i", compact) + b"".join(encode_value(message, version, each, item) for item in value)
-    if value is None and each.type in message.structs:
-        return b"\xff"
-    mark = b"\x01" if is_nullable and each.type in message.structs else b""
-    return mark + encode_value(message, version, each, value)
-
-
-def standard(message, each):
-    if each.is_array:
-        return []
-    if each.type in message.structs:
-        return {}
-    if each.type in notation.NUMBERS:
-        return int(each.default) if each.default and each.default.lstrip("-").isdigit() else 0
-    return bytes(16) if each.type == "uuid" else b""
-
-
-def encode_value(message, version, each, value):
-    if each.type in message.structs:
-        return encode(message, version, value, message.structs[each.type])
-    if each.type in notation.NUMBERS:
-        return struct.pack(notation.NUMBERS[each.type], value)
-    if each.type == "uuid":
-        return value
-    compact = version >= message.flexible and not each.is_classic
-    content = value.encode() if isinstance(value, str) else value
-    form = ">h" if each.type == "string" else ">i"
-    return size(None if content is None else len(content), form, compact) + (content or b"")
-
-
-def size(count, form, compact):
-    if compact:
-        return notation.unsigned_varint(0 if count is None else count + 1)
-    return struct.pack(form, -1 if count is None else count)
-
-
-def frame(api, version, values, correlation=1, client="groups"):
-    """A request with its length."""
-    message = APIS[api][0]
-    head = struct.pack(">hhih", message.key, version, correlation, len(client)) + client.encode()
-    content = head + (b"\0" if version >= message.flexible else b"") + encode(message, version, values)
-    return struct.pack(">i", len(content)) + content
-
-
-def parse(api, version, response):
-    """The values of a response, by name."""
-    message = APIS[api][1]
-    return Reader(message, version, response, at=5 if version >= message.flexible else 4).all()
 
 
 class Connection:
@@ -213,7 +126,7 @@ class ClassicMember(Member):
 
     async def join(self, connection):
         self.joins += 1
-        subscription = struct.pack(">hi", 0, 1) + struct.pack(">h", len(self.topic)) + self.topic.encode() + bytes(4)
+        subscription = bytes(2) + CODEC.encode("ConsumerProtocolSubscription", 0, {"topics": [self.topic], "userData": b""})
         joined = await self.call(
             connection, "JoinGroup", sessionTimeoutMs=30_000, rebalanceTimeoutMs=30_000, protocolType="consumer",
             protocols=[{"name": "range", "metadata": subscription}])

@@ -21,8 +21,7 @@ from kafka import ConsumerRebalanceListener, KafkaConsumer, OffsetAndMetadata
 from kafka import TopicPartition as PythonTopicPartition
 from kafka.errors import KafkaConnectionError, KafkaError
 
-import clients
-import records
+from testkit import clients, records
 
 # Rebalances are waited for, so that what sets their pace is short.
 SETTINGS = {

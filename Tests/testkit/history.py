@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 from confluent_kafka import KafkaError, KafkaException, Producer, TopicPartition
 
-import clients
-import transactions
+from testkit import clients, transactions
+from testkit.waiting import wait_until
 
 
 @dataclass
@@ -133,7 +133,7 @@ def read_committed(site, topic):
         return False
 
     try:
-        transactions.wait_until(is_at_end)
+        wait_until(is_at_end, seconds=120)
         return consumer.get_watermark_offsets(TopicPartition(topic, 0), timeout=60)[0], read
     finally:
         consumer.close()

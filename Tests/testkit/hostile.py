@@ -1,4 +1,5 @@
 """What a peer that means harm sends, and what it costs the broker."""
+import contextlib
 import itertools
 import re
 import socket
@@ -10,14 +11,19 @@ from pathlib import Path
 
 import lz4.block
 import snappy
-from aiokafka.record.util import calc_crc32c
 
-import clients
-import records
-from schemas import sized, varint
+from testkit import clients, records, wire
+from testkit.record_batches import build_batch, encode_record
+from testkit.templates import REQUESTS
+from testkit.waiting import wait_for_value
 
 MIB = 1 << 20
 GZIP, SNAPPY, LZ4, ZSTD = 1, 2, 3, 4
+# What one peer may cost, and what a thousand may.
+ONE, THOUSAND = 32 * MIB, 512 * MIB
+# What may be left a while after it is gone.
+KEPT = 20 * MIB
+ASK_VERSIONS = wire.frame("ApiVersions", 0, {}, client="")
 
 
 class Peer:
@@ -117,11 +123,8 @@ class Memory:
 
     def settles(self, most, seconds=60):
         """Waits until no more than `most` bytes above those before are resident."""
-        deadline = time.monotonic() + seconds
-        while (now := self.read("VmRSS")) - self.before > most:
-            assert time.monotonic() < deadline, f"{(now - self.before) / MIB:.1f} MiB are kept"
-            time.sleep(0.05)
-        print(f"MEMORY {self.what}: {(now - self.before) / MIB:.1f} MiB are kept")
+        kept = wait_for_value(lambda: self.read("VmRSS") - self.before, lambda kept: kept <= most, seconds)
+        print(f"MEMORY {self.what}: {kept / MIB:.1f} MiB are kept")
 
 
 class Bystander:
@@ -160,29 +163,23 @@ class Bystander:
 
 def batch(content, codec=0, producer=-1):
     """A batch of version 2 with one record, packed or not."""
-    now = int(time.time() * 1000)
-    epoch, sequence = (0, 0) if producer >= 0 else (-1, -1)
-    tail = struct.pack(">hiqqqhii", codec, 0, now, now, producer, epoch, sequence, 1) + content
-    return struct.pack(">qiib", 0, 9 + len(tail), -1, 2) + struct.pack(">I", calc_crc32c(tail)) + tail
+    first = 0 if producer >= 0 else -1
+    return build_batch([None], payload=content, codec=codec, producer_id=producer, producer_epoch=first, sequence=first)
 
 
 def record(value, key=b"k"):
     """The only record of a batch."""
-    content = b"\0\0\0" + varint(2 * len(key)) + key + varint(2 * len(value)) + value + b"\0"
-    return varint(2 * len(content)) + content
+    return encode_record(0, 0, key, value)
 
 
 def produce(topic, content):
     """A produce request of version 7, which has no compact lengths, with one batch."""
-    name = topic if isinstance(topic, bytes) else topic.encode()
-    return sized(
-        struct.pack(">hhihhhi", 0, 7, 1, 0, -1, -1, 30_000)
-        + struct.pack(">ih", 1, len(name)) + name + struct.pack(">iii", 1, 0, len(content)) + content)
+    return wire.frame("Produce", 7, wire.produce_values(topic, {0: content}), client="")
 
 
-def produce_error(topic, response):
+def produce_error(response):
     """The error code of the only partition of its response."""
-    return struct.unpack_from(">h", response, 4 + 4 + 2 + len(topic) + 4 + 4)[0]
+    return wire.parse("Produce", 7, response)["responses"][0]["partitionResponses"][0]["errorCode"]
 
 
 def gzip_bomb(size=MIB):
@@ -224,3 +221,21 @@ BOMBS = {
     # 128 MiB, the largest that the library takes.
     "zstd-window": (ZSTD, lambda size=MIB: zstd_bomb(size, 0x88)),
 }
+
+
+@contextlib.contextmanager
+def attack(broker, what, most=ONE):
+    """Measures what the block does to a broker on which a bystander goes on producing."""
+    bystander = Bystander(broker)
+    with Memory(broker, what) as memory:
+        yield memory
+        bystander.goes_on()
+    bystander.finish()
+    assert memory.growth < most, f"{what}: {memory.growth / MIB:.1f} MiB"
+
+
+def served(broker):
+    """The requests that the broker serves."""
+    with Peer(broker) as peer:
+        response = peer.call(ASK_VERSIONS)
+    return [REQUESTS[row["apiKey"]] for row in wire.parse("ApiVersions", 0, response)["apiKeys"]]

@@ -9,13 +9,11 @@ from urllib.parse import urlencode
 import jsonschema
 from confluent_kafka import KafkaError, Producer, TopicPartition
 
-import brokers
-import registries
-import sasl
-import transactions
-from clients import wait_until
+from testkit import registries, sasl, transactions
+from testkit.paths import ROOT
+from testkit.waiting import wait_until
 
-DESCRIPTION = json.loads((brokers.ROOT / "Sources/Features/Console/CConsoleFiles/openapi.json").read_text())
+DESCRIPTION = json.loads((ROOT / "Sources/Features/Console/CConsoleFiles/openapi.json").read_text())
 OPERATIONS = {
     operation["operationId"]: (method.upper(), path) for path, methods in DESCRIPTION["paths"].items() for method, operation in methods.items()}
 SETTINGS = transactions.SETTINGS | registries.SETTINGS | {"martlet.http.listeners": "127.0.0.1:0"}

@@ -1,38 +1,26 @@
 """What the tests of mirrors share: their commands, and logs compared batch by batch."""
 import json
 
-from kafka.record.default_records import DefaultRecordBatchBuilder
-
-import clusters
-import raw
-import transactions
-from transactions import call, wait_until
+from testkit import cli, raw, record_batches, transactions, wire
+from testkit.record_batches import build_batch
+from testkit.transactions import call
+from testkit.waiting import wait_for_value, wait_until
 
 SETTINGS = transactions.SETTINGS | {"auto.create.topics.enable": "false"}
 READ_ONLY = 19
 
 
 def create(source, target, *arguments, name="m"):
-    return clusters.call(target, "mirror", "create", "--name", name, "--from", source.address, *arguments)
+    return cli.call(target, "mirror", "create", "--name", name, "--from", source.address, *arguments)
 
 
 def status(target, name="m"):
-    return json.loads(clusters.call(target, "mirror", "status", name, "--json"))
+    return json.loads(cli.call(target, "mirror", "status", name, "--json"))
 
 
 def wait_for(target, condition, name="m"):
     """The first status of which all partitions meet the condition."""
-    found = []
-
-    def is_met():
-        found[:] = [status(target, name)]
-        return found[0]["partitions"] and all(map(condition, found[0]["partitions"]))
-
-    try:
-        wait_until(is_met)
-    except AssertionError:
-        raise AssertionError(f"the last status was {found}") from None
-    return found[0]
+    return wait_for_value(lambda: status(target, name), lambda found: found["partitions"] and all(map(condition, found["partitions"])), seconds=120)
 
 
 def wait_for_end(sources, target, name="m"):
@@ -44,7 +32,7 @@ def wait_for_end(sources, target, name="m"):
 
 
 def promote(target, *arguments, name="m"):
-    return clusters.call(target, "mirror", "promote", name, "--quiet", "0", *arguments)
+    return cli.call(target, "mirror", "promote", name, "--quiet", "0", *arguments)
 
 
 def start(broker, topic, partition=0):
@@ -60,7 +48,7 @@ def batches(brokers, topic, partition=0):
         error, records = connection.fetch(topic, partition, offset)
         assert error == 0
         at = 0
-        for first, last, size in raw.batch_spans(records):
+        for first, last, size in record_batches.batch_spans(records):
             found[first] = records[at:at + 12] + records[at + 16:at + size]
             at, offset = at + size, last + 1
         if at == 0:
@@ -70,20 +58,17 @@ def batches(brokers, topic, partition=0):
 
 def produce(broker, topic, *values, producer=(-1, -1, -1), partition=0):
     """Sends one batch once; the response's row. `producer` is its id, its epoch and the sequence."""
-    builder = DefaultRecordBatchBuilder(2, 0, False, *producer, 1 << 20)
-    for index, value in enumerate(values):
-        builder.append(index, None, b"key", value.encode(), [])
-    data = [{"name": topic, "partitionData": [{"index": partition, "records": bytes(builder.build())}]}]
-    response = call(broker, "Produce", 8, transactionalId=None, acks=-1, timeoutMs=30_000, topicData=data)
+    producer_id, epoch, sequence = producer
+    batch = build_batch([("key", value) for value in values], producer_id=producer_id, producer_epoch=epoch, sequence=sequence)
+    response = call(broker, "Produce", 8, **wire.produce_values(topic, {partition: batch}))
     return response["responses"][0]["partitionResponses"][0]
 
 
 def write(broker, topic, *values, **options):
     """The same until the batch is stored; its offset."""
-    rows = []
-    wait_until(lambda: rows.append(produce(broker, topic, *values, **options)) or rows[-1]["errorCode"] not in (3, 5, 6, READ_ONLY))
-    assert rows[-1]["errorCode"] == 0, rows[-1]
-    return rows[-1]["baseOffset"]
+    row = wait_for_value(lambda: produce(broker, topic, *values, **options), lambda row: row["errorCode"] not in (3, 5, 6, READ_ONLY), seconds=120)
+    assert row["errorCode"] == 0, row
+    return row["baseOffset"]
 
 
 def delete_records(broker, topic, before):
@@ -107,4 +92,4 @@ def commit(broker, group, topic, offset, epoch=-1, metadata=""):
         response = call(broker, "OffsetCommit", 6, groupId=group, generationIdOrMemberEpoch=-1, topics=[{"name": topic, "partitions": [row]}])
         return response["topics"][0]["partitions"][0]["errorCode"] == 0
 
-    wait_until(is_stored)
+    wait_until(is_stored, seconds=120)

@@ -1,12 +1,12 @@
 """A real Prometheus that scrapes brokers."""
 import json
 import subprocess
-import time
 import urllib.error
 import urllib.parse
 import urllib.request
 
-from reserved_ports import reserve_port
+from testkit.reserved_ports import reserve_port
+from testkit.waiting import wait_until
 
 CONFIGURATION = """\
 global: {{scrape_interval: 500ms, scrape_timeout: 500ms, evaluation_interval: 500ms}}
@@ -72,8 +72,13 @@ class Prometheus:
         return json.loads(self.get("/api/v1/targets"))["data"]["activeTargets"][0]
 
     def wait_until(self, condition, what, seconds=60):
-        deadline = time.monotonic() + seconds
-        while not condition():
-            if time.monotonic() > deadline or self.process.poll() is not None:
-                raise AssertionError(f"not so within {seconds} s: {what}\n{self.log.read_text(errors='replace')[-4000:]}")
-            time.sleep(0.1)
+        def with_log():
+            return f"{what}\n{self.log.read_text(errors='replace')[-4000:]}"
+
+        def is_met():
+            if condition():
+                return True
+            assert self.process.poll() is None, with_log()
+            return False
+
+        wait_until(is_met, seconds, what=with_log, interval=0.1)

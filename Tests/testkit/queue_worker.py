@@ -5,7 +5,7 @@ import time
 
 from confluent_kafka import AcknowledgeType, KafkaError
 
-import queues
+from testkit import queues
 
 SECONDS_PER_JOB = 0.006
 

@@ -1,12 +1,12 @@
 """The share group `workers` over the topic `jobs`, with dead letters in `dlq.jobs`."""
 import json
 
-from confluent_kafka import ShareConsumer
+from confluent_kafka import AcknowledgeType, ShareConsumer
 
-import clients
-import http_api
-import transactions
-from clusters import call
+from testkit import clients, http_api, transactions
+from testkit.cli import call
+from testkit.http_api import Api, column
+from testkit.waiting import wait_until
 
 SETTINGS = http_api.SETTINGS | {
     "group.share.min.heartbeat.interval.ms": 100, "group.share.heartbeat.interval.ms": 100, "group.share.assignment.interval.ms": 0,
@@ -14,6 +14,9 @@ SETTINGS = http_api.SETTINGS | {
 REPLICATED = SETTINGS | {
     "offsets.topic.replication.factor": 3, "group.share.min.session.timeout.ms": 3000, "group.share.session.timeout.ms": 3000}
 TAKES_LETTERS = "errors.deadletterqueue.group.enable"
+ACCEPT, RELEASE, REJECT = AcknowledgeType
+NO_COPY = "errors.deadletterqueue.copy.record.enable=false"
+QUICK_CLEANING = {"log.cleaner.backoff.ms": 100, "log.initial.task.delay.ms": 100, "log.retention.check.interval.ms": 100}
 
 
 def consumer(address, **settings):
@@ -48,7 +51,66 @@ class Queue:
 
     def await_end(self, seconds=60):
         """Waits until every job is accepted or has its dead letter."""
-        clients.wait_until(lambda: {row["lag"] for row in self.describe()["partitions"]} == {0}, seconds)
+        wait_until(lambda: {row["lag"] for row in self.describe()["partitions"]} == {0}, seconds)
 
     def letters(self):
         return http_api.consume(self.servers, "dlq.jobs")
+
+
+def work(worker, count, outcome=lambda job: ACCEPT):
+    """Handles at least `count` deliveries; their jobs and delivery counts, sorted."""
+    found = []
+
+    def poll():
+        for message in worker.poll(0.5):
+            assert not message.error(), message.error()
+            found.append((int(message.value()), message.delivery_count()))
+            worker.acknowledge(message, outcome(int(message.value())))
+        assert not any(worker.commit_sync().values())
+        return len(found) >= count
+
+    wait_until(poll)
+    return sorted(found)
+
+
+def first(jobs):
+    return [(job, 1) for job in jobs]
+
+
+def offered(broker, limit=100):
+    return Api(broker).post("/topics/jobs/jobs", group="workers", limit=limit, waitMs=200)["records"]
+
+
+def take(broker, count):
+    jobs = []
+    wait_until(lambda: jobs.extend(offered(broker, count - len(jobs))) or len(jobs) == count)
+    return jobs
+
+
+def acknowledge(broker, **jobs):
+    Api(broker).post("/topics/jobs/acknowledgements", **{kind: column(each, "receipt") for kind, each in jobs.items()})
+
+
+def numbers(records):
+    return [int(record["value"]) for record in records]
+
+
+def reject(queue, count):
+    acknowledge(queue.servers, reject=take(queue.servers, count))
+    queue.await_end()
+
+
+def state(queue):
+    return queue.describe()["partitions"][0]["share"]
+
+
+def redrive(queue, *options):
+    """How many records were sent, how many the guard against loops left out, and which are gone."""
+    result = json.loads(queue.call("group", "redrive", "workers", "--json", *options))
+    return result["count"], result["looping"], result["gone"]
+
+
+def recreate(queue, topic, **settings):
+    queue.call("topic", "delete", topic, "--yes")
+    clients.create_topic(queue.servers, topic, **settings)
+    queue.producer = http_api.producer(queue.servers)

@@ -5,9 +5,20 @@ import re
 
 from confluent_kafka import Producer
 
-import clusters
+from testkit import cli
 
 SETTINGS = {"martlet.registry.listeners": "127.0.0.1:0"}
+PROTO_FILES = {
+    "money.proto": 'syntax = "proto3"; package shop; message Money { int32 cents = 1; }',
+    "order.proto": """
+        syntax = "proto3";
+        package shop;
+        import "money.proto";
+        import "google/protobuf/timestamp.proto";
+        message Note { map<string, string> labels = 1; optional google.protobuf.Timestamp at = 2; }
+        // Not the first message, so that its index matters.
+        message Order { string customer = 1; Money total = 2; }""",
+}
 
 
 class Refused(Exception):
@@ -60,7 +71,7 @@ class Registry:
 
     def records(self):
         """The keys and values of the topic."""
-        lines = clusters.call(self.broker, "consume", "_schemas", "--from", "beginning", "--until-end", "--json").splitlines()
+        lines = cli.call(self.broker, "consume", "_schemas", "--from", "beginning", "--until-end", "--json").splitlines()
         return [(record["key"], record["value"]) for record in map(json.loads, lines)]
 
     def copy_in(self, records):

@@ -13,8 +13,7 @@ import time
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa, utils
 
-import group_protocol
-from raw import Raw
+from testkit.raw import Raw
 
 SHA256, SHA512 = "SCRAM-SHA-256", "SCRAM-SHA-512"
 MECHANISMS = ["PLAIN", SHA256, SHA512, "OAUTHBEARER"]
@@ -65,12 +64,6 @@ class Peer(Raw):
         super().__init__(broker)
         self.bare, self.lifetime = bare, None
 
-    def frame(self):
-        return self.exactly(struct.unpack(">i", self.exactly(4))[0])
-
-    def call(self, api, version, **values):
-        self.socket.sendall(group_protocol.frame(api, version, values))
-        return group_protocol.parse(api, version, self.frame())
 
     def is_served(self):
         try:
@@ -94,7 +87,7 @@ class Peer(Raw):
     def say(self, message):
         if self.bare:
             self.socket.sendall(struct.pack(">i", len(message.encode())) + message.encode())
-            return self.frame().decode()
+            return self.read_frame().decode()
         response = self.call("SaslAuthenticate", 2, authBytes=message)
         if response["errorCode"]:
             raise Refused(response["errorCode"], response["errorMessage"])

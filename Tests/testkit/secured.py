@@ -1,12 +1,13 @@
 """Brokers with a listener for each security protocol, and Martlet's commands as their clients."""
 import json
 import os
-import subprocess
 
-import brokers
-from certificates import Identity
-from reserved_ports import reserve_ports
-from sasl import jaas
+from testkit import brokers
+from testkit.certificates import Identity
+from testkit.cli import martlet
+from testkit.paths import BINARY
+from testkit.reserved_ports import reserve_ports
+from testkit.sasl import jaas
 
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -31,11 +32,6 @@ BROKERS_LOG_IN = {
     "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config": jaas("Scram", username="broker", password=password_of("broker"))}
 
 
-def martlet(*arguments, stdin="", **environment):
-    return subprocess.run(
-        [brokers.BINARY, *arguments], input=stdin, text=True, capture_output=True, timeout=120, env=os.environ | environment)
-
-
 def output(done):
     assert done.returncode == 0, done.stderr
     return done.stdout
@@ -57,7 +53,7 @@ class Secured(brokers.Martlet):
 
     def command(self):
         settings = self.settings | {"listeners": ",".join(f"{each}://{self.address_of(each)}" for each in self.protocols)}
-        return [brokers.BINARY, "server", *(f"--set={key}={value}" for key, value in settings.items())]
+        return [BINARY, "server", *(f"--set={key}={value}" for key, value in settings.items())]
 
     def client(self, protocol="SASL_SSL", user="admin"):
         """Settings in the names of librdkafka."""
@@ -71,8 +67,9 @@ class Secured(brokers.Martlet):
     def file(self, settings):
         return self.authority.write("".join(f"{key}={value}\n" for key, value in settings.items()).encode())
 
-    def run(self, *arguments, client=None, **options):
-        return martlet(*arguments, "--command-config", self.file(client or self.client()), **options)
+    def run(self, *arguments, client=None, stdin="", **environment):
+        settings = self.file(client or self.client())
+        return martlet(*arguments, "--command-config", settings, input=stdin, env=os.environ | environment, timeout=120)
 
     def call(self, *arguments, **options):
         return output(self.run(*arguments, **options))

@@ -3,11 +3,11 @@ import fcntl
 import os
 import subprocess
 
-import brokers
-from programs import Program
+from testkit.paths import ROOT
+from testkit.programs import Program
 
 # The classes of the tools in a form that a Java machine maps into its memory, which halves the time that a tool takes to start.
-CLASSES = brokers.ROOT / ".build/kafka-tools.jsa"
+CLASSES = ROOT / ".build/kafka-tools.jsa"
 
 
 class Tools:

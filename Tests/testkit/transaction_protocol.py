@@ -1,11 +1,9 @@
 """A transactional producer that speaks the protocol itself, so that a test can keep its requests and send them again."""
 import collections
 
-from kafka.record.default_records import DefaultRecordBatchBuilder
-
-import clients
-import group_protocol
-import hostile
+from testkit import group_protocol, hostile, wire
+from testkit.record_batches import build_batch
+from testkit.waiting import wait_for_value
 
 NOT_ENOUGH_REPLICAS, POLICY_VIOLATION, OUT_OF_ORDER, INVALID_EPOCH, INVALID_MAPPING = 19, 44, 45, 47, 49
 CONCURRENT, FENCED, ABORTABLE = 51, 90, 120
@@ -23,10 +21,10 @@ def errors(response):
 
 class Request:
     def __init__(self, api, version, **values):
-        self.api, self.version, self.frame = api, version, group_protocol.frame(api, version, values, client="till")
+        self.api, self.version, self.frame = api, version, wire.frame(api, version, values, client="till")
 
     def read_response(self, peer):
-        return group_protocol.parse(self.api, self.version, peer.read_response())
+        return wire.parse(self.api, self.version, peer.read_response())
 
     def call(self, peer):
         peer.send(self.frame)
@@ -37,10 +35,9 @@ class Request:
 
     def done(self, peer):
         """The response without errors, after as many tries as that takes."""
-        responses = []
-        clients.wait_until(lambda: responses.append(self.call(peer)) or not errors(responses[-1]) & RETRIED)
-        assert not errors(responses[-1]), responses[-1]
-        return responses[-1]
+        response = wait_for_value(lambda: self.call(peer), lambda response: not errors(response) & RETRIED)
+        assert not errors(response), response
+        return response
 
 
 def coordinator(peer, key, kind=1):
@@ -71,9 +68,8 @@ class Producer:
 
     def produce(self, value, partitions=(0,), key=b"key"):
         def batch(partition):
-            builder = DefaultRecordBatchBuilder(2, 0, True, self.id, self.epoch, self.sequences[partition], 1 << 20)
-            builder.append(0, None, key, value.encode(), [])
-            return {"index": partition, "records": bytes(builder.build())}
+            records = build_batch([(key, value)], transactional=True, producer_id=self.id, producer_epoch=self.epoch, sequence=self.sequences[partition])
+            return {"index": partition, "records": records}
 
         topics = [{"name": "t", "partitionData": [batch(each) for each in partitions]}]
         return self.request("Produce", 10 + self.version, acks=-1, timeoutMs=60_000, topicData=topics)

@@ -11,7 +11,7 @@ import aiokafka
 import confluent_kafka
 import kafka
 
-import transactions
+from testkit import transactions
 
 
 class Confluent:

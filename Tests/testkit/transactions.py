@@ -1,12 +1,11 @@
 """What the tests of transactions share: settings, readers of both isolation levels, and questions to the broker."""
+import contextlib
 import threading
 
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 
-import clients
-import group_protocol
-import groups
-import raw
+from testkit import clients, groups, raw
+from testkit.waiting import wait_until
 
 PATIENCE_SECONDS = 120
 SETTINGS = groups.SETTINGS | {
@@ -16,10 +15,6 @@ SETTINGS = groups.SETTINGS | {
 QUICK_RETRIES = {
     "reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 100, "retry.backoff.ms": 20, "retry.backoff.max.ms": 100,
     "metadata.recovery.strategy": "none"}
-
-
-def wait_until(condition):
-    clients.wait_until(condition, PATIENCE_SECONDS)
 
 
 def consumer(broker, group="unused", isolation="read_committed", **settings):
@@ -51,7 +46,7 @@ class Reader:
 
     def up_to(self, ends):
         """The values, when the reader has found nothing more at these offsets or later ones."""
-        wait_until(lambda: all(reached >= end for reached, end in zip(self.ends, ends)))
+        wait_until(lambda: all(reached >= end for reached, end in zip(self.ends, ends)), seconds=120)
         return self.values
 
     def __enter__(self):
@@ -72,12 +67,8 @@ def read(broker, topic, partitions=1, isolation="read_committed"):
 
 
 def call(broker, api, version, **values):
-    connection = raw.Raw(broker)
-    try:
-        connection.socket.sendall(group_protocol.frame(api, version, values))
-        return group_protocol.parse(api, version, connection.exactly(int.from_bytes(connection.exactly(4), "big")))
-    finally:
-        connection.close()
+    with contextlib.closing(raw.Raw(broker)) as connection:
+        return connection.call(api, version, **values)
 
 
 def ends(brokers, topic, partitions=1, stable=False):
@@ -97,7 +88,7 @@ def settled_ends(brokers, topic, partitions=1):
         found[:] = ends(brokers, topic, partitions, stable=True)
         return -1 not in found and found == ends(brokers, topic, partitions)
 
-    wait_until(is_settled)
+    wait_until(is_settled, seconds=120)
     return found
 
 
@@ -112,7 +103,7 @@ def described(broker, transactional_id):
 
 
 def wait_for_state(broker, transactional_id, state):
-    wait_until(lambda: described(broker, transactional_id)["transactionState"] == state)
+    wait_until(lambda: described(broker, transactional_id)["transactionState"] == state, seconds=120)
 
 
 def doubled(partitions):

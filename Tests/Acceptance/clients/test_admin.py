@@ -5,13 +5,21 @@ import re
 import pytest
 from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import (
-    AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ConfigSource, NewPartitions, ResourceType)
+    AdminClient,
+    AlterConfigOpType,
+    ConfigEntry,
+    ConfigResource,
+    ConfigSource,
+    NewPartitions,
+    ResourceType,
+)
 from kafka.admin import ConfigResource as PythonConfigResource
-from kafka.admin import ConfigResourceType, KafkaAdminClient, NewPartitions as PythonNewPartitions
+from kafka.admin import ConfigResourceType, KafkaAdminClient
+from kafka.admin import NewPartitions as PythonNewPartitions
 
-import clients
-from conftest import need
-from tools import Tools
+from testkit import clients
+from testkit.selection import need
+from testkit.tools import Tools
 
 
 def configs(tools, *arguments):

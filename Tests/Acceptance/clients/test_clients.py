@@ -5,10 +5,9 @@ import time
 import pytest
 from kafka import KafkaConsumer, TopicPartition
 
-import clients
-import records
-from conftest import each_client
-from raw import stored_codecs
+from testkit import clients, records
+from testkit.raw import stored_codecs
+from testkit.selection import each_client
 
 COUNT = int(os.environ.get("CLIENT_RECORDS", 3000))
 

@@ -1,16 +1,14 @@
 """Kafka Connect and Kafka Streams against the broker, over restarts of the broker and of themselves."""
 import shutil
-import time
 from collections import Counter
 
 import pytest
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, TopicPartition
 
-import clients
-import groups
-from reserved_ports import reserve_port
-
-PATIENCE_SECONDS = 120
+from testkit import clients, groups
+from testkit.reserved_ports import reserve_port
+from testkit.waiting import wait_until
+from testkit.word_count import Counts, counts, send_lines
 
 pytestmark = pytest.mark.nightly
 
@@ -18,15 +16,6 @@ pytestmark = pytest.mark.nightly
 @pytest.fixture
 def broker(make_broker):
     return make_broker(settings=groups.SETTINGS | groups.STREAMS_SETTINGS).start()
-
-
-def wait_until(condition, what):
-    """For what nobody announces."""
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while not (result := condition()):
-        assert time.monotonic() < deadline, what()
-        time.sleep(0.05)
-    return result
 
 
 class Connect:
@@ -62,7 +51,7 @@ class Connect:
         def missing():
             return [line for line in lines if line not in set(self.sink.read_text().splitlines())]
 
-        wait_until(lambda: not missing(), lambda: f"missing in the sink: {len(missing())}, {missing()[:3]}")
+        wait_until(lambda: not missing(), seconds=120, what=lambda: f"missing in the sink: {len(missing())}, {missing()[:3]}")
 
 
 def test_connect_copies_a_file_over_restarts_of_the_broker_and_its_own(kafka_tools, broker, tmp_path):
@@ -76,12 +65,12 @@ def test_connect_copies_a_file_over_restarts_of_the_broker_and_its_own(kafka_too
         connect.append(lines[1000:2000])
         broker.start()
         connect.wait_for(lines[:2000])
-        wait_until(lambda: lag(broker) == 0, lambda: f"the sink is {lag(broker)} records behind")
+        wait_until(lambda: lag(broker) == 0, seconds=120, what=lambda: f"the sink is {lag(broker)} records behind")
         worker.stop()
     connect.append(lines[2000:])
     with connect.start() as worker:
         connect.wait_for(lines)
-        wait_until(lambda: lag(broker) == 0, lambda: f"the sink is {lag(broker)} records behind")
+        wait_until(lambda: lag(broker) == 0, seconds=120, what=lambda: f"the sink is {lag(broker)} records behind")
         worker.stop()
     copied = connect.sink.read_text().splitlines()
     assert list(dict.fromkeys(copied)) == lines, "each line, in the order of the file"
@@ -97,40 +86,6 @@ def lag(broker):
         return consumer.get_watermark_offsets(place, 30)[1] - max(0, consumer.committed([place], 30)[0].offset)
     finally:
         consumer.close()
-
-
-class Counts:
-    """The newest count of every word in the output topic."""
-
-    def __init__(self, broker, partitions):
-        self.consumer = Consumer({
-            "bootstrap.servers": broker.address, "group.id": "unused", "enable.auto.commit": False,
-            "reconnect.backoff.max.ms": 500})
-        self.consumer.assign([TopicPartition("counts", partition, 0) for partition in range(partitions)])
-        self.newest = {}
-
-    def wait_for(self, expected):
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while any(self.newest.get(word, 0) < count for word, count in expected.items()):
-            assert time.monotonic() < deadline, f"{self.newest} of {expected}"
-            for message in self.consumer.consume(1000, 0.5):
-                if not message.error():
-                    self.newest[message.key().decode()] = int(message.value())
-
-
-WORDS = "the quick brown martlet flies over the lazy log".split()
-
-
-def send_lines(broker, numbers):
-    """Lines of three words each."""
-    producer = Producer({"bootstrap.servers": broker.address, "enable.idempotence": True, "reconnect.backoff.max.ms": 500})
-    for number in numbers:
-        producer.produce("lines", " ".join(WORDS[(number + each) % len(WORDS)] for each in range(3)), str(number))
-    assert producer.flush(PATIENCE_SECONDS) == 0
-
-
-def counts(numbers):
-    return Counter(WORDS[(number + each) % len(WORDS)] for number in numbers for each in range(3))
 
 
 @pytest.mark.parametrize("protocol", ["classic", "streams"])

@@ -3,8 +3,7 @@ import json
 
 import pytest
 
-import clients
-import records
+from testkit import clients, records
 
 
 @pytest.mark.gate

@@ -1,13 +1,12 @@
 """A produce request of many megabytes is appended in parts, and still has one response that is right for every batch."""
-import struct
 
 import pytest
-from aiokafka.record.util import calc_crc32c
 
-import clients
-import transactions
-from group_protocol import frame, parse
-from hostile import Peer, record
+from testkit import clients, transactions
+from testkit.hostile import Peer
+from testkit.record_batches import build_batch
+from testkit.waiting import wait_until
+from testkit.wire import frame, parse
 
 PARTITIONS = 24
 CORRUPT_MESSAGE, UNKNOWN_TOPIC_OR_PARTITION = 2, 3
@@ -18,8 +17,7 @@ def value_of(partition):
 
 
 def batch(value, producer=-1, epoch=-1, is_transactional=False):
-    tail = struct.pack(">hiqqqhii", 16 * is_transactional, 0, -1, -1, producer, epoch, min(producer, 0), 1) + record(value.encode())
-    return struct.pack(">qiib", 0, 9 + len(tail), -1, 2) + struct.pack(">I", calc_crc32c(tail)) + tail
+    return build_batch([("k", value)], timestamp=-1, transactional=is_transactional, producer_id=producer, producer_epoch=epoch, sequence=min(producer, 0))
 
 
 def request(batches, acks=-1, transactional_id=None):
@@ -42,7 +40,7 @@ def producer_id(broker, transactional_id):
             broker, "InitProducerId", 5, transactionalId=transactional_id, transactionTimeoutMs=60_000, producerId=-1, producerEpoch=-1))
         return found["errorCode"] == 0
 
-    transactions.wait_until(is_given)
+    wait_until(is_given, seconds=120)
     return found["producerId"], found["producerEpoch"]
 
 

@@ -1,11 +1,16 @@
-"""A new producer's second batch does not overtake a first one that was refused: librdkafka would report both as delivered."""
-import pytest
-from aiokafka.record.default_records import DefaultRecordBatchBuilder
+"""A new producer's second batch does not overtake a first one that was refused.
 
-from clients import wait_until
-from clusters import Cluster, call
-from hostile import Peer
-from transaction_protocol import Request
+librdkafka 2.16.0 (in confluent-kafka 2.16.1) reports a refused batch as delivered once a later one has succeeded.
+"""
+import pytest
+
+from testkit import wire
+from testkit.cli import call
+from testkit.clusters import Cluster
+from testkit.hostile import Peer
+from testkit.record_batches import build_batch
+from testkit.transaction_protocol import Request
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 UNKNOWN_TOPIC_OR_PARTITION = 3
@@ -15,11 +20,9 @@ NOT_ENOUGH_REPLICAS = 19
 
 def send(peer, sequence=None, partition=0):
     """The error code of one batch. Without a sequence its producer is not idempotent."""
-    producer = (-1, -1, -1) if sequence is None else (7, 0, sequence)
-    builder = DefaultRecordBatchBuilder(2, 0, False, *producer, 1 << 20)
-    builder.append(0, None, None, b"value", [])
-    data = [{"name": "t", "partitionData": [{"index": partition, "records": bytes(builder.build())}]}]
-    return max(Request("Produce", 8, transactionalId=None, acks=-1, timeoutMs=30_000, topicData=data).errors(peer), default=0)
+    producer = {} if sequence is None else {"producer_id": 7, "producer_epoch": 0, "sequence": sequence}
+    values = wire.produce_values("t", {partition: build_batch(["value"], **producer)})
+    return max(Request("Produce", 8, **values).errors(peer), default=0)
 
 
 def check_order(peer, partition=0):

@@ -7,7 +7,6 @@ import os
 import re
 import signal
 import subprocess
-import time
 import uuid
 from pathlib import Path
 
@@ -18,17 +17,17 @@ from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.serialization import SerializationContext, StringDeserializer, StringSerializer
 
-import brokers
-import clusters
-import sasl
-from conftest import need
-from programs import Program
-from reserved_ports import reserve_port
-from secured import AUTHORIZER, Secured, password_of, trusting
+from testkit import brokers, clusters, sasl
+from testkit.paths import JAVA_SOURCES, ROOT
+from testkit.programs import Program
+from testkit.reserved_ports import reserve_port
+from testkit.secured import AUTHORIZER, Secured, password_of, trusting
+from testkit.selection import need
+from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.nightly, pytest.mark.martlet, pytest.mark.timeout(900)]
 
-BUILD = Path(os.environ.get("CLIENT_BUILD", brokers.ROOT / ".build/debug"))
+BUILD = Path(os.environ.get("CLIENT_BUILD", ROOT / ".build/debug"))
 EXERCISER = [BUILD / "ClientExerciser"]
 SETTINGS = {
     "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3, "group.initial.rebalance.delay.ms": 0,
@@ -91,17 +90,23 @@ def latest(program, prefix):
 
 
 def wait(condition, *programs):
-    deadline = time.monotonic() + 240
-    while not condition():
-        assert time.monotonic() < deadline and not any(each.ended for each in programs), "\n".join(sum((each.lines[-30:] for each in programs), []))
-        time.sleep(0.05)
+    def last_lines():
+        return "\n".join(line for each in programs for line in each.lines[-30:])
+
+    def is_met():
+        if condition():
+            return True
+        assert not any(each.ended for each in programs), last_lines()
+        return False
+
+    wait_until(is_met, seconds=240, what=last_lines)
 
 
 @pytest.fixture(scope="session")
 def java(tmp_path_factory):
     place, libraries = tmp_path_factory.mktemp("peer"), ("avro", "avro-guava-dependencies", "jackson-core-asl", "jackson-mapper-asl")
     path = ":".join([str(place), f"{need('KAFKA_HOME')}/libs/*", *(f"/usr/share/java/{name}.jar" for name in libraries)])
-    output("javac", "-proc:none", "-cp", path, "-d", place, Path(__file__).parent / "java/avro/Peer.java")
+    output("javac", "-proc:none", "-cp", path, "-d", place, JAVA_SOURCES / "avro/Peer.java")
     return ["java", "-XX:TieredStopAtLevel=1", "-cp", path, "Peer"]
 
 
@@ -233,9 +238,9 @@ def test_cancelled_clients_leave_no_socket_or_thread(registry):
 
 
 def test_the_first_page_works_by_version(broker, tmp_path):
-    page = (brokers.ROOT / "Sources/Client/MartletClient/MartletClient.docc/GettingStarted.md").read_text()
+    page = (ROOT / "Sources/Client/MartletClient/MartletClient.docc/GettingStarted.md").read_text()
     manifest, program = re.findall(r"```swift\n(.*?)```", page, re.DOTALL)[:2]
-    output("git", "clone", brokers.ROOT, tmp_path / "martlet")
+    output("git", "clone", ROOT, tmp_path / "martlet")
     output("git", "-C", tmp_path / "martlet", "tag", "v99.0.0")
     (tmp_path / "shop/Sources/shop").mkdir(parents=True)
     (tmp_path / "shop/Sources/shop/main.swift").write_text(program.replace("localhost:9092", broker.address))

@@ -9,25 +9,22 @@ from pathlib import Path
 
 import pytest
 
-import brokers
-import clusters
-from clusters import call
-from programs import Program
-from reserved_ports import reserve_port_range
-from test_readme import CLUSTER_TOUR, blocks, checkout
+from testkit import brokers, cli, clusters
+from testkit.cli import call, martlet
+from testkit.pages import checkout, code_blocks, run_script
+from testkit.paths import BINARY, ROOT
+from testkit.programs import Program
+from testkit.reserved_ports import reserve_port_range
 
 pytestmark = [pytest.mark.martlet, pytest.mark.skipif(not shutil.which("make"), reason="there is no make")]
 
 
 def make(target, data, *variables):
-    return ["make", "-s", "-o", "build", target, f"BINARY={brokers.BINARY}", f"CLUSTER_DATA={data}", *variables]
+    return ["make", "-s", "-o", "build", target, f"BINARY={BINARY}", f"CLUSTER_DATA={data}", *variables]
 
 
 def run(script, place):
-    done = subprocess.run(
-        ["bash", "-euo", "pipefail", "-c", script], cwd=place, text=True, capture_output=True, timeout=120)
-    assert done.returncode == 0, f"{script}\n{done.stdout}\n{done.stderr}"
-    return done.stdout
+    return run_script(script, timeout=120, cwd=place).stdout
 
 
 def processes_with(text):
@@ -48,7 +45,7 @@ def cluster(tmp_path):
     """The output of `make cluster`, which has printed its hints. The brokers have `port` and `http`, and those that follow."""
     port = reserve_port_range(8)
     variables = f"LISTEN=localhost:{port}", f"HTTP=localhost:{port + 5}", "REGISTRY="
-    with Program(*make("cluster", tmp_path / "data", *variables), cwd=brokers.ROOT,
+    with Program(*make("cluster", tmp_path / "data", *variables), cwd=ROOT,
                  env={**brokers.broker_environment(), "PATH": clusters.etcd_path()}) as program:
         try:
             program.wait_for("CLUSTER.md")
@@ -60,13 +57,13 @@ def cluster(tmp_path):
 
 def stop_cluster(place):
     return subprocess.run(
-        make("cluster-stop", place / "data"), cwd=brokers.ROOT, text=True, capture_output=True, timeout=90).stdout
+        make("cluster-stop", place / "data"), cwd=ROOT, text=True, capture_output=True, timeout=90).stdout
 
 
 def test_the_hints_of_make_cluster_work_and_make_cluster_stop_ends_it(tmp_path, cluster):
     program = tmp_path / ".build/release/martlet"
     program.parent.mkdir(parents=True)
-    program.symlink_to(brokers.BINARY.resolve())
+    program.symlink_to(BINARY.resolve())
     create, produce, describe, kill, again, consume = [line.strip() for line in cluster.lines if line.startswith("    ")]
     run(create, tmp_path)
     endless, writer = produce.split(" | ")
@@ -85,7 +82,7 @@ def test_the_hints_of_make_cluster_work_and_make_cluster_stop_ends_it(tmp_path, 
 
 def test_the_tour_goes_on_with_three_brokers(tmp_path, cluster):
     (tmp_path / "cluster-data").symlink_to(tmp_path / "data")
-    (_, script), (_, printed) = blocks("docs/TOUR.md", CLUSTER_TOUR)
+    (_, script), (_, printed) = code_blocks("docs/TOUR.md", "## Three brokers")
     assert run(script, checkout(tmp_path, cluster)) == printed
     cluster.wait_for("Broker 2 has ended")
 
@@ -104,9 +101,7 @@ def metric(cluster, broker, name):
 def test_partitions_move_between_brokers(tmp_path, cluster):
     call(cluster, "topic", "create", "single", "--partitions", "4", "--replication-factor", "1")
     records = "".join(f"{n},{n}\n" for n in range(5_000))
-    subprocess.run(
-        [brokers.BINARY, "produce", "single", "-K,", "--quiet", "--bootstrap", f"localhost:{cluster.port}"], input=records,
-        text=True, check=True, timeout=60)
+    martlet("produce", "single", "-K,", "--quiet", "--bootstrap", f"localhost:{cluster.port}", input=records, status=0)
     before = replicas(cluster, "single")
     planned = call(cluster, "cluster", "move", "single", "--to", "2,3", "--dry-run")
     assert planned.count("single  ") == 4 and replicas(cluster, "single") == before
@@ -121,9 +116,7 @@ def test_partitions_move_between_brokers(tmp_path, cluster):
 @pytest.mark.nightly
 def test_a_throttle_is_gone_when_the_move_has_ended_or_is_cancelled(tmp_path, cluster):
     call(cluster, "topic", "create", "big", "--partitions", "1", "--replication-factor", "1")
-    subprocess.run(
-        [brokers.BINARY, "produce", "big", "--quiet", "--bootstrap", f"localhost:{cluster.port}"],
-        input=("x" * 10_000 + "\n") * 400, text=True, check=True, timeout=60)
+    martlet("produce", "big", "--quiet", "--bootstrap", f"localhost:{cluster.port}", input=("x" * 10_000 + "\n") * 400, status=0)
     [[source]] = replicas(cluster, "big")
     target = source % 3 + 1
     move = ["cluster", "move", "big", "--to", str(target)]
@@ -132,7 +125,7 @@ def test_a_throttle_is_gone_when_the_move_has_ended_or_is_cancelled(tmp_path, cl
         owners = ["--topic", "big"], ["--broker", str(source)], ["--broker", str(target)]
         return ["replication.throttled" in call(cluster, "config", "get", *owner) for owner in owners]
 
-    with Program(brokers.BINARY, *move, "--throttle", "1", "--bootstrap", f"localhost:{cluster.port}") as moving:
+    with Program(BINARY, *move, "--throttle", "1", "--bootstrap", f"localhost:{cluster.port}") as moving:
         while target not in replicas(cluster, "big")[0]:
             assert moving.process.poll() is None
         assert throttles() == [True, True, True]
@@ -170,15 +163,15 @@ def test_commands_say_what_a_cluster_waits_for(tmp_path):
     with clusters.Cluster(tmp_path) as three:
         first, _, last = three.brokers
         call(first, "topic", "create", "t", "--partitions", "1")
-        assert "fewer than its min.insync.replicas=2" in clusters.run(first, "cluster", "move", "t", "--to", "3").stderr
+        assert "fewer than its min.insync.replicas=2" in cli.run(first, "cluster", "move", "t", "--to", "3").stderr
         last.kill()
         three.await_fence(last)
         assert "t-0 waits for broker 3" in call(first, "topic", "describe", "t")
         for command, reason in ("brokers --wait", "broker 3 is dead"), ("move t --to 1", "there is no leader to replicate t-0"):
-            with Program(brokers.BINARY, "cluster", *command.split(), "--bootstrap", first.address) as waiting:
+            with Program(BINARY, "cluster", *command.split(), "--bootstrap", first.address) as waiting:
                 waiting.wait_for(f"waiting: {reason}")
         three.etcd.process.kill()
-        while "[etcd.unavailable]" not in clusters.run(first, "doctor").stdout:
+        while "[etcd.unavailable]" not in cli.run(first, "doctor").stdout:
             pass
 
 
@@ -188,7 +181,7 @@ def test_make_cluster_says_which_package_has_etcd(tmp_path):
     for name in ("bash", "make", "sh", "env", "id", "dirname", "realpath"):
         (tools / name).symlink_to(shutil.which(name))
     done = subprocess.run(
-        make("cluster", tmp_path / "data"), cwd=brokers.ROOT, env={"PATH": str(tools)}, text=True, capture_output=True,
+        make("cluster", tmp_path / "data"), cwd=ROOT, env={"PATH": str(tools)}, text=True, capture_output=True,
         timeout=60)
     assert done.returncode == 2
     assert "sudo apt install etcd-server" in done.stderr

@@ -4,41 +4,16 @@ import shutil
 
 import pytest
 from confluent_kafka import TopicPartition
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.admin import AdminClient
 
-import brokers
-import records
-from clients import Confluent, Progress, wait_until
-from clusters import Cluster, call
+from testkit import brokers
+from testkit.cli import call
+from testkit.clusters import Cluster
+from testkit.replicated_topic import create, expect, write
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 SEGMENT = "t-0/00000000000000000000.log"
-
-
-def create(cluster):
-    """The topic t, which the first broker leads."""
-    admin = AdminClient({"bootstrap.servers": cluster.address})
-    admin.create_topics([NewTopic("t", 1, replica_assignment=[[1, 2, 3]])])["t"].result()
-
-
-@pytest.fixture
-def cluster(tmp_path, request):
-    """A cluster whose topic has 1,000 records."""
-    with Cluster(tmp_path) as cluster:
-        request.node.brokers = cluster.brokers
-        create(cluster)
-        write(cluster, range(1_000))
-        yield cluster
-
-
-def write(cluster, numbers):
-    progress = Progress()
-    Confluent().produce(cluster, "t", 0, "none", numbers, progress)
-    assert progress.delivered == len(numbers)
-
-
-def expect(cluster, numbers):
-    assert [record.value for record in Confluent().consume(cluster, "t", 0)] == list(map(records.value, numbers))
 
 
 def stop_all(cluster):

@@ -1,78 +1,21 @@
 """etcd loses the metadata of a cluster, or one broker loses etcd."""
-import contextlib
 import re
 import shutil
-import socket
-import struct
-import threading
 
 import pytest
 
-import brokers
-from clients import Confluent, wait_until
-from clusters import Cluster, Etcd, call, run
-from raw import Raw
-from test_cluster_losses import Writer
+from testkit import brokers
+from testkit.cli import call, run
+from testkit.clients import Confluent, Writer
+from testkit.clusters import Cluster, Etcd, Relay, stopped_etcd
+from testkit.raw import Raw, producer_id
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
 
-class Relay:
-    """The way of one broker to etcd, which can be cut."""
-
-    def __init__(self, etcd, broker):
-        host, port = etcd.store.split("/")[2].split(":")
-        self.target = (host, int(port))
-        self.listener = socket.create_server((host, 0))
-        self.is_cut = False
-        broker.settings["martlet.metadata.store"] = etcd.store.replace(f":{port}", f":{self.listener.getsockname()[1]}")
-
-    def __enter__(self):
-        threading.Thread(target=self.accept, daemon=True).start()
-        return self
-
-    def __exit__(self, *_):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
-
-    def accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=self.serve, args=(self.listener.accept()[0],), daemon=True).start()
-
-    def serve(self, near):
-        with contextlib.suppress(OSError), near, socket.create_connection(self.target) as far:
-            back = threading.Thread(target=self.copy, args=(far, near), daemon=True)
-            back.start()
-            self.copy(near, far)
-            back.join()
-
-    def copy(self, source, target):
-        with contextlib.suppress(OSError):
-            while (data := source.recv(1 << 16)) and not self.is_cut:
-                target.sendall(data)
-        with contextlib.suppress(OSError):
-            target.shutdown(socket.SHUT_RDWR)
-
-
-@contextlib.contextmanager
-def stopped_etcd(cluster):
-    """The data directory of etcd, which is started again afterwards."""
-    cluster.etcd.__exit__()
-    yield cluster.directory / "etcd"
-    cluster.etcd.__enter__()
-
-
 def await_line(broker, text):
     wait_until(lambda: text in broker.log_text())
-
-
-def producer_id(broker):
-    with contextlib.closing(Raw(broker)) as connection:
-        connection.send(22, 0, struct.pack(">hi", -1, 0))
-        _, error, found = struct.unpack_from(">ihq", connection.receive()[1])
-    assert error == 0
-    return found
 
 
 def test_the_metadata_is_recovered_after_etcd_was_restored(tmp_path):

@@ -8,11 +8,11 @@ import subprocess
 
 import pytest
 
-import brokers
-import clusters
-import groups
-from clusters import Etcd, call
-from http_api import open_transaction
+from testkit import brokers, cli, groups
+from testkit.cli import call, martlet
+from testkit.clusters import Etcd
+from testkit.http_api import open_transaction
+from testkit.paths import BINARY
 
 MEGABYTES = int(os.environ.get("GROWTH_MEGABYTES", 20))
 LIBRDKAFKA = [groups.ClassicMember, groups.ConsumerProtocolMember]
@@ -23,7 +23,7 @@ def write_history(broker):
     """Records of 10 kB each."""
     call(broker, "topic", "create", "history", "--partitions", f"{PARTITIONS}")
     with subprocess.Popen(
-            [brokers.BINARY, "produce", "history", "--quiet", "--bootstrap", broker.address], stdin=subprocess.PIPE) as writer:
+            [BINARY, "produce", "history", "--quiet", "--bootstrap", broker.address], stdin=subprocess.PIPE) as writer:
         for number in range(MEGABYTES * 100):
             writer.stdin.write(b"%09d %s\n" % (number, b"x" * 9_990))
     assert writer.returncode == 0
@@ -64,7 +64,7 @@ def test_a_broker_grows_to_three_and_shrinks_to_one_under_its_clients(tmp_path, 
                 call(first, "cluster", "brokers", "--wait")
                 everybody_gets_on()
                 assert "broker 1 has all partitions" in call(first, "cluster", "shrink", "--to", "1")
-                assert "topics with a single replica: __consumer_offsets" in clusters.run(first, "doctor").stdout
+                assert "topics with a single replica: __consumer_offsets" in cli.run(first, "doctor").stdout
                 everybody_gets_on()
                 for broker in others:
                     assert broker.stop() == 0
@@ -89,7 +89,7 @@ def test_a_broker_grows_to_three_and_shrinks_to_one_under_its_clients(tmp_path, 
 @pytest.mark.nightly
 def test_the_commands_of_rare_days_write_only_json(tmp_path, tmp_path_factory):
     def result(*arguments):
-        output = subprocess.check_output([brokers.BINARY, *arguments, "--json"], env={"MARTLET_BOOTSTRAP": broker.address}, timeout=120)
+        output = martlet(*arguments, "--json", env={"MARTLET_BOOTSTRAP": broker.address}, status=0, timeout=120).stdout
         return [json.loads(line) for line in output.splitlines()][-1]["result"]
 
     with Etcd(tmp_path) as etcd, Etcd(tmp_path_factory.mktemp("etcd")) as empty, brokers.Martlet(tmp_path / "broker") as broker:

@@ -4,16 +4,13 @@ Nothing acknowledged is lost, nothing is there twice or out of order, and commit
 CLUSTER_CYCLES is the number of losses of each kind.
 """
 import os
-import threading
 import time
 
 import pytest
 
-import clients
-import groups
-import networks
-import records
-from clusters import Cluster
+from testkit import clients, groups, networks
+from testkit.clients import Writer
+from testkit.clusters import Cluster
 
 CYCLES = int(os.environ.get("CLUSTER_CYCLES", 2))
 WRITERS = [clients.AIOKafka(), clients.KafkaPython(), clients.Confluent()]
@@ -35,38 +32,6 @@ NETWORK_LOSSES = {
 }
 
 pytestmark = pytest.mark.nightly
-
-
-class Writer:
-    """A client that writes records to a partition of its own, so many a second, until `check`."""
-
-    rate = 200
-
-    def __init__(self, client, cluster, topic, partition):
-        self.client, self.cluster, self.topic, self.partition = client, cluster, topic, partition
-        self.progress = clients.Progress()
-        self.stopping = threading.Event()
-        self.work = clients.Background(
-            client.produce, cluster, topic, partition, "none", self.numbers(), self.progress)
-
-    def numbers(self):
-        began, number = time.monotonic(), 0
-        while not self.stopping.wait(max(0, began + number / self.rate - time.monotonic())):
-            yield number
-            number += 1
-
-    def goes_on(self):
-        """Waits until records are acknowledged that were sent after this call."""
-        sent = self.progress.sent
-        self.progress.wait_until(lambda: self.progress.delivered > sent)
-
-    def check(self):
-        self.stopping.set()
-        self.work.finish()
-        count, progress = self.progress.sent, self.progress
-        assert not progress.failed and progress.delivered == count
-        found = self.client.consume(self.cluster, self.topic, self.partition)
-        records.check(found, count, self.client, progress.acknowledged)
 
 
 @pytest.fixture(scope="module")

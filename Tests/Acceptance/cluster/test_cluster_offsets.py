@@ -1,13 +1,12 @@
 """What consumers are told about offsets while leaders change."""
-import subprocess
 
 import pytest
 from confluent_kafka import KafkaError
 
-import brokers
-import clients
-import raw
-from clusters import Cluster
+from testkit import raw
+from testkit.cli import martlet
+from testkit.clusters import Cluster
+from testkit.waiting import wait_until
 
 
 @pytest.mark.martlet
@@ -18,9 +17,9 @@ def test_a_new_leader_names_no_end_before_its_high_watermark_has_caught_up(tmp_p
         cluster.call("topic", "create", "t")
         for broker in others:
             broker.stop()
-        subprocess.run([brokers.BINARY, "produce", "t", "--acks", "1", "-b", last.address], input=b"x", check=True)
+        martlet("produce", "t", "--acks", "1", broker=last, input="x", status=0, timeout=None)
         last.stop()
         last.start()
-        clients.wait_until(lambda: raw.Raw(last).end_offset("t")[0] == KafkaError.OFFSET_NOT_AVAILABLE)
+        wait_until(lambda: raw.Raw(last).end_offset("t")[0] == KafkaError.OFFSET_NOT_AVAILABLE)
         cluster.start(others)
-        clients.wait_until(lambda: (0, 1) in [raw.Raw(broker).end_offset("t") for broker in cluster.brokers])
+        wait_until(lambda: (0, 1) in [raw.Raw(broker).end_offset("t") for broker in cluster.brokers])

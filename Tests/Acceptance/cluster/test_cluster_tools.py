@@ -5,9 +5,9 @@ import subprocess
 
 import pytest
 
-from clusters import Cluster
-from conftest import need
-from tools import Tools
+from testkit.clusters import Cluster
+from testkit.selection import need
+from testkit.tools import Tools
 
 pytestmark = pytest.mark.nightly
 

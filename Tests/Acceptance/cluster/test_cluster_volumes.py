@@ -5,15 +5,17 @@ import shutil
 
 import pytest
 
-import http_api
-import queues
-from brokers import BINARY, StartFailed
-from clients import Background, wait_until
-from clusters import Cluster, call
-from programs import Program
-from reserved_ports import reserve_port
-from test_cluster_disks import cluster, expect, write  # noqa: F401
-from test_queues import ACCEPT, QUICK_CLEANING, REJECT, RELEASE, first, numbers, state, work
+from testkit import http_api, queues
+from testkit.brokers import StartFailed
+from testkit.cli import call
+from testkit.clients import Background
+from testkit.clusters import Cluster
+from testkit.paths import BINARY
+from testkit.programs import Program
+from testkit.queues import ACCEPT, QUICK_CLEANING, REJECT, RELEASE, first, numbers, state, work
+from testkit.replicated_topic import expect, write
+from testkit.reserved_ports import reserve_port
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 

@@ -14,15 +14,11 @@ import time
 
 import pytest
 
-import brokers
-import clusters
-import history
-import mirrors
-import registries
-import transactions
-from conftest import SEED
-from reserved_ports import reserve_port
-from transactions import wait_until
+from testkit import brokers, cli, clusters, history, mirrors, registries, transactions
+from testkit.cli import martlet
+from testkit.reserved_ports import reserve_port
+from testkit.selection import SEED
+from testkit.waiting import wait_until
 
 MINUTES = float(os.environ.get("MIXED_MINUTES") or 2)
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly, pytest.mark.timeout(MINUTES * 60 + 900)]
@@ -65,27 +61,26 @@ class Site:
         compaction = ["cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01", "delete.retention.ms=10000"]
         for topic, settings in ((self.state, compaction), (self.events, [])):
             options = [word for setting in ["segment.ms=500", *settings] for word in ("--config", setting)]
-            clusters.call(self, "topic", "create", topic, "--replication-factor", str(len(self.brokers)), *options)
+            cli.call(self, "topic", "create", topic, "--replication-factor", str(len(self.brokers)), *options)
 
     def attempt(self, *arguments):
         """Whether a command succeeds soon. It may have had its effect all the same."""
         try:
-            command = [brokers.BINARY, *arguments, "--bootstrap", self.address]
-            return subprocess.run(command, capture_output=True, stdin=subprocess.DEVNULL, timeout=8).returncode == 0
+            return martlet(*arguments, broker=self, stdin=subprocess.DEVNULL, timeout=8).returncode == 0
         except subprocess.TimeoutExpired:
             return False
 
     def grow_or_shrink(self):
         if len(self.brokers) == 1:
-            clusters.call(self, "cluster", "grow", "--store", self.etcd.store)
+            cli.call(self, "cluster", "grow", "--store", self.etcd.store)
             self.add_broker(in_cluster=True)
             self.add_broker(in_cluster=True)
-            clusters.call(self, "cluster", "move", self.state, self.events, "--to", ",".join(self.nodes))
+            cli.call(self, "cluster", "move", self.state, self.events, "--to", ",".join(self.nodes))
             return
-        clusters.call(self, "cluster", "shrink", "--to", "1")
+        cli.call(self, "cluster", "shrink", "--to", "1")
         while len(self.brokers) > 1:
             self.brokers.pop().stop()
-        assert "broker 1 is alone now" in clusters.call(self, "cluster", "shrink", "--to", "1")
+        assert "broker 1 is alone now" in cli.call(self, "cluster", "shrink", "--to", "1")
 
 
 class Operator:
@@ -207,11 +202,11 @@ def compare(written, site, target):
         written.check(topic, read, max(start, copy_start), is_compacted=topic == site.state, has_all_tombstones=False)
     for holder, context in ((site, ""), (target, f":.{site.name}:")):
         def agrees():
-            rules, subjects = clusters.call(holder, "acl", "list"), registries.Registry(holder.brokers[0]).get("/subjects?subjectPrefix=:*:")
+            rules, subjects = cli.call(holder, "acl", "list"), registries.Registry(holder.brokers[0]).get("/subjects?subjectPrefix=:*:")
             return all((name in rules) == is_there for name, is_there in site.rights.items()) and all(
                 (context + name in subjects) == is_there for name, is_there in site.subjects.items())
 
-        wait_until(agrees)
+        wait_until(agrees, seconds=120)
 
 
 def await_copy(site, target, topic):
@@ -222,7 +217,7 @@ def await_copy(site, target, topic):
             assert target.attempt("mirror", "recopy", site.name, topic)
         return [row["verifiedOffset"] for row in rows if row["state"] == "copying"] == transactions.ends(site.brokers, topic)
 
-    wait_until(is_copied)
+    wait_until(is_copied, seconds=120)
 
 
 def test_nothing_is_lost_and_nothing_comes_back(tmp_path, small_disk):
@@ -245,8 +240,8 @@ def test_nothing_is_lost_and_nothing_comes_back(tmp_path, small_disk):
                 disturb(sites, chance)
             for source, target in (sites, sites[::-1]):
                 assert all(broker.process.poll() is None for broker in source.brokers), "a broker has ended by itself"
-                clusters.call(source, "cluster", "brokers", "--wait")
-                clusters.call(source, "mirror", "alter", target.name, "--unset", "bytes.per.second")
+                cli.call(source, "cluster", "brokers", "--wait")
+                cli.call(source, "mirror", "alter", target.name, "--unset", "bytes.per.second")
             for source, target in (sites, sites[::-1]):
                 compare(written, source, target)
     assert any(record.transaction.is_committed for record in written.records.values())

@@ -4,8 +4,8 @@ import random
 import pytest
 from confluent_kafka import Producer
 
-import clusters
-from conftest import SEED
+from testkit import clusters
+from testkit.selection import SEED
 
 pytestmark = pytest.mark.martlet
 

@@ -1,16 +1,15 @@
-"""A cluster of an earlier version is upgraded one broker at a time while it serves, as docs/UPGRADES.md describes."""
+"""A cluster of an earlier version is upgraded one broker at a time while it serves, as docs/UPGRADES.md describes.
+
+EARLIER_MARTLET names the release of commit 8023af66, or of a later one.
+"""
 import random
 
 import pytest
 
-import clusters
-import history
-import mirrors
-import registries
-from brokers import StartFailed
-from conftest import SEED, need
-from test_write_ahead_log import PARTITIONS, check_rounds, produce_until_logged
-from transactions import wait_until
+from testkit import cli, clusters, history, mirrors, registries
+from testkit.selection import SEED, need
+from testkit.waiting import wait_until
+from testkit.write_ahead_log import PARTITIONS, check_rounds, produce_until_logged
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 SETTINGS = registries.SETTINGS | {
@@ -24,8 +23,8 @@ def use_every_feature(cluster, source, step):
     for node, broker in enumerate(cluster.brokers):
         name = f"step{step}node{node}"
         registries.Registry(broker).register(name, registries.avro(name))
-        clusters.call(broker, "acl", "grant", name, "read", "events")
-        clusters.call(broker, "group", "reset-offsets", name, "--topic", "events", "--to-earliest", "--execute")
+        cli.call(broker, "acl", "grant", name, "read", "events")
+        cli.call(broker, "group", "reset-offsets", name, "--topic", "events", "--to-earliest", "--execute")
         mirrors.wait_for_end([source], broker)
 
 
@@ -34,7 +33,7 @@ def test_a_running_cluster_keeps_records_offsets_rights_schemas_and_its_mirror(t
     for broker in cluster.brokers:
         broker.binary = need("EARLIER_MARTLET")
     source = make_broker("source").start()
-    clusters.call(source, "topic", "create", "mirrored")
+    cli.call(source, "topic", "create", "mirrored")
     with cluster:
         cluster.call("topic", "create", "events")
         mirrors.create(source, cluster, "mirrored")
@@ -52,25 +51,20 @@ def test_a_running_cluster_keeps_records_offsets_rights_schemas_and_its_mirror(t
         assert mirrors.batches(cluster.brokers, "mirrored") == mirrors.batches([source], "mirrored")
         names = [f"step{step}node{node}" for step in range(4) for node in range(3)]
         for broker in cluster.brokers:
-            wait_until(lambda: registries.Registry(broker).get("/subjects") == names)
+            wait_until(lambda: registries.Registry(broker).get("/subjects") == names, seconds=120)
             for listing in ("acl", "group"):
-                wait_until(lambda: all(name in clusters.call(broker, listing, "list") for name in names))
+                wait_until(lambda: all(name in cli.call(broker, listing, "list") for name in names), seconds=120)
 
 
-def test_the_earlier_version_opens_a_directory_after_a_crash_only_if_it_can_replay_it(broker):
-    clusters.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
+def test_the_earlier_version_opens_a_directory_after_a_crash_and_after_a_stop(broker):
+    cli.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
     rounds = produce_until_logged(broker.address, broker)
     broker.kill()
     broker.binary = need("EARLIER_MARTLET")
-    try:
-        broker.start()
-    except StartFailed as refusal:
-        # A version from before the write-ahead log.
-        assert "meta.properties has no valid version" in str(refusal)
-    else:
-        assert "replayed the write-ahead log" in broker.log_text()
-        check_rounds(broker.address, rounds)
-        broker.kill()
+    broker.start()
+    assert "replayed the write-ahead log" in broker.log_text()
+    check_rounds(broker.address, rounds)
+    broker.kill()
     del broker.binary
     assert broker.start().stop() == 0
     broker.binary = need("EARLIER_MARTLET")

@@ -1,69 +1,23 @@
 """The commands as people meet them: on a terminal, with an output that fails, while the broker is away."""
 import os
-import pty
 import re
-import select
 import shutil
 import subprocess
-import termios
 import time
 
 import pytest
 
-import brokers
-import secured
-from reserved_ports import reserve_port
+from testkit import brokers, secured
+from testkit.cli import Terminal, martlet
+from testkit.paths import BINARY, ROOT
+from testkit.reserved_ports import reserve_port
 
 pytestmark = pytest.mark.martlet
-
-
-def martlet(*arguments, broker=None, **options):
-    bootstrap = ["--bootstrap", broker.address] if broker else []
-    return subprocess.run(
-        [brokers.BINARY, *arguments, *bootstrap], text=True, timeout=60,
-        **({"capture_output": True} | options if "stdout" not in options else {"stderr": subprocess.PIPE} | options))
 
 
 def produce(broker, topic, text):
     done = martlet("produce", topic, broker=broker, input=text)
     assert done.returncode == 0, done.stderr
-
-
-class Terminal:
-    """A command on a pseudo-terminal: its error stream, its output unless that goes to a file, and its input if it `reads`."""
-
-    def __init__(self, *arguments, output=None, reads=False, columns=0):
-        self.master, slave = pty.openpty()
-        termios.tcsetwinsize(slave, (24, columns))
-        self.process = subprocess.Popen(
-            [brokers.BINARY, *arguments], stdin=slave if reads else subprocess.DEVNULL, stdout=output or slave, stderr=slave,
-            env={**os.environ, "TERM": "xterm"})
-        os.close(slave)
-        self.seen = ""
-
-    def read_until(self, text, within=30):
-        end = time.monotonic() + within
-        while text not in self.seen:
-            readable, _, _ = select.select([self.master], [], [], max(0, end - time.monotonic()))
-            assert readable, f"no {text!r} in {self.seen!r}"
-            self.read()
-        return self.seen
-
-    def read(self):
-        try:
-            piece = os.read(self.master, 65536)
-        except OSError:  # The other side is closed.
-            piece = b""
-        assert piece, f"it ended: {self.seen!r}"
-        self.seen += piece.decode()
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait(30)
-        os.close(self.master)
 
 
 @pytest.fixture
@@ -97,7 +51,7 @@ def test_an_output_that_cannot_be_written_is_a_failure(broker, command):
 
 def test_a_reader_that_goes_away_is_none(broker):
     produce(broker, "piped", "".join(f"{number}\n" for number in range(50_000)))
-    script = f"{brokers.BINARY} consume piped --from beginning --bootstrap {broker.address} | head -1; echo ${{PIPESTATUS[0]}}"
+    script = f"{BINARY} consume piped --from beginning --bootstrap {broker.address} | head -1; echo ${{PIPESTATUS[0]}}"
     done = subprocess.run(["bash", "-c", script], capture_output=True, text=True, timeout=60)
     assert (done.stdout, done.stderr) == ("0\n0\n", "")
 
@@ -159,7 +113,7 @@ def test_each_outage_is_said_once(make_broker):
     broker = make_broker(host="localhost").start()
     produce(broker, "away", "0\n")
     with subprocess.Popen(
-            [brokers.BINARY, "consume", "away", "--from", "beginning", "--bootstrap", broker.address], text=True,
+            [BINARY, "consume", "away", "--from", "beginning", "--bootstrap", broker.address], text=True,
             stdout=subprocess.PIPE, stderr=subprocess.PIPE) as command:
         try:
             assert command.stdout.readline() == "0\n"
@@ -185,7 +139,7 @@ def test_a_full_disk_is_said_while_it_is_tried_again(make_broker, small_disk):
     produce(broker, "f", "first\n")
     fill(ballast)
     records = "".join(f"{number} {'x' * 100_000}\n" for number in range(5))
-    command = [brokers.BINARY, "produce", "f", "--bootstrap", broker.address]
+    command = [BINARY, "produce", "f", "--bootstrap", broker.address]
     done = subprocess.run([*command, "--delivery-timeout", "7"], input=records, capture_output=True, text=True, timeout=60)
     warning, error, advice, summary, conclusion = done.stderr.splitlines()
     assert done.returncode == 1
@@ -300,8 +254,8 @@ def test_the_start_is_logged_with_version_addresses_and_directory(broker, make_b
 @pytest.mark.skipif(not shutil.which("make"), reason="there is no make")
 def test_make_run_says_what_to_try_once_it_is_ready(tmp_path):
     broker = subprocess.Popen(
-        ["make", "-s", "-o", "build", "run", f"BINARY={brokers.BINARY}", "LISTEN=localhost:0", f"DATA={tmp_path}/data"],
-        cwd=brokers.ROOT, text=True, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, start_new_session=True,
+        ["make", "-s", "-o", "build", "run", f"BINARY={BINARY}", "LISTEN=localhost:0", f"DATA={tmp_path}/data"],
+        cwd=ROOT, text=True, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, start_new_session=True,
         env=brokers.broker_environment())
     try:
         lines = iter(broker.stdout.readline, "")
@@ -321,9 +275,9 @@ def lines_until(lines, text):
             return
 
 
-@pytest.mark.parametrize("target, variable", [("reference", "KAFKA_HOME"), ("wire", "WIRE_HOME")])
+@pytest.mark.parametrize("target, variable", [("reference", "KAFKA_HOME"), ("conformance", "KAFKA_HOME")])
 def test_make_says_which_variable_is_missing(target, variable):
     environment = {name: value for name, value in os.environ.items() if name != variable}
-    done = subprocess.run(["make", target, "EXTERNAL=/nowhere"], cwd=brokers.ROOT, env=environment, capture_output=True, text=True, timeout=60)
+    done = subprocess.run(["make", target, "EXTERNAL=/nowhere"], cwd=ROOT, env=environment, capture_output=True, text=True, timeout=60)
     assert done.returncode == 2
     assert f"{variable} is not set" in done.stderr

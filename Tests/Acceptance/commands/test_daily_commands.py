@@ -1,52 +1,22 @@
 """The commands of docs/COMMANDS.md: lists with figures, searches, `get`, `replay`, `topic trim`, `top` and `--json`."""
-import json
 import os
 import re
 import signal
-import subprocess
 import termios
-import uuid
 
 import pytest
 from confluent_kafka import Producer
 
-import brokers
-import registries
-from conftest import need
-from reserved_ports import reserve_port
-from test_commands import Terminal, martlet
+from testkit import brokers, registries
+from testkit.cli import Commands, martlet
+from testkit.pages import run_script, shell_blocks
+from testkit.paths import BINARY
+from testkit.reserved_ports import reserve_port
+from testkit.selection import need
 
 pytestmark = pytest.mark.martlet
 SETTINGS = {"group.initial.rebalance.delay.ms": 0, "log.retention.ms": -1}
 NORMAL_SCREEN = "\x1b[?7h\x1b[?25h\x1b[?1049l"
-
-
-class Commands:
-    def __init__(self, broker):
-        self.broker = broker
-
-    def run(self, line, status=0, **options):
-        done = martlet(*line.split(), broker=self.broker, **options)
-        assert done.returncode == status, done.stderr
-        return done
-
-    def words(self, line):
-        return self.run(line).stdout.split()
-
-    def objects(self, line, **options):
-        return [json.loads(each) for each in self.run(f"{line} --json", **options).stdout.splitlines()]
-
-    def topic(self, *records, prefix="t"):
-        name = prefix + uuid.uuid4().hex[:8]
-        self.run(f"topic create {name} --partitions 3")
-        self.write(name, *records)
-        return name
-
-    def write(self, topic, *records):
-        self.run(f"produce {topic} --json", input="".join(json.dumps(record) + "\n" for record in records))
-
-    def terminal(self, line, **options):
-        return Terminal(*line.split(), "--bootstrap", self.broker.address, reads=True, **options)
 
 
 def numbered(count):
@@ -256,8 +226,7 @@ def test_top_restores_the_terminal(own, ending):
 
 
 def test_the_page_works_when_pasted(own):
-    blocks = re.findall(r"^```sh\n(.*?)^```$", (brokers.ROOT / "docs/COMMANDS.md").read_text(), re.MULTILINE | re.DOTALL)
-    script = f'martlet() {{ "{brokers.BINARY}" "$@" -b {own.broker.address}; }}\n' + "".join(blocks)
-    done = subprocess.run(["bash", "-euo", "pipefail", "-c", script], text=True, capture_output=True, timeout=120)
-    assert done.returncode == 0, done.stderr
+    blocks = shell_blocks("docs/COMMANDS.md")
+    script = f'martlet() {{ "{BINARY}" "$@" -b {own.broker.address}; }}\n' + "".join(blocks)
+    run_script(script, timeout=120)
     assert own.run("get shop.orders eve").stdout == '{"item": "oat"}\n'

@@ -1,15 +1,15 @@
 """Martlet's own readers, when a topic is replaced, grows, or is restored under them."""
 import contextlib
-import shutil
 import signal
 
 import pytest
 from confluent_kafka import Consumer, TopicPartition
 
-import brokers
-import http_api
-from programs import Program
-from test_daily_commands import SETTINGS, Commands
+from testkit import http_api
+from testkit.cli import Commands
+from testkit.disks import back_up, restore
+from testkit.paths import BINARY
+from testkit.programs import Program
 
 alone_and_in_a_group = pytest.mark.parametrize("options", ["", "--group readers"])
 
@@ -26,7 +26,7 @@ def write(commands, word, count, partition=0):
 
 
 def follow(commands, options):
-    return Program(brokers.BINARY, *f"consume t --from beginning -b {commands.broker.address} {options}".split())
+    return Program(BINARY, *f"consume t --from beginning -b {commands.broker.address} {options}".split())
 
 
 @contextlib.contextmanager
@@ -34,19 +34,6 @@ def suspended(reader):
     reader.process.send_signal(signal.SIGSTOP)
     yield
     reader.process.send_signal(signal.SIGCONT)
-
-
-def back_up(broker):
-    broker.stop()
-    shutil.copytree(broker.data, broker.directory / "backup")
-    broker.start()
-
-
-def restore(broker):
-    broker.stop()
-    shutil.rmtree(broker.data)
-    shutil.copytree(broker.directory / "backup", broker.data)
-    broker.start()
 
 
 def member(broker):

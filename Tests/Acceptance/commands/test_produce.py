@@ -4,8 +4,8 @@ import subprocess
 
 import pytest
 
-import brokers
-from test_commands import martlet
+from testkit.cli import martlet
+from testkit.paths import BINARY
 
 pytestmark = pytest.mark.martlet
 
@@ -20,7 +20,7 @@ def start(broker, topic, *options):
     """The command with an input that stays open, and its topic."""
     assert martlet("topic", "create", topic, "--if-not-exists", broker=broker).returncode == 0
     return subprocess.Popen(
-        [brokers.BINARY, "produce", topic, "--bootstrap", broker.address, *options], text=True,
+        [BINARY, "produce", topic, "--bootstrap", broker.address, *options], text=True,
         stdin=subprocess.PIPE, stderr=subprocess.PIPE)
 
 

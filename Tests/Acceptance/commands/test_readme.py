@@ -4,32 +4,15 @@ import subprocess
 
 import pytest
 
-import brokers
-from reserved_ports import reserve_port, reserve_ports
+from testkit import brokers
+from testkit.pages import checkout, code_blocks, run_script, shell_blocks
+from testkit.paths import BINARY, ROOT
+from testkit.reserved_ports import reserve_port, reserve_ports
 
 pytestmark = pytest.mark.martlet
 SHORT_TOUR = {"README.md": "## A short tour", "README.ko.md": "## 잠깐 둘러보기"}
 TOUR = {"docs/TOUR.md": "## One broker", "docs/TOUR.ko.md": "## 브로커 한 대"}
 CLUSTER_TOUR = {"docs/TOUR.md": "## Three brokers", "docs/TOUR.ko.md": "## 브로커 세 대"}
-
-
-def blocks(readme, headings):
-    """(language, text) of the code blocks of the tour."""
-    text = (brokers.ROOT / readme).read_text()
-    tour = text.split(headings[readme], 1)[1].split("\n## ", 1)[0]
-    return re.findall(r"^```(\w+)\n(.*?)^```$", tour, re.MULTILINE | re.DOTALL)
-
-
-def checkout(place, broker):
-    """A folder in which .build/release/martlet talks to this broker, as the reader's does to the one on port 9092."""
-    command = place / ".build/release/martlet"
-    command.parent.mkdir(parents=True)
-    command.write_text(
-        "#!/bin/bash\n"
-        f'if [ "$1" = server ]; then exec "{brokers.BINARY}" "$@"; fi\n'
-        f'exec "{brokers.BINARY}" "$@" --bootstrap {broker.address}\n')
-    command.chmod(0o755)
-    return place
 
 
 @pytest.mark.gate
@@ -39,14 +22,12 @@ def test_tour(make_broker, tmp_path):
         host="localhost", settings={"group.initial.rebalance.delay.ms": 0, "martlet.registry.listeners": registry}).start()
     place = checkout(tmp_path, broker)
     printed = None
-    for language, text in blocks("README.md", SHORT_TOUR) + blocks("docs/TOUR.md", TOUR):
+    for language, text in code_blocks("README.md", SHORT_TOUR["README.md"]) + code_blocks("docs/TOUR.md", TOUR["docs/TOUR.md"]):
         if language == "text":
             assert printed == text
             continue
         script = text.replace("localhost:9092", broker.address).replace("localhost:9192", second).replace("localhost:8081", registry)
-        done = subprocess.run(
-            ["bash", "-euo", "pipefail", "-c", script], cwd=place, text=True, capture_output=True, timeout=200)
-        assert done.returncode == 0, f"{text}\n{done.stdout}\n{done.stderr}"
+        done = run_script(script, cwd=place)
         # Before a member of a group prints records it says, to people, what it reads.
         said = re.findall(r"^group .*\n", done.stderr, re.MULTILINE)
         printed = "".join(said) + done.stdout
@@ -55,14 +36,14 @@ def test_tour(make_broker, tmp_path):
 def test_the_broker_of_the_tour_lets_the_first_member_of_a_group_read_at_once():
     """`test_tour` gives its broker what `make run` does."""
     recipe = subprocess.run(
-        ["make", "-n", "run"], cwd=brokers.ROOT, text=True, capture_output=True, timeout=60, check=True).stdout
+        ["make", "-n", "run"], cwd=ROOT, text=True, capture_output=True, timeout=60, check=True).stdout
     assert re.search(r" server .*--set group\.initial\.rebalance\.delay\.ms=0 ", recipe)
 
 
 @pytest.mark.parametrize("headings", [SHORT_TOUR, TOUR, CLUSTER_TOUR])
 def test_korean_tour_has_the_same_commands(headings):
     without_comments = [
-        [(language, re.sub(r"^# .*\n", "", text, flags=re.MULTILINE)) for language, text in blocks(readme, headings)]
+        [(language, re.sub(r"^# .*\n", "", text, flags=re.MULTILINE)) for language, text in code_blocks(readme, headings[readme])]
         for readme in headings
     ]
     assert without_comments[0] == without_comments[1]
@@ -71,7 +52,7 @@ def test_korean_tour_has_the_same_commands(headings):
 def test_both_readmes_have_the_same_shape():
     shapes = []
     for readme in SHORT_TOUR:
-        lines = (brokers.ROOT / readme).read_text().splitlines()
+        lines = (ROOT / readme).read_text().splitlines()
         shapes.append([len([line for line in lines if re.match(pattern, line)]) for pattern in ("#", r"\|", "```", r"\* ")])
     assert shapes[0] == shapes[1]
 
@@ -80,43 +61,35 @@ def test_the_index_names_every_page_and_all_links_lead_somewhere():
     def links(page):
         return {page.parent / link for link in re.findall(r"\]\(([^):#]+)[)#]", page.read_text())}
 
-    docs = brokers.ROOT / "docs"
+    docs = ROOT / "docs"
     assert {page.name for page in set(docs.glob("*.md")) - links(docs / "README.md")} == {"README.md", "TOUR.ko.md"}
     assert [(page.name, link) for page in docs.rglob("*.md") for link in links(page) if not link.exists()] == []
 
 
 def test_the_commands_of_the_page_about_schemas(make_broker, tmp_path):
     broker = make_broker(settings={"martlet.registry.listeners": f"127.0.0.1:{reserve_port()}"}).start()
-    page = (brokers.ROOT / "docs/SCHEMAS.md").read_text()
-    script = "".join(re.findall(r"^```sh\n(.*?)^```$", page, re.MULTILINE | re.DOTALL))
-    done = subprocess.run(
-        ["bash", "-euo", "pipefail", "-c", f"export TMPDIR={tmp_path}\n{script}"], cwd=checkout(tmp_path, broker),
-        text=True, capture_output=True, timeout=200)
+    script = "".join(shell_blocks("docs/SCHEMAS.md"))
+    done = run_script(f"export TMPDIR={tmp_path}\n{script}", cwd=checkout(tmp_path, broker))
     assert done.stdout.endswith('refused\n{"customer":"ann","cents":1250}\n'), done.stderr
 
 
 def test_the_commands_of_the_page_about_transactions(broker, tmp_path):
-    script, = re.findall(r"^```sh\n(.*?)^```$", (brokers.ROOT / "docs/TRANSACTIONS.md").read_text(), re.MULTILINE | re.DOTALL)
-    done = subprocess.run(
-        ["bash", "-euo", "pipefail", "-c", script], cwd=checkout(tmp_path, broker), text=True, capture_output=True, timeout=200)
+    script, = shell_blocks("docs/TRANSACTIONS.md")
+    done = run_script(script, cwd=checkout(tmp_path, broker))
     assert done.stdout == "1\n2\n3\n", done.stderr
 
 
 def test_the_commands_of_the_page_about_queues(make_broker, tmp_path):
     http = f"127.0.0.1:{reserve_port()}"
     broker = make_broker(settings={"martlet.http.listeners": http}).start()
-    script = "".join(re.findall(r"^```sh\n(.*?)^```$", (brokers.ROOT / "docs/QUEUES.md").read_text(), re.MULTILINE | re.DOTALL))
-    done = subprocess.run(
-        ["bash", "-euo", "pipefail", "-c", "PATH=.build/release:$PATH\n" + script.replace("localhost:9644", http)],
-        cwd=checkout(tmp_path, broker), text=True, capture_output=True, timeout=200)
-    assert done.returncode == 0, done.stderr
+    script = "".join(shell_blocks("docs/QUEUES.md")).replace("localhost:9644", http)
+    done = run_script(f"PATH=.build/release:$PATH\n{script}", cwd=checkout(tmp_path, broker))
     assert done.stdout.index("to ann\nto nobody\n") < done.stdout.index("__dlq.errors.group") < done.stdout.index("\n204\n")
 
 
 def test_the_commands_of_the_page_about_mirrors(broker, tmp_path):
-    (_, script), (_, printed) = re.findall(r"^```(\w+)\n(.*?)^```$", (brokers.ROOT / "docs/MIRRORS.md").read_text(), re.MULTILINE | re.DOTALL)
-    script = script.replace("localhost:9192", f"localhost:{reserve_port()}").replace(".build/release/martlet", str(brokers.BINARY))
-    done = subprocess.run(
-        ["bash", "-euo", "pipefail", "-c", script], text=True, capture_output=True, timeout=200,
+    (_, script), (_, printed) = code_blocks("docs/MIRRORS.md")
+    script = script.replace("localhost:9192", f"localhost:{reserve_port()}").replace(".build/release/martlet", str(BINARY))
+    done = run_script(script,
         env=brokers.broker_environment() | {"MARTLET_BOOTSTRAP": broker.address, "TMPDIR": str(tmp_path)})
     assert done.stdout == printed, done.stderr

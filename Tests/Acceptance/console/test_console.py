@@ -10,12 +10,10 @@ import subprocess
 import pytest
 from confluent_kafka import Consumer, Producer, ShareConsumer
 
-import clusters
-import consoles
-import mirrors
-from clients import wait_until
-from consoles import Console, expect
-from secured import AUTHORIZER, Secured, password_of
+from testkit import cli, consoles, mirrors
+from testkit.consoles import Console, expect
+from testkit.secured import AUTHORIZER, Secured, password_of
+from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
@@ -681,7 +679,7 @@ def test_a_mirror_shows_halted_partitions_and_gaps(console, site, name, broker):
         for partition in response["items"][0]["partitions"]:
             partition.update(state="halted", problem="The logs differ.", lag=None, gaps=[{"start": 5, "end": 9}])
 
-    clusters.call(broker, "topic", "create", name)
+    cli.call(broker, "topic", "create", name)
     site.call("mirror", "create", "--name", name, "--from", broker.address, name)
     alter_responses(console, "**/v1/mirrors?*", halt)
     console.open("mirrors", filter=name)
@@ -692,7 +690,7 @@ def test_a_mirror_shows_halted_partitions_and_gaps(console, site, name, broker):
 
 
 def test_a_mirror_is_paused_and_resumed(console, site, name, broker, both_ways):
-    clusters.call(broker, "topic", "create", name)
+    cli.call(broker, "topic", "create", name)
     site.call("mirror", "create", "--name", name, "--from", broker.address, name)
     console.open("mirrors", filter=name)
     console.inspect(broker.address)

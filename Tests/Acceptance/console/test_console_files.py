@@ -1,7 +1,7 @@
 """The list of the console's files in the program."""
 import re
 
-from brokers import ROOT
+from testkit.paths import ROOT
 
 FOLDER = ROOT / "Sources/Features/Console/CConsoleFiles"
 

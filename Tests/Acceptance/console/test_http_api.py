@@ -15,17 +15,29 @@ from confluent_kafka import KafkaException
 from confluent_kafka.serialization import MessageField, SerializationContext
 from kafka.partitioner.default import murmur2
 
-import brokers
-import mirrors
-import sasl
-import transactions
-from clients import Background, wait_until
-from conftest import SEED
-from http_api import (
-    DESCRIPTION, SETTINGS, Api, column, consume, open_transaction, places, problem, producer, records_of, refusal, send, values)
-from records import CODECS, FIRST_TIMESTAMP
-from registries import Registry, avro, protobuf
-from test_registry_clients import ORDER, protos, serde  # noqa: F401
+from testkit import brokers, mirrors, sasl, transactions
+from testkit.clients import Background
+from testkit.http_api import (
+    DESCRIPTION,
+    SETTINGS,
+    Api,
+    column,
+    consume,
+    open_transaction,
+    places,
+    problem,
+    producer,
+    records_of,
+    refusal,
+    send,
+    values,
+)
+from testkit.paths import ROOT
+from testkit.records import CODECS, FIRST_TIMESTAMP
+from testkit.registries import Registry, avro, protobuf
+from testkit.selection import SEED
+from testkit.serializers import ORDER, serde
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 nightly = pytest.mark.nightly
@@ -74,7 +86,7 @@ def filled(api, topic, count, partitions=1, size=0):
 
 @nightly
 def test_the_examples_of_the_guide_work(alone):
-    script = "".join(re.findall(r"```sh\n(.*?)```", (brokers.ROOT / "docs/HTTP-API.md").read_text(), re.S))
+    script = "".join(re.findall(r"```sh\n(.*?)```", (ROOT / "docs/HTTP-API.md").read_text(), re.S))
     output = subprocess.check_output(["bash", "-ec", "export no_proxy='*'\n" + script.replace("http://localhost:9644", alone.url)], text=True)
     assert re.findall(r'"status":(\d+)', output) == ["404"] and re.search("^data: .*sent.*lost", output, re.M)
     assert column(consume(alone.broker, "claims"), "key", "value") == [(b"p1", b'{"state": "lost"}')]
@@ -316,7 +328,7 @@ def test_bytes_are_written_as_given_and_what_is_read_can_be_written_again(api, n
 
 
 @pytest.mark.parametrize("kind", ["avro", "protobuf", "json"])
-def test_records_with_schemas_are_exchanged_with_confluents_serializers(alone, protos, kind):  # noqa: F811
+def test_records_with_schemas_are_exchanged_with_confluents_serializers(alone, protos, kind):
     serialize, deserialize, order = serde(kind, Registry(alone.broker), {})
     context, topic = SerializationContext("orders", MessageField.VALUE), alone.create("orders")
     send(producer(alone.broker), topic, [{"value": serialize(order, context)}])

@@ -11,16 +11,29 @@ from pathlib import Path
 
 import pytest
 
-import mirrors
-from clients import Background, wait_until
-from clusters import Cluster, call
-from hostile import MIB, Memory
-from http_api import SETTINGS, Api, column, consume, places, problem, producer, records_of, refusal, send, values
-from notation import unsigned_varint
-from registries import Registry, avro, json_schema, protobuf
-from secured import AUTHORIZER
-from test_cluster_etcd import Relay, stopped_etcd
-from test_durability import fill
+from testkit import mirrors
+from testkit.cli import call
+from testkit.clients import Background
+from testkit.clusters import Cluster, Relay, stopped_etcd
+from testkit.codec import unsigned_varint
+from testkit.disks import fill
+from testkit.hostile import MIB, Memory
+from testkit.http_api import (
+    SETTINGS,
+    Api,
+    column,
+    consume,
+    places,
+    problem,
+    producer,
+    records_of,
+    refusal,
+    send,
+    values,
+)
+from testkit.registries import Registry, avro, json_schema, protobuf
+from testkit.secured import AUTHORIZER
+from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 LISTS = ["/cluster", "/topics", "/groups", "/clients", "/findings", "/schemas", "/transactions", "/mirrors", "/users"]

@@ -4,13 +4,11 @@ import os
 
 import pytest
 
-import brokers
-import clusters
-import mirrors
-from conftest import SEED
-from http_api import DESCRIPTION, OPERATIONS, SETTINGS, Api, open_transaction
-from registries import Registry, avro
-from secured import AUTHORIZER
+from testkit import brokers, cli, mirrors
+from testkit.http_api import DESCRIPTION, OPERATIONS, SETTINGS, Api, open_transaction
+from testkit.registries import Registry, avro
+from testkit.secured import AUTHORIZER
+from testkit.selection import SEED
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 EXAMPLES = 50
@@ -31,7 +29,7 @@ def schemathesis(tmp_path_factory):
 @pytest.fixture(scope="module")
 def source(schemathesis, tmp_path_factory):
     with brokers.Martlet(tmp_path_factory.mktemp("source")) as source:
-        clusters.call(source, "topic", "create", "mirrored")
+        cli.call(source, "topic", "create", "mirrored")
         yield source
 
 

@@ -11,16 +11,24 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-import brokers
-import clusters
-import mirrors
-import sasl
-from certificates import Identity
-from clients import wait_until
-from http_api import OPERATIONS, SETTINGS, Api, Problem, column, open_transaction, places, problem, refusal, values
-from registries import Registry, avro
-from sasl import PASSWORD
-from secured import AUTHORIZER, Secured, trusting
+from testkit import brokers, cli, clusters, mirrors, sasl
+from testkit.certificates import Identity
+from testkit.http_api import (
+    OPERATIONS,
+    SETTINGS,
+    Api,
+    Problem,
+    column,
+    open_transaction,
+    places,
+    problem,
+    refusal,
+    values,
+)
+from testkit.registries import Registry, avro
+from testkit.sasl import PASSWORD
+from testkit.secured import AUTHORIZER, Secured, trusting
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 nightly = pytest.mark.nightly
@@ -75,7 +83,7 @@ def shared(tmp_path_factory):
         open_transaction(broker, "hidden", api.create("hidden"), [{"value": "hidden"}])
         mirrors.commit(broker, "hidden", "hidden", 1)
         Registry(broker).register("hidden", avro("hidden"))
-        clusters.call(source, "topic", "create", "hidden-copy")
+        cli.call(source, "topic", "create", "hidden-copy")
         mirrors.create(source, broker, "hidden-copy", name="hidden")
         mirrors.wait_for_end([source], broker, "hidden")
         for user in ("admin", "nobody", "hidden"):

@@ -6,12 +6,10 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 
-import clients
-import groups
-import records
+from testkit import clients, groups, records
+from testkit.group_tools import COUNT, fill, table
 
 PROTOCOLS = ["classic", "consumer"]
-COUNT = 100
 
 pytestmark = pytest.mark.nightly
 
@@ -19,29 +17,6 @@ pytestmark = pytest.mark.nightly
 @pytest.fixture
 def broker(make_broker):
     return make_broker(settings=groups.SETTINGS).start()
-
-
-def fill(broker, topic, partitions=1, count=COUNT):
-    """The topic with so many records in each of its partitions, a millisecond apart."""
-    clients.create_topic(broker, topic, partitions)
-    for partition in range(partitions):
-        clients.Confluent().produce(broker, topic, partition, "none", range(count), clients.Progress())
-
-
-def table(output, first="GROUP"):
-    """The rows below each heading of what kafka-consumer-groups prints, as dictionaries of the columns."""
-    rows, names, starts = [], None, []
-    for line in output.splitlines():
-        if line.startswith(first + " "):
-            headings = list(re.finditer(r"\S+( \(ID\))?", line))
-            names, starts = [each[0] for each in headings], [each.start() for each in headings]
-        elif names and len(cells := line.split()) >= len(names):
-            rows.append(dict(zip(names, cells if len(cells) == len(names) else cut(line, starts))))
-    return rows
-
-
-def cut(line, starts):
-    return [line[start:end].strip() for start, end in zip(starts, [*starts[1:], None])]
 
 
 def at_once(*calls):

@@ -4,8 +4,7 @@ import os
 import pytest
 from confluent_kafka import Consumer
 
-import clients
-import groups
+from testkit import clients, groups
 
 PARTITIONS = 20
 MEMBERS = int(os.environ.get("GROUP_MEMBERS", 10))

@@ -7,11 +7,11 @@ import time
 
 import pytest
 
-import clients
-import group_protocol as groups
-from group_protocol import FULL, NONE, commit_errors, commit_frame, frame, parse
-from hostile import MIB, Peer
-from test_bounds import KEPT, ONE, attack
+from testkit import clients
+from testkit import group_protocol as groups
+from testkit.group_protocol import FULL, NONE, commit_errors, commit_frame
+from testkit.hostile import KEPT, MIB, ONE, Peer, attack
+from testkit.wire import frame, parse
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 

@@ -12,22 +12,17 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-import brokers
-from clients import wait_until
+from testkit.cli import martlet
+from testkit.paths import BINARY
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
 PARTITIONS = 3
 
 
-def martlet(broker, *arguments, text=None):
-    return subprocess.run(
-        [brokers.BINARY, *arguments, "--bootstrap", broker.address], input=text, text=True, capture_output=True,
-        timeout=90)
-
-
 def ok(broker, *arguments, **options):
-    done = martlet(broker, *arguments, **options)
+    done = martlet(*arguments, broker=broker, timeout=90, **options)
     assert done.returncode == 0, done.stderr
     return done.stdout
 
@@ -151,7 +146,7 @@ def test_lag_is_told_in_seconds(broker, orders):
 def test_offsets_are_reset_as_kafkas_tool_would(broker, orders, target, expected):
     commit(broker, "moved", {0: 5, 1: 10})
     command = ["group", "reset-offsets", "moved", "--all-topics", *target]
-    tried = martlet(broker, *command, "--json")
+    tried = martlet(*command, "--json", broker=broker, timeout=90)
     assert tried.returncode == 0 and "nothing was changed" in tried.stderr
     assert {row["partition"]: row["to"] for row in rows(tried.stdout)} == expected
     assert committed(broker, "moved") == {0: 5, 1: 10}
@@ -167,7 +162,7 @@ def test_offsets_outside_of_the_log_are_brought_into_it_and_that_is_said(broker,
         "orders  0          5     15\n"
         "orders  1          10    10  15 is past the end of the log\n")
     assert [row.get("wanted") for row in rows(ok(broker, *command, "--json"))] == [None, 15]
-    exported = martlet(broker, *command, "--export", "-")
+    exported = martlet(*command, "--export", "-", broker=broker, timeout=90)
     assert exported.stdout == "orders,0,15\norders,1,10\n"
     assert exported.stderr.startswith("orders-1: 15 is past the end of the log\n")
 
@@ -204,14 +199,14 @@ def test_a_plan_is_kept_in_a_file_that_kafkas_tool_reads(broker, kafka_tools, or
 def test_what_has_members_is_left_alone(broker, orders, protocol):
     commit(broker, "busy", {0: 5})
     with Member(broker, "busy", **{"group.protocol": protocol, "client.id": "app"}):
-        reset = martlet(broker, "group", "reset-offsets", "busy", "--topic", "orders", "--to-earliest", "--execute")
+        reset = martlet("group", "reset-offsets", "busy", "--topic", "orders", "--to-earliest", "--execute", broker=broker, timeout=90)
         assert reset.returncode == 1
         assert reset.stderr == (
             "error: group busy is in use: it has 1 member (stable), which would overwrite the new offsets\n"
             "Stop them first: app on 127.0.0.1.\n")
-        delete = martlet(broker, "group", "delete", "busy")
+        delete = martlet("group", "delete", "busy", broker=broker, timeout=90)
         assert delete.returncode == 1 and "it has members (NON_EMPTY_GROUP)" in delete.stderr
-        forget = martlet(broker, "group", "delete-offsets", "busy", "--topic", "orders")
+        forget = martlet("group", "delete-offsets", "busy", "--topic", "orders", broker=broker, timeout=90)
         assert forget.returncode == 1 and "a member reads the topic (GROUP_SUBSCRIBED_TO_TOPIC)" in forget.stderr
     assert committed(broker, "busy")[0] == 5
 
@@ -220,12 +215,12 @@ def test_offsets_and_groups_are_deleted(broker, orders):
     commit(broker, "gone", {0: 5, 1: 6})
     assert ok(broker, "group", "delete-offsets", "gone", "--topic", "orders:1") == "deleted the offset of gone in orders-1\n"
     assert committed(broker, "gone") == {0: 5}
-    unknown = martlet(broker, "group", "delete-offsets", "gone", "--topic", "orders:1")
+    unknown = martlet("group", "delete-offsets", "gone", "--topic", "orders:1", broker=broker, timeout=90)
     assert unknown.returncode == 1 and unknown.stderr == "error: group gone has no offset in orders:1\n"
     assert ok(broker, "group", "delete", "gone") == "deleted gone\n"
     assert ok(broker, "group", "list") == ""
     for command in (["describe"], ["delete"], ["explain"]):
-        done = martlet(broker, "group", *command, "gone" if command != ["explain"] else "never")
+        done = martlet("group", *command, "gone" if command != ["explain"] else "never", broker=broker, timeout=90)
         assert done.returncode == 1 and "there is no such group (GROUP_ID_NOT_FOUND)" in done.stderr
 
 
@@ -236,7 +231,7 @@ def test_offsets_and_groups_are_deleted(broker, orders):
     (["--all-topics", "--to-earliest"], "group new has no offsets"),
     (["--from-file", "/nowhere/at.csv"], "/nowhere/at.csv cannot be read")])
 def test_what_cannot_be_reset_is_said(broker, orders, options, said):
-    done = martlet(broker, "group", "reset-offsets", "new", *options)
+    done = martlet("group", "reset-offsets", "new", *options, broker=broker, timeout=90)
     assert done.returncode == 1 and said in done.stderr
     assert ok(broker, "group", "list") == ""
 
@@ -265,10 +260,7 @@ def test_explain_tells_joins_evictions_and_who_lags(broker, orders, protocol):
                 assert dying.stdout.readline() == "in\n"
             finally:
                 dying.kill()
-        deadline = time.monotonic() + 60
-        while len(rows(ok(broker, "group", "describe", "told", "--json"))[0]["members"]) > 1:
-            assert time.monotonic() < deadline, "no member was removed"
-            time.sleep(0.2)
+        wait_until(lambda: len(rows(ok(broker, "group", "describe", "told", "--json"))[0]["members"]) <= 1, what="a member is removed", interval=0.2)
         text = ok(broker, "group", "explain", "told")
         events = rows(ok(broker, "group", "explain", "told", "--json"))
     assert re.match(rf"told is [a-z ]+: 1 member.* \({protocol}\)\n", text), text
@@ -372,7 +364,7 @@ class Process:
 
     def __init__(self, broker, *options):
         self.process = subprocess.Popen(
-            [brokers.BINARY, "consume", "orders", "--group", "shared", "--bootstrap", broker.address, "--from",
+            [BINARY, "consume", "orders", "--group", "shared", "--bootstrap", broker.address, "--from",
              "beginning", "--format", "{partition} {offset}", *options],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         self.lines, self.said = [], []
@@ -457,14 +449,12 @@ def test_a_member_ends_at_the_end_and_goes_on_there(broker, orders):
 @pytest.mark.nightly
 def test_an_output_that_fails_commits_nothing(broker, orders):
     with open("/dev/full", "w") as full:
-        done = subprocess.run(
-            [brokers.BINARY, "consume", "orders", "--group", "lost", "--from", "beginning", "--until-end", "--bootstrap",
-             broker.address], stdout=full, stderr=subprocess.PIPE, text=True, timeout=60)
+        done = martlet("consume", "orders", "--group", "lost", "--from", "beginning", "--until-end", broker=broker, stdout=full)
     assert done.returncode == 1 and "No space left on device" in done.stderr
     assert len(ok(broker, "consume", "orders", "--group", "lost", "--from", "beginning", "--until-end").splitlines()) == 30
 
 
 def test_help_and_completion_know_the_commands(broker):
-    assert "reset-offsets" in subprocess.run([brokers.BINARY, "group", "--help"], capture_output=True, text=True).stdout
-    assert "reset-offsets" in subprocess.run([brokers.BINARY, "completion", "bash"], capture_output=True, text=True).stdout
-    assert "reset\\-offsets" in subprocess.run([brokers.BINARY, "manual"], capture_output=True, text=True).stdout
+    assert "reset-offsets" in martlet("group", "--help", timeout=None).stdout
+    assert "reset-offsets" in martlet("completion", "bash", timeout=None).stdout
+    assert "reset\\-offsets" in martlet("manual", timeout=None).stdout

@@ -4,9 +4,10 @@ import struct
 
 import pytest
 
-import clients
-import group_protocol as groups
-from group_protocol import MEMBER_ID_REQUIRED, NONE, REBALANCE
+from testkit import clients
+from testkit import group_protocol as groups
+from testkit.group_protocol import MEMBER_ID_REQUIRED, NONE, REBALANCE
+from testkit.wire import CODEC
 
 PARTITIONS, MEMBERS = 100, 10
 SETTINGS = {"group.consumer.assignment.interval.ms": 0, "group.initial.rebalance.delay.ms": 0}
@@ -108,13 +109,8 @@ def test_only_what_must_move_moves(make_broker, assignor):
 
 def subscription(owned, generation):
     """Of version 3: what the member owns, and since when."""
-    content = struct.pack(">hi", 3, 1) + string("t") + struct.pack(">i", -1)
-    content += struct.pack(">i", 1) + string("t") + struct.pack(f">i{len(owned)}i", len(owned), *owned)
-    return content + struct.pack(">i", generation) + string("rack-1")
-
-
-def string(text):
-    return struct.pack(">h", len(text)) + text.encode()
+    values = {"topics": ["t"], "ownedPartitions": [{"topic": "t", "partitions": owned}], "generationId": generation, "rackId": "rack-1"}
+    return struct.pack(">h", 3) + CODEC.encode("ConsumerProtocolSubscription", 3, values)
 
 
 class Cooperative:

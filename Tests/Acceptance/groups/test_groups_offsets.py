@@ -8,9 +8,8 @@ from kafka import KafkaConsumer
 from kafka import TopicPartition as PythonTopicPartition
 from kafka.errors import KafkaError
 
-import clients
-import groups
-from clients import wait_until
+from testkit import clients, groups
+from testkit.waiting import wait_until
 
 DAY_MILLISECONDS = 86_400_000
 PROTOCOLS = ["classic", "consumer"]

@@ -3,7 +3,7 @@ import asyncio
 
 import pytest
 
-import group_protocol as groups
+from testkit import group_protocol as groups
 
 NOT_COORDINATOR, INCONSISTENT_PROTOCOL, INVALID_GROUP, INVALID_SESSION = 16, 23, 24, 26
 UNSUPPORTED_VERSION, INVALID_REQUEST, UNSUPPORTED_ASSIGNOR = 35, 42, 112

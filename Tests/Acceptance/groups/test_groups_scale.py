@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-import clients
-import group_protocol as groups
-from group_protocol import NONE
+from testkit import clients, wire
+from testkit import group_protocol as groups
+from testkit.group_protocol import NONE
 
 GROUPS, MEMBERS = 200, 5
 PAGE_CACHE = {"log.flush.interval.messages": 1 << 62, "group.initial.rebalance.delay.ms": 0}
@@ -60,7 +60,7 @@ async def commit_a_million(broker):
     rounds = [groups.commit_frame(names[0], "wide", dict.fromkeys(range(1_000), number)) for number in range(5)]
     frames = (content.replace(names[0].encode(), name.encode()) for name in names for content in rounds)
     responses = {response async for response in connection.pour(frames)}
-    assert [groups.commit_errors(groups.parse("OffsetCommit", 8, response)) for response in responses] == [{NONE}]
+    assert [groups.commit_errors(wire.parse("OffsetCommit", 8, response)) for response in responses] == [{NONE}]
     connection.close()
 
 

@@ -1,37 +1,36 @@
 """Offset commits that a client sends without waiting share syncs, and keep their order."""
 import socket
-import struct
 
 import pytest
 
-import clusters
-import raw
-from transactions import wait_until
+from testkit import cli, raw, record_batches
+from testkit.codec import sized
+from testkit.waiting import wait_until
+from testkit.wire import CODEC
 
 pytestmark = pytest.mark.martlet
-OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR = 8, 9, 10
 UNKNOWN_TOPIC_OR_PARTITION = 3
 # Their coordinators are on different shards.
 GROUPS = [f"group-{number}" for number in range(6)]
 
 
 def send_commit(connection, group, offset, topic="t", metadata=""):
-    head = raw.string(group) + struct.pack(">i", -1) + raw.string("") + struct.pack(">qi", -1, 1)
-    return connection.send(OFFSET_COMMIT, 2, head + raw.string(topic) + struct.pack(">iiq", 1, 0, offset) + raw.string(metadata))
+    partition = {"partitionIndex": 0, "committedOffset": offset, "committedMetadata": metadata}
+    return connection.send("OffsetCommit", 2, groupId=group, topics=[{"name": topic, "partitions": [partition]}])
 
 
 def receive_commit(connection):
     """Correlation id and error."""
     correlation, response = connection.receive()
-    return correlation, struct.unpack(">h", response[-2:])[0]
+    return correlation, response["topics"][0]["partitions"][0]["errorCode"]
 
 
 def send_offset_fetch(connection, group):
-    return connection.send(OFFSET_FETCH, 1, raw.string(group) + struct.pack(">i", 1) + raw.string("t") + struct.pack(">ii", 1, 0))
+    return connection.send("OffsetFetch", 1, groupId=group, topics=[{"name": "t", "partitionIndexes": [0]}])
 
 
 def receive_offset(connection):
-    return struct.unpack_from(">q", connection.receive()[1], 15)[0]
+    return connection.receive()[1]["topics"][0]["partitions"][0]["committedOffset"]
 
 
 def committed_offset(connection, group):
@@ -46,19 +45,18 @@ def cork(connection, is_on):
 
 @pytest.fixture
 def connection(broker):
-    clusters.call(broker, "topic", "create", "t")
+    cli.call(broker, "topic", "create", "t")
     connection = raw.Raw(broker)
-    connection.send(FIND_COORDINATOR, 0, raw.string(GROUPS[0]))
-    connection.receive()
+    connection.call("FindCoordinator", 0, key=GROUPS[0])
     for group in GROUPS:
-        wait_until(lambda: (send_commit(connection, group, 0), 0) == receive_commit(connection))
+        wait_until(lambda: (send_commit(connection, group, 0), 0) == receive_commit(connection), seconds=120)
     return connection
 
 
 @pytest.mark.parametrize("has_quota", [False, True])
 def test_responses_and_offsets_keep_their_order(broker, connection, has_quota):
     if has_quota:
-        clusters.call(broker, "quota", "set", "--default-client-id", "request_percentage=900")
+        cli.call(broker, "quota", "set", "--default-client-id", "request_percentage=900")
     expected = []
     for offset in range(1, 41):
         for group in GROUPS:
@@ -70,7 +68,7 @@ def test_responses_and_offsets_keep_their_order(broker, connection, has_quota):
     broker.restart_after_kill()
     connection = raw.Raw(broker)
     for group in GROUPS:
-        wait_until(lambda: committed_offset(connection, group) >= 0)
+        wait_until(lambda: committed_offset(connection, group) >= 0, seconds=120)
         assert committed_offset(connection, group) == 40
 
 
@@ -81,7 +79,7 @@ def test_commits_share_batches(broker, connection):
     assert [receive_commit(connection) for _ in expected] == expected
     assert broker.stop() == 0
     segments = broker.data.glob("__consumer_offsets-*/*.log")
-    sizes = [last - first + 1 for path in segments for first, last, _ in raw.batch_spans(path.read_bytes())]
+    sizes = [last - first + 1 for path in segments for first, last, _ in record_batches.batch_spans(path.read_bytes())]
     assert 1 < max(sizes) <= 16
 
 
@@ -103,7 +101,8 @@ def test_a_connection_closes_only_after_the_responses_to_its_commits(connection,
     if end == "half closed":
         connection.socket.shutdown(socket.SHUT_WR)
     else:
-        connection.send(OFFSET_COMMIT, 2 if end == "malformed" else 99, b"\x7f")
+        header = CODEC.request_header("OffsetCommit", 2 if end == "malformed" else 99, connection.correlation + 1, "raw")
+        connection.socket.sendall(sized(header + b"\x7f"))
     cork(connection, False)
     assert [receive_commit(connection) for _ in expected] == expected
     with pytest.raises(ConnectionError):

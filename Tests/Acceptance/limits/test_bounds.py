@@ -8,43 +8,32 @@ import time
 
 import pytest
 
-import clients
-import hostile
-import schemas
-from hostile import MIB, Bystander, Memory, Peer, batch, produce, produce_error, record
-from schemas import count, sized, varint
+from testkit import clients, hostile, wire
+from testkit.codec import sized, unsigned_varint
+from testkit.hostile import (
+    ASK_VERSIONS,
+    KEPT,
+    MIB,
+    ONE,
+    THOUSAND,
+    Memory,
+    Peer,
+    attack,
+    batch,
+    produce,
+    produce_error,
+    record,
+    served,
+)
+from testkit.templates import REQUESTS, count
+from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
-# What one peer may cost, and what a thousand may.
-ONE, THOUSAND = 32 * MIB, 512 * MIB
-# What may be left a while after it is gone.
-KEPT = 20 * MIB
 # Error codes.
 NONE, CORRUPT, TOO_LARGE, INVALID_TOPIC, INVALID_RECORD = 0, 2, 10, 17, 87
-REQUESTS = schemas.requests()
 PRODUCE, FETCH, LIST_OFFSETS, METADATA, VERSIONS, CREATE_TOPICS, INIT_PRODUCER, CONFIGS = 0, 1, 2, 3, 18, 19, 22, 32
 EVERY_TOPIC = REQUESTS[METADATA].frame(12, {("topics",): count(-1, True)})
-ASK_VERSIONS = REQUESTS[VERSIONS].frame(0)
-
-
-@contextlib.contextmanager
-def attack(broker, what, most=ONE):
-    """Measures what the block does to a broker on which a bystander goes on producing."""
-    bystander = Bystander(broker)
-    with Memory(broker, what) as memory:
-        yield memory
-        bystander.goes_on()
-    bystander.finish()
-    assert memory.growth < most, f"{what}: {memory.growth / MIB:.1f} MiB"
-
-
-def served(broker):
-    """The requests that the broker serves."""
-    with Peer(broker) as peer:
-        response = peer.call(ASK_VERSIONS)
-    rows = struct.unpack_from(">i", response, 6)[0]
-    return [REQUESTS[struct.unpack_from(">h", response, 10 + 6 * row)[0]] for row in range(rows)]
 
 
 def many_peers(broker, number):
@@ -123,7 +112,7 @@ def test_tagged_fields_without_end(broker):
     """CVE-2026-111115 and CVE-2026-111108."""
     metadata, body = REQUESTS[METADATA], count(0, True) + b"\0\0"
     for number, most in ((1_000_000, ONE), (20_000_000, 84 * MIB)):
-        tags = varint(20_000_000) + b"\x7f\0" * number
+        tags = unsigned_varint(20_000_000) + b"\x7f\0" * number
         in_header = sized(metadata.header(12, tags=tags) + body + b"\0")
         in_body = sized(metadata.header(12) + body + tags)
         with attack(broker, f"20,000,000 tagged fields in {len(tags) / MIB:.0f} MiB", most):
@@ -136,7 +125,7 @@ def test_envelopes_of_a_client_without_rights(make_broker):
     broker = make_broker(settings={"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}).start()
     # The command that creates a mirror, with empty settings.
     command = b"\1\1\1\1" + count(999_000, True) + b"\1\0\0" * 999_000 + b"\1\0"
-    envelope = sized(REQUESTS[58].header(0) + b"\1\0\1\1" + varint(10_000) + varint(len(command)) + command)
+    envelope = sized(REQUESTS[58].header(0) + b"\1\0\1\1" + unsigned_varint(10_000) + unsigned_varint(len(command)) + command)
     with Memory(broker, "envelopes without rights") as memory, Peer(broker) as peer:
         for _ in range(6):
             assert peer.call(envelope)
@@ -156,7 +145,7 @@ TOPICS = {
 def throw_bombs(broker, topic):
     with Peer(broker) as peer:
         for name, (codec, make) in hostile.BOMBS.items():
-            error = produce_error(topic, peer.call(produce(topic, batch(make(MIB - 4_096), codec))))
+            error = produce_error(peer.call(produce(topic, batch(make(MIB - 4_096), codec))))
             assert error in (CORRUPT, TOO_LARGE, INVALID_RECORD), name
 
 
@@ -187,14 +176,11 @@ def test_bombs_that_were_stored_unseen_do_not_harm_the_cleaner(make_broker):
     with attack(broker, "bombs in a compacted topic"):
         with Peer(broker) as peer:
             for codec, make in hostile.BOMBS.values():
-                assert produce_error("bombed", peer.call(produce("bombed", batch(make(MIB - 4_096), codec)))) == NONE
+                assert produce_error(peer.call(produce("bombed", batch(make(MIB - 4_096), codec)))) == NONE
             # The segment with the bombs is not the active one any more.
             for _ in range(2):
-                assert produce_error("bombed", peer.call(produce("bombed", batch(record(bytes(900_000)))))) == NONE
-        deadline = time.monotonic() + 60
-        while "cannot be compacted" not in broker.log_text():
-            assert time.monotonic() < deadline, "the cleaner has not come to the bombs"
-            time.sleep(0.05)
+                assert produce_error(peer.call(produce("bombed", batch(record(bytes(900_000)))))) == NONE
+        wait_until(lambda: "cannot be compacted" in broker.log_text(), what="the cleaner comes to the bombs")
 
 
 # Requests
@@ -219,7 +205,7 @@ def test_offsets_of_100_000_partitions(broker):
 
 
 def describe_configs(kind, name, number):
-    row = bytes([kind]) + varint(len(name) + 1) + name + b"\0\0"
+    row = bytes([kind]) + unsigned_varint(len(name) + 1) + name + b"\0\0"
     return REQUESTS[CONFIGS].frame(4, {
         ("resources",): count(number, True) + row * number, ("includeSynonyms",): b"\1",
         ("includeDocumentation",): b"\1"})
@@ -237,7 +223,7 @@ def test_settings_of_100_000_resources(broker):
 def test_10_000_topics_in_one_request(broker):
     """They are made. What a partition costs is no matter of the request, which costs as much when it is refused."""
     request = REQUESTS[CREATE_TOPICS]
-    rows = b"".join(varint(7) + b"t%05d" % number + struct.pack(">ih", 1, 1) + b"\1\1\0" for number in range(10_000))
+    rows = b"".join(unsigned_varint(7) + b"t%05d" % number + struct.pack(">ih", 1, 1) + b"\1\1\0" for number in range(10_000))
     for is_only_checked, most in ((True, ONE), (False, 100 * MIB)):
         frame = request.frame(7, {
             ("topics",): count(10_000, True) + rows, ("timeoutMs",): struct.pack(">i", 60_000),
@@ -260,7 +246,7 @@ def test_100_000_producers(make_broker):
             made_up = range(start, start + 500)
             peer.send(b"".join(produce("t", batch(record(b"v"), producer=producer)) for producer in made_up))
             for _ in made_up:
-                assert produce_error("t", peer.read_response()) == NONE
+                assert produce_error(peer.read_response()) == NONE
     memory.settles(2 * KEPT)
 
 
@@ -269,7 +255,7 @@ def fetch(topics, partitions=1):
     row = struct.pack(">iqiq", -1, 0, -1, -1) + struct.pack(">i", MIB) + b"\0"
     rows = count(partitions, True) + b"".join(struct.pack(">i", number) + row for number in range(partitions)) + b"\0"
     return REQUESTS[FETCH].frame(12, {
-        ("topics",): count(len(topics), True) + b"".join(varint(len(name) + 1) + name + rows for name in topics),
+        ("topics",): count(len(topics), True) + b"".join(unsigned_varint(len(name) + 1) + name + rows for name in topics),
         ("sessionEpoch",): bytes(4)})
 
 
@@ -292,7 +278,7 @@ def test_fetches_of_2_gib_that_nobody_reads(broker):
     load = produce("large", batch(record(bytes(4 * MIB))))
     with Peer(broker) as peer:
         for _ in range(32):
-            assert produce_error("large", peer.call(load)) == NONE
+            assert produce_error(peer.call(load)) == NONE
     body = struct.pack(">iiiibih", -1, 0, 1, 2**31 - 1, 0, 1, 5) + b"large" + struct.pack(">iiqi", 1, 0, 0, 2**31 - 1)
     with attack(broker, "50 peers with 20 fetches of 2 GiB each"):
         peers, all_of_them = many_peers(broker, 50)
@@ -358,10 +344,7 @@ def test_20_000_connections_come_and_go(broker):
             Peer(broker).close()
         with Peer(broker) as peer:
             assert peer.call(ASK_VERSIONS)
-        deadline = time.monotonic() + 60
-        while len(os.listdir(descriptors)) > before + 10:
-            assert time.monotonic() < deadline, "descriptors are not closed"
-            time.sleep(0.05)
+        wait_until(lambda: len(os.listdir(descriptors)) <= before + 10, what="the descriptors are closed")
 
 
 def test_peers_that_send_nothing_or_too_slowly_are_cut_off(make_broker):
@@ -397,18 +380,17 @@ def test_names_that_are_paths(broker, tmp_path):
     before = files_outside(broker, tmp_path)
     with attack(broker, "names"), Peer(broker) as peer:
         for name in bad + good:
-            row = varint(len(name) + 1) + name + struct.pack(">ih", 1, 1) + b"\1\1\0"
+            row = unsigned_varint(len(name) + 1) + name + struct.pack(">ih", 1, 1) + b"\1\1\0"
             response = peer.call(REQUESTS[CREATE_TOPICS].frame(7, {
                 ("topics",): count(1, True) + row, ("timeoutMs",): struct.pack(">i", 60_000)}))
-            # Behind the correlation id, tags, throttle time, count, name and topic id.
-            error = struct.unpack_from(">h", response, 4 + 1 + 4 + 1 + len(varint(len(name) + 1)) + len(name) + 16)[0]
+            error = wire.parse("CreateTopics", 7, response)["topics"][0]["errorCode"]
             assert error == (NONE if name in good else INVALID_TOPIC), name
             # Asking for it may make it, too.
             asked = struct.pack(">ih", 1, len(name)) + name + b"\1"
             assert peer.call(sized(REQUESTS[METADATA].header(4) + asked))
             if name not in good:
                 response = peer.call(produce(name, batch(record(b"v"))))
-                assert response is None or produce_error(name, response) != NONE, name
+                assert response is None or produce_error(response) != NONE, name
     made = {path.name for path in broker.data.iterdir() if path.name.endswith("-0")}
     own = ("bystander", "__consumer_offsets")
     assert {name for name in made if not name.startswith(own)} == {f"{name.decode()}-0" for name in good}

@@ -4,23 +4,19 @@ import os
 import subprocess
 import sys
 import threading
-from pathlib import Path
 
 import pytest
 
-import clients
-import frames
-import notation
-import records
-from conftest import SEED
-from raw import Raw
+from testkit import clients, records, transactions
+from testkit.paths import TESTS
+from testkit.raw import Raw
+from testkit.selection import SEED
 
 FRAMES = int(os.environ.get("FUZZ_FRAMES", 100_000))
 SENDERS = 4
 # So many frames a second are less than the broker handles on the slowest machine.
 SLOWEST = 100
 MAXIMUM_RESIDENT_BYTES = 512 << 20
-ALTER_CLIENT_QUOTAS = 49
 BYSTANDER = "bystander-of-the-fuzzer"
 # Records a second of each bystander, of which there is one for each codec.
 BYSTANDER_RATE = 150
@@ -69,21 +65,20 @@ def test_no_frame_hurts_a_bystander(make_broker, tmp_path, count):
 
 def send_frames(broker, total, directories, folder):
     """Runs the senders, each with a seed of its own; the sum of what they count."""
-    script = Path(frames.__file__)
     share = -(-total // SENDERS)
     senders = [
         subprocess.Popen(
             [
-                sys.executable, "-B", script, broker.host, str(broker.port), "--seed", str(SEED + number), "--frames",
+                sys.executable, "-B", "-m", "testkit.frames", broker.host, str(broker.port), "--seed", str(SEED + number), "--frames",
                 str(share), "--last", folder / f"last-{number}.hex", "--paths", *directories, "/nowhere"],
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+            cwd=TESTS, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         for number in range(SENDERS)]
     counts = {}
     for number, sender in enumerate(senders):
         output, errors = sender.communicate(timeout=total / SLOWEST + 60)
         assert sender.returncode == 0, (
             f"MARTLET_SEED={SEED} failed in sender {number}; its last frames are in {folder}/last-{number}.hex, for "
-            f"frames.py --replay:\n{output}{errors}")
+            f"python -m testkit.frames --replay:\n{output}{errors}")
         for name, count in json.loads(output).items():
             counts[name] = counts.get(name, 0) + count
     return counts
@@ -117,41 +112,11 @@ class Bystander:
 
 def keep_quotas_off(broker):
     """The bystanders' own quotas, which come before those that the frames may set for everybody."""
-    request, response = notation.load()[ALTER_CLIENT_QUOTAS]
-    values = Given(
-        entityType=["user", "client-id"], entityName=["ANONYMOUS", "rdkafka"],
-        key=["producer_byte_rate", "consumer_byte_rate", "request_percentage"], value=[1e12, 1e12, 1e6],
-        counts={"entries": 1, "entity": 2, "ops": 3})
-    raw = Raw(broker)
-    raw.send(ALTER_CLIENT_QUOTAS, 0, notation.Writer(request, 0, values).write().bytes)
-    entries = notation.Reader(response, 0, raw.receive()[1]).all()["entries"]
-    raw.close()
-    assert [entry["errorCode"] for entry in entries] == [0]
-
-
-class Given:
-    """The values of a request, by the names of its fields, each list from its front."""
-
-    last_unknown_tags = 0
-
-    def __init__(self, counts, **values):
-        self.counts = counts
-        self.values = values
-
-    def unknown_tags(self):
-        return 0
-
-    def is_null(self, message, field):
-        return False
-
-    def count(self, message, field):
-        return self.counts[field.name]
-
-    def number(self, message, field):
-        return self.values[field.name].pop(0) if field.name in self.values else 0
-
-    def content(self, message, field, version):
-        return self.values[field.name].pop(0).encode()
+    entity = [{"entityType": "user", "entityName": "ANONYMOUS"}, {"entityType": "client-id", "entityName": "rdkafka"}]
+    quotas = {"producer_byte_rate": 1e12, "consumer_byte_rate": 1e12, "request_percentage": 1e6}
+    operations = [{"key": key, "value": value} for key, value in quotas.items()]
+    response = transactions.call(broker, "AlterClientQuotas", 0, entries=[{"entity": entity, "ops": operations}])
+    assert [entry["errorCode"] for entry in response["entries"]] == [0]
 
 
 class Memory:

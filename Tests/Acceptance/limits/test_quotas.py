@@ -5,8 +5,8 @@ import time
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-import clients
-from clusters import call
+from testkit import clients
+from testkit.cli import call
 
 # Seconds' worth of a quota that may be used at once: the window that is not measured yet.
 WINDOW = 10

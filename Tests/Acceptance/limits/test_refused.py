@@ -6,13 +6,13 @@ import urllib.request
 import lz4.frame
 import pytest
 
-import clients
-import frames
-import schemas
-from group_protocol import APIS, frame, parse
-from hostile import BOMBS, GZIP, LZ4, MIB, SNAPPY, ZSTD, Peer, batch, produce, record
-from raw import Raw
-from reserved_ports import reserve_ports
+from testkit import clients, frames, templates
+from testkit.codec import sized
+from testkit.hostile import BOMBS, GZIP, LZ4, MIB, SNAPPY, ZSTD, Peer, batch, produce, record
+from testkit.raw import Raw
+from testkit.reserved_ports import reserve_ports
+from testkit.waiting import wait_until
+from testkit.wire import CODEC, frame, parse
 
 pytestmark = pytest.mark.martlet
 # What no two brokers have in common, and the order of what has none.
@@ -30,14 +30,14 @@ def test_a_broker_that_refused_much_responds_as_a_fresh_one(make_broker):
         for name, port in zip(("fresh", "abused"), ports))
     for broker in (fresh, abused):
         clients.create_topic(broker, "good", 2)
-        clients.wait_until(lambda: call(broker, "FindCoordinator", 3, key="group")["errorCode"] == 0)
-        clients.wait_until(lambda: call(broker, "OffsetFetch", 5, groupId="group", topics=[])["errorCode"] == 0)
+        wait_until(lambda: call(broker, "FindCoordinator", 3, key="group")["errorCode"] == 0)
+        wait_until(lambda: call(broker, "OffsetFetch", 5, groupId="group", topics=[])["errorCode"] == 0)
     sent = abuse(abused)
     expected, found = play(fresh), play(abused)
     print(f"{sent} requests before {len(found)} responses")
     for (what, right), (_, response) in zip(expected, found):
         assert masked(response) == masked(right), what
-    clients.wait_until(lambda: memory(ports[1]) == 0)
+    wait_until(lambda: memory(ports[1]) == 0)
 
 
 def call(broker, api, version, **values):
@@ -78,19 +78,19 @@ def malformed(broker, dice):
     raw = Raw(broker)
     served = raw.api_versions()[1]
     raw.close()
-    for request in schemas.requests().values():
+    for request in templates.REQUESTS.values():
         if request.key not in served:
             continue
         for version in range(request.versions[0], request.versions[1] + 1):
             full = request.frame(version, {
-                path: schemas.count(1, request.is_flexible(version) and not each.is_classic) + request.element(each, version)
+                path: templates.count(1, request.is_flexible(version) and not each.is_classic) + request.element(each, version)
                 for path, each in request.fields(version, lambda field: field.is_array) if len(path) == 1})[4:]
             # No client id and no topic of the script is in them, so that nothing of it can be meant.
-            yield from (schemas.sized(full), request.frame(version))
+            yield from (sized(full), request.frame(version))
             head = len(request.header(version))
             for _ in range(3):
-                yield schemas.sized(full[:dice.randrange(4, len(full))])
-                yield schemas.sized(full[:head] + frames.change_bytes(dice, full[head:] or b"\0", []))
+                yield sized(full[:dice.randrange(4, len(full))])
+                yield sized(full[:head] + frames.change_bytes(dice, full[head:] or b"\0", []))
             yield struct.pack(">i", len(full) + 100) + full
 
 
@@ -129,8 +129,7 @@ def half_good():
         ("DeleteGroups", {"groupsNames": ["group", ""]}), ("OffsetDelete", {"groupId": "group", "topics": []}),
         ("Fetch", {"sessionId": 5, "sessionEpoch": 3, "topics": [{"topic": "good", "partitions": [{"partition": 0}]}]})]
     for api, values in requests:
-        oldest, newest = APIS[api][0].versions
-        for version in range(oldest, newest + 1):
+        for version in CODEC.requests[api].versions.each():
             yield frame(api, version, values)
 
 

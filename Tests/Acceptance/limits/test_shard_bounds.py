@@ -16,19 +16,17 @@ import lz4.frame
 import pytest
 import snappy
 import zstandard
-from aiokafka.record.util import calc_crc32c
 from confluent_kafka.admin import AdminClient, NewTopic
 
-import clients
-import group_protocol as groups
-import mirrors
-import registries
-from group_protocol import frame
-from hostile import GZIP, LZ4, MIB, SNAPPY, ZSTD, Peer, batch, produce, produce_error, record
-from reserved_ports import reserve_port
-from schemas import count, varint
-from test_bounds import served
-from transactions import wait_until
+from testkit import clients, mirrors, registries, wire
+from testkit import group_protocol as groups
+from testkit.definitions import ALL_VERSIONS
+from testkit.hostile import GZIP, LZ4, SNAPPY, ZSTD, Peer, batch, produce, produce_error, record, served
+from testkit.record_batches import build_batch
+from testkit.reserved_ports import reserve_port
+from testkit.templates import count
+from testkit.waiting import wait_until
+from testkit.wire import frame
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
@@ -121,7 +119,7 @@ def filled(request, version, path, array, length):
     plain = list(request.fields(version, lambda field: not field.is_array and field.tag is None))
     around = {
         place: text(b"wide", compact) for place, field in plain
-        if field.type == "string" and not field.is_nullable and place[:-1] == path[:len(place) - 1] and len(place) <= len(path)}
+        if field.type == "string" and field.nullable != ALL_VERSIONS and place[:-1] == path[:len(place) - 1] and len(place) <= len(path)}
     keys = [(place, field.type) for place, field in plain if place[:-1] == path and field.type in ("string", "int32")]
     place, kind = keys[0] if keys else (path, array.type)
     mark, value = {
@@ -170,7 +168,7 @@ def test_requests_that_ask_for_much(start):
     await_coordinators(ticks.broker, "g", "names", "pattern", "classic")
     with Peer(ticks.broker) as peer:
         peer.send(b"".join(produce("wide", batch(record(b"v"), producer=producer)) for producer in range(1_000)))
-        assert {produce_error("wide", peer.read_response()) for _ in range(1_000)} == {0}
+        assert {produce_error(peer.read_response()) for _ in range(1_000)} == {0}
 
     def call(what, api, version, **values):
         return ticks.call(f"{api}: {what}", frame(api, version, values))
@@ -197,7 +195,7 @@ def test_requests_that_ask_for_much(start):
         costly = "".join(f"(.*{digit}.?.?.?.?){{0,1}}" for digit in "0123456789" * 40) + "(.?){1000}" * 2 + "!"
         response = peer.call(frame("ConsumerGroupHeartbeat", 1, {
             "groupId": "pattern", "memberId": "n", "rebalanceTimeoutMs": 30_000, "topicPartitions": [], "subscribedTopicRegex": costly}))
-        assert groups.parse("ConsumerGroupHeartbeat", 1, response)["errorCode"] == INVALID_REGULAR_EXPRESSION
+        assert wire.parse("ConsumerGroupHeartbeat", 1, response)["errorCode"] == INVALID_REGULAR_EXPRESSION
     assert call("a group of 3,000 partitions, 8 times", "ConsumerGroupDescribe", 1, groupIds=["names"] * 8)
     assert call("1 MB of metadata", "JoinGroup", 3, groupId="classic", sessionTimeoutMs=30_000, rebalanceTimeoutMs=30_000,
                protocolType="other", protocols=[{"name": "p", "metadata": bytes(1_000_000)}])
@@ -224,7 +222,7 @@ def test_lists_of_a_large_broker(start):
         for thousand in range(50):
             peer.send(b"".join(groups.commit_frame(f"group-{thousand}-{number}", names[0], {0: 0}) for number in range(1_000)))
             for _ in range(1_000):
-                assert groups.commit_errors(groups.parse("OffsetCommit", 8, peer.read_response())) == {0}
+                assert groups.commit_errors(wire.parse("OffsetCommit", 8, peer.read_response())) == {0}
     assert ticks.call("ListGroups: 50,000 groups", frame("ListGroups", 5, {}))
     assert ticks.call("Metadata: 10,000 partitions", frame("Metadata", 12, {"topics": None}))
     ticks.check()
@@ -237,7 +235,7 @@ LONG_SESSIONS = {"group.consumer.session.timeout.ms": 600_000, "group.consumer.m
 
 def heartbeat_of(peer, member, epoch, **values):
     request = frame("ConsumerGroupHeartbeat", 1, {"groupId": "g", "memberId": f"m{member}", "memberEpoch": epoch, **values})
-    response = groups.parse("ConsumerGroupHeartbeat", 1, peer.call(request))
+    response = wire.parse("ConsumerGroupHeartbeat", 1, peer.call(request))
     assert response["errorCode"] == 0
     return response
 
@@ -255,7 +253,7 @@ def test_a_group_of_1_000_members_with_topics_of_their_own(start):
         for member in range(1_000):
             join(peer, member, subscribedTopicNames=random.Random(member).sample(names, 500))
         listing = frame("ListGroups", 5, {"statesFilter": ["Reconciling"]})
-        wait_until(lambda: groups.parse("ListGroups", 5, peer.call(listing))["groups"])
+        wait_until(lambda: wire.parse("ListGroups", 5, peer.call(listing))["groups"], seconds=120)
     ticks.check()
 
 
@@ -270,12 +268,12 @@ def test_a_streams_group_that_reads_one_topic_many_times(start, subtopologies, p
         "topology": {"subtopologies": [{"subtopologyId": str(number), "sourceTopics": names} for number in range(subtopologies)]}})
 
     def assigned_tasks(peer):
-        response = groups.parse("StreamsGroupHeartbeat", 0, peer.call(request))
+        response = wire.parse("StreamsGroupHeartbeat", 0, peer.call(request))
         assert response["errorCode"] == 0
         return sum(len(row["partitions"]) for row in response["activeTasks"])
 
     with Peer(ticks.broker) as peer, ticks.during(f"StreamsGroupHeartbeat: {subtopologies} subtopologies of {partitions} tasks"):
-        wait_until(lambda: assigned_tasks(peer) == tasks)
+        wait_until(lambda: assigned_tasks(peer) == tasks, seconds=120)
     ticks.check()
 
 
@@ -305,9 +303,9 @@ def test_offsets_of_a_mirror(start, make_broker):
     with Peer(source) as peer, ticks.during("a mirror: 1,000 groups with 50 offsets each"):
         for name in names:
             response = peer.call(groups.commit_frame(name, "t", dict.fromkeys(range(50), 0)))
-            assert groups.commit_errors(groups.parse("OffsetCommit", 8, response)) == {0}
+            assert groups.commit_errors(wire.parse("OffsetCommit", 8, response)) == {0}
         for name in names:
-            wait_until(lambda: len(mirrors.offsets(ticks.broker, name)) == 50)
+            wait_until(lambda: len(mirrors.offsets(ticks.broker, name)) == 50, seconds=120)
     ticks.check()
 
 
@@ -319,11 +317,8 @@ CODECS = {"gzip": (GZIP, gzip.compress), "snappy": (SNAPPY, snappy.compress), "l
 
 def batch_of(values, codec=None, timestamp=-1):
     """A batch with a record for each value."""
-    bodies = (b"\0\0" + varint(2 * index) + b"\1" + varint(2 * len(value)) + value + b"\0" for index, value in enumerate(values))
-    content = b"".join(varint(2 * len(body)) + body for body in bodies)
     number, pack = CODECS.get(codec, (0, bytes))
-    tail = struct.pack(">hiqqqhii", number, len(values) - 1, timestamp, timestamp, -1, -1, -1, len(values)) + pack(content)
-    return struct.pack(">qiib", 0, 9 + len(tail), -1, 2) + struct.pack(">I", calc_crc32c(tail)) + tail
+    return build_batch(values, codec=number, compress=pack, timestamp=timestamp)
 
 
 def errors_of(ticks, what, topic, content, partitions=1):
@@ -331,7 +326,7 @@ def errors_of(ticks, what, topic, content, partitions=1):
     rows = [{"index": index, "records": content} for index in range(partitions)]
     response = ticks.call(f"Produce: {what}", frame("Produce", 9, {
         "acks": -1, "timeoutMs": 60_000, "topicData": [{"name": topic, "partitionData": rows}]}))
-    return {row["errorCode"] for row in groups.parse("Produce", 9, response)["responses"][0]["partitionResponses"]}
+    return {row["errorCode"] for row in wire.parse("Produce", 9, response)["responses"][0]["partitionResponses"]}
 
 
 def test_large_and_compressed_batches(start):
@@ -383,7 +378,7 @@ def test_costly_validation_on_40_connections_of_a_client_with_a_quota(start):
         return frame("Produce", 9, {"acks": -1, "timeoutMs": timeout_ms, "topicData": [{"name": "t", "partitionData": rows}]}, client=client)
 
     def error(response):
-        return groups.parse("Produce", 9, response)["responses"][0]["partitionResponses"][0]["errorCode"]
+        return wire.parse("Produce", 9, response)["responses"][0]["partitionResponses"][0]["errorCode"]
 
     with Peer(ticks.broker) as other, contextlib.ExitStack() as stack:
         assert other.call(frame("AlterClientQuotas", 1, {"entries": [quota]}))

@@ -5,18 +5,11 @@ from types import SimpleNamespace
 import pytest
 from confluent_kafka.admin import AdminClient
 
-import brokers
-import clients
-import conftest
-import mirrors
-import registries
-import sasl
-import secured
-import transactions
-from clusters import call, run
-from reserved_ports import reserve_port
-from transactional_clients import Confluent, begin_with
-from transactions import wait_until
+from testkit import brokers, clients, mirrors, registries, sasl, secured, selection, transactions
+from testkit.cli import call, findings, run
+from testkit.reserved_ports import reserve_port
+from testkit.transactional_clients import Confluent, begin_with
+from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 AUTHORIZER = secured.AUTHORIZER | {"super.users": "User:ANONYMOUS"}
@@ -52,7 +45,7 @@ def logs_in(kafka, user):
 
 @pytest.fixture(scope="module")
 def kafka(tmp_path_factory):
-    conftest.need("KAFKA_HOME")
+    selection.need("KAFKA_HOME")
     settings = mirrors.SETTINGS | AUTHORIZER | {
         "super.users": "User:ANONYMOUS;User:admin", "message.max.bytes": 2_000_000, "num.partitions": 4, "num.io.threads": 4,
         "metrics.num.samples": 3}
@@ -70,18 +63,9 @@ def kafka(tmp_path_factory):
         call(kafka, "acl", "deny", "bob", "read", "orders", "--host", "10.0.0.1")
         call(kafka, "quota", "set", "--user", "alice", "producer_byte_rate=1000000", "consumer_byte_rate=2000000")
         call(kafka, "quota", "set", "--default-client-id", "request_percentage=900")
-        wait_until(lambda: logs_in(kafka, "bob"))
+        wait_until(lambda: logs_in(kafka, "bob"), seconds=120)
         kafka.token = logs_in(kafka, "alice").call("CreateDelegationToken", 3)["tokenId"]
         yield kafka
-
-
-def findings(text):
-    """The text of each finding, by its code."""
-    found = {}
-    for block in text.split("\n\n"):
-        if code := re.search(r"\[([a-z.]+)\]\n", block):
-            found[code[1]] = found.get(code[1], "") + block
-    return found
 
 
 def acls(broker):
@@ -105,13 +89,13 @@ def test_the_check_list_says_what_to_do_and_changes_nothing(kafka, broker):
     writer = begin_with(Confluent(kafka, "writer"), "taken", "open")
     member = transactions.consumer(kafka, "busy", **{"group.protocol": "consumer"})
     member.subscribe(["orders"])
-    wait_until(lambda: member.poll(0.05) or member.assignment())
+    wait_until(lambda: member.poll(0.05) or member.assignment(), seconds=120)
     call(kafka, "config", "set", "--group", "busy", "consumer.session.timeout.ms=50000")
-    wait_until(lambda: "50000" in call(kafka, "config", "get", "--group", "busy"))
+    wait_until(lambda: "50000" in call(kafka, "config", "get", "--group", "busy"), seconds=120)
     text = call(broker, "import", "--from-config", kafka.login("admin"), "--dry-run", "--throttle", "1")
     print(text)
     writer.abort()
-    wait_until(lambda: "writer" not in call(kafka, "txn", "list"))
+    wait_until(lambda: "writer" not in call(kafka, "txn", "list"), seconds=120)
     member.close()
 
     found = findings(text)
@@ -164,7 +148,7 @@ def test_an_import_stays_in_step_until_the_switch(kafka, make_broker):
     call(kafka, "quota", "set", "--user", "alice", "producer_byte_rate=5000")
     call(kafka, "quota", "unset", "--user", "alice", "consumer_byte_rate")
     call(kafka, "quota", "unset", "--default-client-id", "request_percentage")
-    wait_until(lambda: len(quotas(kafka)) == 1)
+    wait_until(lambda: len(quotas(kafka)) == 1, seconds=120)
     mirrors.write(kafka, "orders", "three")
     mirrors.commit(kafka, "billing", "orders", 3)
     mirrors.promote(target, name="import")
@@ -185,6 +169,6 @@ def test_the_original_of_a_mirrored_topic_at_the_source_is_not_to_be_deleted(bro
     clients.create_topic(broker, "t")
     with brokers.Martlet(tmp_path / "source", {}) as source:
         mirrors.create(broker, source, "t")
-        wait_until(lambda: mirrors.status(source)["partitions"])
+        wait_until(lambda: mirrors.status(source)["partitions"], seconds=120)
         text = call(broker, "import", "--from", source.address, "--dry-run")
     assert "topic t is not mirrored: it has come from this cluster" in text and "topic delete" not in text

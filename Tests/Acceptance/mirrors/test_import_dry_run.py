@@ -1,14 +1,9 @@
 """The check-list of `martlet import` predicts the import, and names all that it leaves out. The source is Martlet here."""
 import pytest
 
-import clients
-import mirrors
-import registries
-import secured
-import transactions
-from clusters import call, run
-from reserved_ports import reserve_port
-from test_import import findings
+from testkit import clients, mirrors, registries, secured, transactions
+from testkit.cli import call, findings, run
+from testkit.reserved_ports import reserve_port
 
 pytestmark = pytest.mark.martlet
 

@@ -6,14 +6,10 @@ import threading
 import pytest
 from confluent_kafka import Producer, TopicPartition
 
-import brokers
-import clients
-import clusters
-import mirrors
-import transactions
-from clusters import call
-from conftest import need
-from transactions import wait_until
+from testkit import brokers, clients, clusters, mirrors, transactions
+from testkit.cli import call
+from testkit.selection import need
+from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 PARTITIONS = 2
@@ -99,7 +95,7 @@ class Application:
     @staticmethod
     def wait_for_more(values):
         before = [(each, len(each)) for partitions in values.values() for each in partitions]
-        wait_until(lambda: all(len(each) > count + 20 for each, count in before))
+        wait_until(lambda: all(len(each) > count + 20 for each, count in before), seconds=120)
 
 
 def test_to_martlet_and_back(kafka, martlet):
@@ -107,7 +103,7 @@ def test_to_martlet_and_back(kafka, martlet):
 
     def delete_old_topics():
         call(kafka, "topic", "delete", *TOPICS, "--if-exists")
-        wait_until(lambda: not set(TOPICS) & set(call(kafka, "topic", "list").split()))
+        wait_until(lambda: not set(TOPICS) & set(call(kafka, "topic", "list").split()), seconds=120)
 
     delete_old_topics()
     for topic, settings in TOPICS.items():
@@ -115,7 +111,7 @@ def test_to_martlet_and_back(kafka, martlet):
 
     with application.running(kafka, reset="earliest"):
         wait_until(lambda: call(kafka, "consume", "compacted", "--from", "beginning", "--until-end").count("replaced")
-                   < sum(map(len, application.written["compacted"])) // 2)
+                   < sum(map(len, application.written["compacted"])) // 2, seconds=120)
         call(martlet, "import", "--from", kafka.address)
         application.wait_for_more(application.read)
     call(martlet, "mirror", "promote", "import", "--quiet", "1")
@@ -135,7 +131,7 @@ def test_to_martlet_and_back(kafka, martlet):
     readers = [clients.Background(application.consume, kafka, topic, stopped, "error") for topic in TOPICS]
     try:
         wait_until(lambda: all(
-            read[-1:] == written[-1:] for topic in TOPICS for read, written in zip(application.read[topic], application.written[topic])))
+            read[-1:] == written[-1:] for topic in TOPICS for read, written in zip(application.read[topic], application.written[topic])), seconds=120)
     finally:
         stopped.set()
         for each in readers:

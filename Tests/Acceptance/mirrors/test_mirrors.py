@@ -6,17 +6,14 @@ import urllib.request
 import pytest
 from confluent_kafka import Producer
 
-import brokers
-import clients
-import mirrors
-import secured
-import transactions
-from clusters import call, run
-from mirrors import batches, write
-from programs import Program
-from reserved_ports import reserve_port
-from transactional_clients import Confluent, begin_with
-from transactions import wait_until
+from testkit import clients, mirrors, transactions
+from testkit.cli import call, martlet, run
+from testkit.mirrors import batches, write
+from testkit.paths import BINARY
+from testkit.programs import Program
+from testkit.reserved_ports import reserve_port
+from testkit.transactional_clients import Confluent, begin_with
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
@@ -61,7 +58,7 @@ def test_topics_partitions_settings_and_batches_follow_the_source(source, target
     clients.create_topic(source, "two")
     write(source, "two", "late")
     write(source, "t.wide", "fourth", partition=3)
-    wait_until(lambda: len(mirrors.status(target)["partitions"]) == 6)
+    wait_until(lambda: len(mirrors.status(target)["partitions"]) == 6, seconds=120)
     for row in mirrors.wait_for_end([source], target)["partitions"]:
         assert batches([target], row["topic"], row["partition"]) == batches([source], row["topic"], row["partition"])
     assert "123456789" not in call(target, "config", "get", "--topic", "t.wide")
@@ -81,7 +78,7 @@ def test_a_mirrored_topic_is_read_only_and_early_producers_lose_nothing(source, 
         "bootstrap.servers": target.address, "enable.idempotence": True, "batch.num.messages": 10, "client.id": "early"})
     for value in values:
         producer.produce("t", value, on_delivery=lambda error, _: error and errors.append(error))
-    wait_until(lambda: "a producer waits for a topic that is still mirrored" in target.log_text())
+    wait_until(lambda: "a producer waits for a topic that is still mirrored" in target.log_text(), seconds=120)
     mirrors.promote(target)
     assert (producer.flush(60), errors) == (0, [])
     assert transactions.read(target, "t") == [["old", *values]]
@@ -94,7 +91,7 @@ def test_a_mirrored_topic_is_read_only_and_early_producers_lose_nothing(source, 
 
 def test_a_producer_that_gives_up_is_told_the_mirror(source, target):
     copy(source, target)
-    refused = secured.martlet("produce", "t", "--delivery-timeout", "2", "-b", target.address, stdin="early\n")
+    refused = martlet("produce", "t", "--delivery-timeout", "2", broker=target, input="early\n", timeout=120)
     assert refused.returncode == 1 and "takes records after 'martlet mirror promote m'" in refused.stderr
 
 
@@ -134,7 +131,7 @@ def test_promote_waits_for_an_open_transaction(source, target):
     begin_with(writer, "t", "committed")
     copy(source, target)
     assert transactions.read(target, "t") == [[]]
-    with Program(brokers.BINARY, "mirror", "promote", "m", "--quiet", "0", "-b", target.address) as promotion:
+    with Program(BINARY, "mirror", "promote", "m", "--quiet", "0", "-b", target.address) as promotion:
         promotion.wait_for("waiting: t: a transaction is open at the source")
         writer.commit()
         promotion.wait_for(r"t-0 +4 +0")
@@ -180,18 +177,18 @@ def test_offsets_of_groups(source, target):
         """Moves the group at the source, and waits for a round that has seen it."""
         mirrors.commit(source, "g", "t", offset)
         mirrors.commit(source, "witness", "t", offset)
-        wait_until(lambda: has("witness", offset))
+        wait_until(lambda: has("witness", offset), seconds=120)
 
-    wait_until(lambda: has("g", 4) and has("ahead", 6))
+    wait_until(lambda: has("g", 4) and has("ahead", 6), seconds=120)
     assert mirrors.offsets(target, "g") == {("t", 0): (4, -1, "mine")}
     move(2)
-    wait_until(lambda: has("g", 2))
+    wait_until(lambda: has("g", 2), seconds=120)
 
     member = transactions.consumer(target, "g")
     member.subscribe(["t"])
     assert member.poll(60).offset() == 2
     move(3)
-    wait_until(lambda: "the offsets of group g are not mirrored: it has members here" in mirrors.status(target)["remarks"])
+    wait_until(lambda: "the offsets of group g are not mirrored: it has members here" in mirrors.status(target)["remarks"], seconds=120)
     assert has("g", 2)
     member.close()
     mirrors.commit(target, "g", "t", 5)
@@ -209,7 +206,7 @@ def test_a_mirror_begins_at_the_start_of_the_source_and_goes_on_behind_a_gap(sou
     writer = Confluent(source, "writer")
     begin_with(writer, "t", "its marker is lost")
     copy(source, target)
-    wait_until(lambda: mirrors.start(target, "t") == 4)
+    wait_until(lambda: mirrors.start(target, "t") == 4, seconds=120)
     call(target, "mirror", "pause", "m")
     writer.commit()
     transactions.settled_ends([source], "t")
@@ -222,7 +219,7 @@ def test_a_mirror_begins_at_the_start_of_the_source_and_goes_on_behind_a_gap(sou
     mirrors.wait_for_end([source], target.restart_after_kill())
     assert call(target, "consume", "t", "--from", "beginning", "--until-end", "--isolation", "read_committed") == "e\nf\nbehind\n"
     call(target, "mirror", "alter", "m", "--follow-deletions")
-    wait_until(lambda: mirrors.start(target, "t") == 10)
+    wait_until(lambda: mirrors.start(target, "t") == 10, seconds=120)
 
 
 @pytest.mark.nightly
@@ -318,7 +315,7 @@ def test_mirrors_both_ways_make_no_loop(source, target):
     mirrors.create(source, target, "*", "--prefix", "east-")
     mirrors.create(target, source, "*", "--prefix", "west-")
     for broker, came in [(source, "east-t"), (target, "west-t")]:
-        wait_until(lambda: mirrors.status(broker)["remarks"] == [f"topic {came} is not mirrored: it has come from this cluster"])
+        wait_until(lambda: mirrors.status(broker)["remarks"] == [f"topic {came} is not mirrored: it has come from this cluster"], seconds=120)
     assert [row["topic"] for broker in (source, target) for row in mirrors.status(broker)["partitions"]] == ["west-t", "east-t"]
     assert "is this cluster itself" in run(target, "mirror", "create", "--from", target.address, "--prefix", "x", "t").stderr
 
@@ -353,7 +350,7 @@ def test_a_throttled_mirror_falls_behind_until_the_limit_is_lifted(source, targe
 def test_a_mirror_in_the_foreground_ends_with_its_command(source, target, ending):
     command = ["mirror", "run", "--name", "m", "--from", source.address, "t"]
     write(source, "t", "first")
-    with Program(brokers.BINARY, *command, "-b", target.address) as running:
+    with Program(BINARY, *command, "-b", target.address) as running:
         running.wait_for("mirror m fetches 1 topic")
         mirrors.wait_for_end([source], target)
         running.process.send_signal(ending)

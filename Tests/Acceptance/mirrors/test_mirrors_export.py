@@ -8,24 +8,21 @@ import pytest
 from confluent_kafka import Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource
 
-import brokers
-import clients
-import conftest
-import mirrors
-import transactions
-from clusters import call, run
-from mirrors import write
-from programs import Program
-from test_lost_positions import back_up, restore
-from transactional_clients import Confluent, begin_with
-from transactions import wait_until
+from testkit import brokers, clients, mirrors, selection, transactions
+from testkit.cli import call, run
+from testkit.disks import back_up, restore
+from testkit.mirrors import write
+from testkit.paths import BINARY
+from testkit.programs import Program
+from testkit.transactional_clients import Confluent, begin_with
+from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
 
 @pytest.fixture(scope="module")
 def kafka(tmp_path_factory):
-    conftest.need("KAFKA_HOME")
+    selection.need("KAFKA_HOME")
     with brokers.Kafka(tmp_path_factory.mktemp("kafka"), settings=mirrors.SETTINGS) as broker:
         yield broker
 
@@ -57,7 +54,7 @@ class Export:
         return done.stderr
 
     def start(self, *arguments):
-        return Program(brokers.BINARY, *self.command, *arguments, "-b", self.kafka.address)
+        return Program(BINARY, *self.command, *arguments, "-b", self.kafka.address)
 
     def values(self):
         return transactions.read_settled(self.kafka, self.copy)
@@ -101,7 +98,7 @@ def settings(broker, topic):
 
 
 def wait_for_end(export, end, topic="t"):
-    wait_until(lambda: transactions.ends([export.kafka], export.prefix + topic, stable=True)[0] >= end)
+    wait_until(lambda: transactions.ends([export.kafka], export.prefix + topic, stable=True)[0] >= end, seconds=120)
 
 
 def test_topics_settings_and_records_follow_the_source(export, kafka):
@@ -129,7 +126,7 @@ def test_topics_settings_and_records_follow_the_source(export, kafka):
         clients.create_topic(source, "two")
         write(source, "two", "late")
         wait_for_end(export, 1, "two")
-        wait_until(lambda: min(transactions.ends([kafka], wide, 3)) > 0)
+        wait_until(lambda: min(transactions.ends([kafka], wide, 3)) > 0, seconds=120)
         running.process.send_signal(signal.SIGINT)
         assert running.process.wait(60) == 130
     assert settings(kafka, wide)["retention.bytes"] == "-1" and export.prefix + "t.not" not in call(kafka, "topic", "list")
@@ -176,7 +173,7 @@ def test_a_compacted_topic_with_more_ranges_than_a_page(export, kafka):
     for number in range(800):
         producer.produce("t.keys", str(number), str(number) if number % 2 else "key")
     assert producer.flush(60) == 0
-    wait_until(lambda: write(source, "t.keys", "rolls") and records(source, "t.keys")[0][0][0] == 1)
+    wait_until(lambda: write(source, "t.keys", "rolls") and records(source, "t.keys")[0][0][0] == 1, seconds=120)
     export.finish()
     mirrors.commit(source, export.name, "t.keys", 300)
     export.finish()
@@ -199,7 +196,7 @@ def test_a_promoted_topic_goes_back(export, kafka):
     refused = run(kafka, *back)
     assert refused.returncode == 1 and "has records that this mirror has not written" in refused.stderr and "--prefix" in refused.stderr
     call(kafka, "topic", "delete", origin)
-    wait_until(lambda: origin not in call(kafka, "topic", "list"))
+    wait_until(lambda: origin not in call(kafka, "topic", "list"), seconds=120)
     call(kafka, *back)
     assert transactions.read_settled(kafka, origin) == ["old", "new"]
 
@@ -246,7 +243,7 @@ def test_a_source_that_changes_its_past(export, kafka):
     write(source, "t", *"abcde")
     assert "made anew" in export.refusal()
     call(kafka, "topic", "delete", export.copy)
-    wait_until(lambda: export.copy not in call(kafka, "topic", "list"))
+    wait_until(lambda: export.copy not in call(kafka, "topic", "list"), seconds=120)
     export.finish()
     assert export.values() == list("abcde")
 
@@ -267,7 +264,7 @@ def test_nothing_is_lost_or_doubled_over_kills(export, kafka):
         """Returns when records have arrived, and so mostly before their commit."""
         before = []
         wait_until(lambda: before.append(transactions.ends([kafka], export.copy)[0]) or before[-1] > max(before[0], 0) + 1
-                   or before[-1] >= len(values))
+                   or before[-1] >= len(values), seconds=120)
 
     for _ in range(4):
         with export.start("--throttle", "100K"):

@@ -9,13 +9,11 @@ import threading
 import pytest
 from confluent_kafka import Producer
 
-import brokers
-import clients
-import clusters
-import mirrors
-import transactions
-from conftest import SEED
-from transactions import wait_until
+from testkit import clients, clusters, mirrors, transactions
+from testkit.cli import martlet
+from testkit.paths import BINARY
+from testkit.selection import SEED
+from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 PARTITIONS = 3
@@ -50,7 +48,7 @@ def check(source, target, targets, kills, strike):
     with writing(source) as sent:
         for _ in range(kills):
             before = transactions.ends(targets, "t", PARTITIONS)
-            wait_until(lambda: all(now > max(earlier, 0) for now, earlier in zip(transactions.ends(targets, "t", PARTITIONS), before)))
+            wait_until(lambda: all(now > max(earlier, 0) for now, earlier in zip(transactions.ends(targets, "t", PARTITIONS), before)), seconds=120)
             if chance.random() < 0.35:
                 source.restart_after_kill()
             else:
@@ -82,16 +80,15 @@ def test_kills_with_three_brokers_and_during_the_promotion(make_broker, tmp_path
         mirrors.create(source, cluster.brokers[2], "tail", name="tail")
         sent = check(source, cluster, cluster.brokers, int(os.environ.get("MIRROR_KILLS", 12)), strike)
         mirrors.promote(cluster, name="tail")
-        with subprocess.Popen([brokers.BINARY, "mirror", "promote", "m", "--now", "-b", cluster.address]) as promotion:
-            wait_until(lambda: mirrors.status(cluster)["state"] == "promoted")
+        with subprocess.Popen([BINARY, "mirror", "promote", "m", "--now", "-b", cluster.address]) as promotion:
+            wait_until(lambda: mirrors.status(cluster)["state"] == "promoted", seconds=120)
             cluster.kill(cluster.brokers)
             promotion.kill()
         mirrors.wait_for(cluster, lambda row: row["state"] == "promoted")
         cluster.heal()
         for partition, values in enumerate(sent):
             values.append("own")
-            subprocess.run(
-                [brokers.BINARY, "produce", "t", "--partition", str(partition), "-b", cluster.address], input=b"own\n", check=True)
+            martlet("produce", "t", "--partition", str(partition), broker=cluster, input="own\n", status=0, timeout=None)
         with transactions.Reader(cluster, "t", PARTITIONS) as reader:
             transactions.check_exactly_once(reader.up_to([len(values) + 1 for values in sent]), sent)
 
@@ -100,7 +97,7 @@ def test_kills_with_three_brokers_and_during_the_promotion(make_broker, tmp_path
             rows = []
             running = [each for each in cluster.brokers if each.process.poll() is None]
             wait_until(lambda: rows.extend(mirrors.produce(each, "tail", value, producer=(7, 0, 0)) for each in running) or any(
-                row["errorCode"] == 0 for row in rows))
+                row["errorCode"] == 0 for row in rows), seconds=120)
             return next(row["baseOffset"] for row in rows if row["errorCode"] == 0)
 
         [leader] = [each for each in cluster.brokers if transactions.ends([each], "tail") == [3]]

@@ -6,16 +6,12 @@ from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerialize
 from confluent_kafka.serialization import MessageField, SerializationContext
 from kafka import KafkaConsumer, TopicPartition
 
-import clients
-import clusters
-import mirrors
-import registries
-import secured
-from clusters import call, run
-from registries import Registry, avro, json_schema, protobuf, referring
-from reserved_ports import reserve_ports
-from test_secured_registry import Caller
-from transactions import wait_until
+from testkit import clients, clusters, mirrors, registries, secured
+from testkit.cli import call, run
+from testkit.registries import Registry, avro, json_schema, protobuf, referring
+from testkit.reserved_ports import reserve_ports
+from testkit.secured_registry import Caller
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 SETTINGS = mirrors.SETTINGS | registries.SETTINGS
@@ -77,7 +73,7 @@ def test_an_empty_registry_gets_the_schemas_as_they_are(source, target, way):
     assert first_record(target.broker, "t", target.url) == ORDER
 
     late = source.register("page", json_schema(type="boolean"))
-    wait_until(lambda: target.refusal("GET", f"/schemas/ids/{late}") is None)
+    wait_until(lambda: target.refusal("GET", f"/schemas/ids/{late}") is None, seconds=120)
     source.call("DELETE", "/subjects/page/versions/2")
     source.call("DELETE", "/config/page")
     highest = source.register("gone", avro("GoneAgain"))
@@ -133,7 +129,7 @@ def test_a_later_conflict_holds_back_new_topics_and_the_promotion(source, target
     assert target.register("mine", avro("Mine")) == source.register("theirs", avro("Theirs"))
     clients.create_topic(source.broker, "two")
     mirrors.commit(source.broker, "g", "t", 1)
-    wait_until(lambda: mirrors.offsets(target.broker, "g"))
+    wait_until(lambda: mirrors.offsets(target.broker, "g"), seconds=120)
     found = mirrors.status(target.broker)
     assert "the id 3 means two things" in found["problem"] and len(found["partitions"]) == 1
     call(target.broker, "mirror", "alter", "m", "--schema-context", "old")
@@ -160,10 +156,10 @@ def test_a_secured_source(tmp_path, target):
         assert created.returncode == 0 and "schemas are not mirrored" in created.stderr
         own = source.file(source.client(user="copier") | {"basic.auth.user.info": "admin:wrong"})
         call(target.broker, "mirror", "alter", "m", "--from-config", own, "--from-registry", source.https)
-        wait_until(lambda: "status 401" in (mirrors.status(target.broker)["problem"] or ""))
+        wait_until(lambda: "status 401" in (mirrors.status(target.broker)["problem"] or ""), seconds=120)
         assert "wrong" not in call(target.broker, "mirror", "status", "--json")
         call(target.broker, "mirror", "alter", "m", "--from-config", login, "--from-registry", source.https)
-        wait_until(lambda: target.get("/subjects") == ["t-value"])
+        wait_until(lambda: target.get("/subjects") == ["t-value"], seconds=120)
 
 
 def test_any_broker_of_a_cluster_stores_them(source, tmp_path):

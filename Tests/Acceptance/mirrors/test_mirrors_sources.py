@@ -9,17 +9,14 @@ import urllib.request
 import pytest
 from kafka.record.legacy_records import LegacyRecordBatchBuilder
 
-import brokers
-import clients
-import clusters
-import mirrors
-import secured
-import transactions
-from clusters import call, run
-from conftest import need
-from mirrors import write
-from reserved_ports import reserve_ports
-from transactions import wait_until
+from testkit import brokers, clients, clusters, mirrors, secured, transactions
+from testkit.cli import call, run
+from testkit.codec import sized
+from testkit.mirrors import write
+from testkit.reserved_ports import reserve_ports
+from testkit.selection import need
+from testkit.waiting import wait_until
+from testkit.wire import CODEC
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
@@ -61,9 +58,10 @@ class OldFace:
             frame = reader.read(int.from_bytes(head, "big"))
             key, version, correlation = struct.unpack_from(">hhi", frame)
             if key == 18:
-                rows = b"".join(struct.pack(">hhh", each, 0, newest) for each, newest in KAFKA_2_1.items())
-                response = struct.pack(">ihi", correlation, 35 * (version > 2), len(KAFKA_2_1)) + rows + bytes(4 * (version in (1, 2)))
-                client.sendall(struct.pack(">i", len(response)) + response)
+                rows = [{"apiKey": each, "maxVersion": newest} for each, newest in KAFKA_2_1.items()]
+                # UNSUPPORTED_VERSION is sent in version 0.
+                values = {"errorCode": 35 if version > 2 else 0, "apiKeys": rows}
+                client.sendall(sized(CODEC.encode_response("ApiVersions", 0 if version > 2 else version, correlation, values)))
             elif version > KAFKA_2_1.get(key, -1):
                 self.too_new.append((key, version))
             else:
@@ -121,7 +119,7 @@ def test_kafka_2_1_with_messages_of_formats_0_and_1(broker, tmp_path):
         assert write(source, "old", "new") == 80
         mirrors.commit(source, "g", "old", 41)
         mirrors.wait_for_end([source], broker.restart_after_kill())
-        wait_until(lambda: mirrors.offsets(broker, "g") == {("old", 0): (41, -1, "")})
+        wait_until(lambda: mirrors.offsets(broker, "g") == {("old", 0): (41, -1, "")}, seconds=120)
         copied = records(broker, len(offsets) + 1)
         assert copied == records(source, len(offsets) + 1) and [each[0] for each in copied] == [*offsets, 80]
         assert {batch[12] for batch in mirrors.batches([broker], "old").values()} == {2}, "all have format 2"
@@ -129,7 +127,7 @@ def test_kafka_2_1_with_messages_of_formats_0_and_1(broker, tmp_path):
         # Without the ids of topics, only the records tell that this is another topic.
         call(broker, "mirror", "pause", "m")
         call(source, "topic", "delete", "old")
-        wait_until(lambda: run(source, "topic", "create", "old").returncode == 0)
+        wait_until(lambda: run(source, "topic", "create", "old").returncode == 0, seconds=120)
         write(source, "old", *map(str, range(100)))
         call(broker, "mirror", "resume", "m")
         assert "other records" in mirrors.wait_for(broker, lambda row: row["state"] == "halted")["partitions"][0]["problem"]
@@ -181,7 +179,7 @@ def test_a_secured_source_into_a_secured_target(tmp_path):
         assert "needs the right" in create(login, client=target.client(user="alice")).stderr
         assert "no mirror was created" in create(login | {"sasl.password": "wrong"}).stderr
         assert "ACLs are not mirrored" in create(login).stderr
-        wait_until(lambda: '"verifiedOffset":1' in status())
+        wait_until(lambda: '"verifiedOffset":1' in status(), seconds=120)
 
         identity = source.authority.issue("CN=copier").file
         certificate = source.client("SSL") | {"ssl.key.location": identity, "ssl.certificate.location": identity}
@@ -190,11 +188,11 @@ def test_a_secured_source_into_a_secured_target(tmp_path):
         identity.unlink()
         source.call("produce", "orders", stdin="second\n")
         target.restart_after_kill()
-        wait_until(lambda: '"verifiedOffset":2' in status() and "alice" in target.call("acl", "list"))
+        wait_until(lambda: '"verifiedOffset":2' in status() and "alice" in target.call("acl", "list"), seconds=120)
         assert target.call("consume", "x.orders", "--from", "beginning", "--until-end", client=target.client(user="alice")) == "first\nsecond\n"
         assert "ord*" not in target.call("acl", "list")
         source.call("acl", "revoke", "alice", "reader", "ord*")
-        wait_until(lambda: "alice" not in target.call("acl", "list"))
+        wait_until(lambda: "alice" not in target.call("acl", "list"), seconds=120)
         told = status() + target.log_text() + audit.read_text()
         assert "create mirror m" in told and "s3cret" not in told and "PRIVATE" not in told
 
@@ -214,6 +212,6 @@ def test_a_dropped_password_leaves_etcd(tmp_path):
         assert keys_with_password()
         assert cluster.brokers[2].stop() == 0
         mirrors.promote(cluster, "--now")
-        wait_until(lambda: not keys_with_password())
+        wait_until(lambda: not keys_with_password(), seconds=120)
         assert "promoted" in call(cluster.brokers[2].start(), "mirror", "list")
         call(cluster, "topic", "create", "later")

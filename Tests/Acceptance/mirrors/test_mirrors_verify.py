@@ -4,13 +4,11 @@ import json
 import pytest
 from confluent_kafka import Producer
 
-import clients
-import mirrors
-import transactions
-from clusters import call, run
-from mirrors import write
-from transactional_clients import Confluent, begin_with
-from transactions import wait_until
+from testkit import clients, mirrors, transactions
+from testkit.cli import call, run
+from testkit.mirrors import write
+from testkit.transactional_clients import Confluent, begin_with
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 SETTINGS = mirrors.SETTINGS | {"log.cleaner.backoff.ms": 100, "log.initial.task.delay.ms": 100}
@@ -99,7 +97,7 @@ def test_retention_and_compaction_are_counted_apart(source, target):
     mirrors.promote(target, "--now")
     mirrors.delete_records(source, "t", 2)
     call(source, "config", "set", "--topic", "t.keys", "cleanup.policy=compact")
-    wait_until(lambda: write(source, "t.keys", "rolls") and verify(target, "t.keys") != (0, [[6, 0, 0, 0]]))
+    wait_until(lambda: write(source, "t.keys", "rolls") and verify(target, "t.keys") != (0, [[6, 0, 0, 0]]), seconds=120)
     assert verify(target) == (0, [[3, 2, 0, 0], [3, 0, 3, 0]])
     mirrors.delete_records(target, "t", 3)
     assert verify(target, "t") == (0, [[2, 1, 0, 0]])
@@ -114,7 +112,7 @@ def test_a_deletion_that_the_mirror_has_missed_is_a_difference(source, target):
     call(target, "mirror", "pause", "m")
     produce(source, "t.keys", [{"key": "deleted", "value": None}])
     produce(source, "t.keys", [{"key": "replaced", "value": b"new"}])
-    wait_until(lambda: write(source, "t.keys", "rolls") and not {0, 1, 3} & set(mirrors.batches([source], "t.keys")))
+    wait_until(lambda: write(source, "t.keys", "rolls") and not {0, 1, 3} & set(mirrors.batches([source], "t.keys")), seconds=120)
     assert verify(target, "t.keys") == (1, [[1, 0, 1, 1]])
     assert "t.keys-0: offset 0 is deleted or aborted at the source" in run(target, "mirror", "verify", "m").stdout
 

@@ -4,11 +4,11 @@ import subprocess
 
 import pytest
 
-import brokers
+from testkit.paths import ROOT
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
-RULES = brokers.ROOT / "docs/prometheus/alerts.yml"
+RULES = ROOT / "docs/prometheus/alerts.yml"
 GROUP = 'consumergroup="billing"'
 PARTITION = f'{GROUP},topic="orders",partition="0"'
 MEMBERS = f"kafka_consumergroup_members{{{GROUP}}}"

@@ -10,10 +10,9 @@ import threading
 import pytest
 from confluent_kafka.admin import AdminClient, ConfigResource
 
-import brokers
-import clusters
-import fixtures
-from programs import need_program
+from testkit import brokers, cli, fixtures
+from testkit.paths import BINARY, RELEASE_BINARY, ROOT
+from testkit.programs import need_program
 
 pytestmark = pytest.mark.martlet
 
@@ -22,8 +21,8 @@ def run(*arguments, **options):
     return subprocess.run([str(each) for each in arguments], text=True, capture_output=True, timeout=120, **options)
 
 
-def make(*arguments):
-    done = run("make", "-s", f"BINARY={brokers.BINARY}", *arguments, cwd=brokers.ROOT)
+def make(*arguments, binary=BINARY):
+    done = run("make", "-s", f"BINARY={binary}", *arguments, cwd=ROOT)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
@@ -43,7 +42,7 @@ class Shell:
         self.report = os.open(report, os.O_RDWR)  # Also to write, or it would end between two responses.
         self.master, slave = pty.openpty()
         home = str(report.parent)
-        environment = {"PATH": f"{brokers.BINARY.parent}:{os.environ['PATH']}", "TERM": "vt100", "HOME": home, "ZDOTDIR": home}
+        environment = {"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "TERM": "vt100", "HOME": home, "ZDOTDIR": home}
         self.process = subprocess.Popen(
             command, stdin=slave, stdout=slave, stderr=slave, env=environment, start_new_session=True)
         os.close(slave)
@@ -132,7 +131,7 @@ def test_a_shell_completes(shell, tmp_path):
 
 
 def fish_offers(installed, typed):
-    script = f"source {installed}/usr/local/share/fish/vendor_completions.d/martlet.fish; set -p PATH {brokers.BINARY.parent}; complete -C {typed!r}"
+    script = f"source {installed}/usr/local/share/fish/vendor_completions.d/martlet.fish; set -p PATH {BINARY.parent}; complete -C {typed!r}"
     done = run("fish", "--no-config", "-c", script)
     assert (done.returncode, done.stderr) == (0, "")
     return [line.split("\t")[0] for line in done.stdout.splitlines()]
@@ -151,8 +150,8 @@ def test_fish_completes(installed):
 def names(tmp_path_factory):
     """What is typed before a name, its beginning, and the name. A group's name is chosen by any client, and must not be run."""
     with brokers.Martlet(tmp_path_factory.mktemp("names")) as broker:
-        clusters.call(broker, "topic", "create", "orders")
-        clusters.call(broker, "group", "reset-offsets", "bill $(id)", "--topic", "orders", "--to-earliest", "--execute")
+        cli.call(broker, "topic", "create", "orders")
+        cli.call(broker, "group", "reset-offsets", "bill $(id)", "--topic", "orders", "--to-earliest", "--execute")
         yield [
             (f"martlet consume -b {broker.address} ", "or", "orders"),
             (f"martlet config get --bootstrap={broker.address} --topic ", "or", "orders"),
@@ -173,7 +172,7 @@ def test_fish_completes_names(installed, names):
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
 def test_scripts_are_sourced_without_a_word(shell):
     need_program(shell)
-    script = run(brokers.BINARY, "completion", shell).stdout
+    script = run(BINARY, "completion", shell).stdout
     # Without compinit there is no compdef.
     before = "compdef() { }\n" if shell == "zsh" else ""
     done = run(shell, "-c", before + script)
@@ -199,7 +198,7 @@ def test_uninstall_removes_every_file(tmp_path):
 @pytest.fixture(scope="module")
 def package():
     need_program("dpkg-deb")
-    return brokers.ROOT / make("deb").splitlines()[-1]
+    return ROOT / make("deb", binary=RELEASE_BINARY).splitlines()[-1]
 
 
 @pytest.fixture
@@ -273,7 +272,7 @@ def allowed_calls(group):
 @pytest.mark.nightly
 def test_the_units_filter_lets_the_broker_work(make_broker, tmp_path):
     need_program("systemd-analyze")
-    unit = (brokers.ROOT / "packaging/martlet.service").read_text()
+    unit = (ROOT / "packaging/martlet.service").read_text()
     group, = re.findall(r"^SystemCallFilter=(@\S+)$", unit, re.MULTILINE)
     trace = tmp_path / "trace"
     broker = make_broker(
@@ -325,8 +324,8 @@ def test_the_package_is_installed_removed_and_purged(package, tmp_path):
 
 
 def test_the_program_tells_its_commit():
-    told = run(brokers.BINARY, "--version").stdout
-    if not (brokers.ROOT / ".git").exists():
+    told = run(BINARY, "--version").stdout
+    if not (ROOT / ".git").exists():
         pytest.skip("this is no checkout")
     assert re.fullmatch(r"martlet \d+\.\d+\.\d+(-dev\.\d+)? \([0-9a-f]{10,}(-dirty)?\)\n", told), told
 
@@ -340,7 +339,7 @@ def git(place, *arguments):
 def copy_build_files(place):
     for name in ["Makefile", ".gitignore", ".gitattributes", "packaging/version", "Sources/System/CProgram/README.md"]:
         (place / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(brokers.ROOT / name, place / name)
+        shutil.copy(ROOT / name, place / name)
 
 
 def test_versions_follow_the_tags_and_rise(tmp_path):
@@ -396,11 +395,11 @@ def test_the_commit_is_written_only_where_it_is_another(tmp_path):
 
 
 def test_an_archive_knows_its_commit(tmp_path):
-    if not (brokers.ROOT / ".git").exists():
+    if not (ROOT / ".git").exists():
         pytest.skip("this is no checkout")
     folder = "Sources/System/CProgram"
     archive = subprocess.run(
-        ["git", "archive", "HEAD", folder], cwd=brokers.ROOT, capture_output=True, check=True, timeout=60).stdout
+        ["git", "archive", "HEAD", folder], cwd=ROOT, capture_output=True, check=True, timeout=60).stdout
     subprocess.run(["tar", "-x", "-C", tmp_path], input=archive, check=True, timeout=60)
     (tmp_path / "main.c").write_text(
         '#include <stdio.h>\n#include "martlet_program.h"\nint main(void) { puts(martlet_commit()); }\n')
@@ -411,9 +410,9 @@ def test_an_archive_knows_its_commit(tmp_path):
         assert done.returncode == 0, done.stderr
         return run(tmp_path / "told").stdout.strip()
 
-    assert git(brokers.ROOT, "rev-parse", "HEAD").startswith(told() or "nothing")
+    assert git(ROOT, "rev-parse", "HEAD").startswith(told() or "nothing")
     written = tmp_path / "commit.c"
     written.write_text('const char *martlet_commit(void) { return "other"; }\n')
     assert told(written) == "other"
-    shutil.copy(brokers.ROOT / folder / "commit_of_archive.c", source)
+    shutil.copy(ROOT / folder / "commit_of_archive.c", source)
     assert told() == ""

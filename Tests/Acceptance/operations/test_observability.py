@@ -9,10 +9,10 @@ import urllib.request
 import pytest
 from confluent_kafka import Consumer, TopicPartition
 
-import brokers
-import clients
-from prometheus import Prometheus
-from reserved_ports import reserve_port
+from testkit import clients
+from testkit.paths import ROOT
+from testkit.prometheus import Prometheus
+from testkit.reserved_ports import reserve_port
 
 pytestmark = pytest.mark.martlet
 
@@ -86,7 +86,7 @@ def commit_something(broker):
 
 def check_dashboard(prometheus):
     """Every query of the dashboard is one that Prometheus understands, and but for errors finds something."""
-    dashboard = json.loads((brokers.ROOT / "docs/grafana/martlet.json").read_text())
+    dashboard = json.loads((ROOT / "docs/grafana/martlet.json").read_text())
     queries = [
         target["expr"].replace("$__rate_interval", "1m").replace("$instance", ".*").replace("$topic", ".*")
         .replace("$consumergroup", ".*")
@@ -99,12 +99,12 @@ def check_dashboard(prometheus):
 
 
 def test_alerts_are_rules_that_prometheus_takes():
-    rules = brokers.ROOT / "docs/prometheus/alerts.yml"
+    rules = ROOT / "docs/prometheus/alerts.yml"
     checked = subprocess.run(["promtool", "check", "rules", str(rules)], capture_output=True, text=True)
     assert checked.returncode == 0, checked.stdout + checked.stderr
     text = rules.read_text()
     assert text.count("        for: ") == text.count("- alert: ")
-    shown = re.findall(r"^\| (\w+) \| `(.+)` \| (\w+) \|", (brokers.ROOT / "docs/OBSERVABILITY.md").read_text(), re.M)
+    shown = re.findall(r"^\| (\w+) \| `(.+)` \| (\w+) \|", (ROOT / "docs/OBSERVABILITY.md").read_text(), re.M)
     written = re.findall(r"- alert: (\w+)\n +expr: '(.+)'\n +for: (\w+)", text)
     assert shown == written and shown
 

@@ -2,26 +2,24 @@
 import re
 import shutil
 import socket
-import struct
 import subprocess
-import time
 
 import pytest
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-import brokers
-import clients
-import records
-from conftest import need
-from raw import Raw, parse_fetch, string
+from testkit import brokers, clients, records
+from testkit.paths import BINARY
+from testkit.raw import Raw, parse_fetch
+from testkit.selection import need
+from testkit.waiting import wait_until
 
 SYSTEM_LIBRARIES = {"linux-vdso", "libc", "libm", "libgcc_s", "libstdc++", "ld-linux-x86-64", "ld-linux-aarch64"}
 
 
 @pytest.mark.martlet
 def test_binary_needs_only_the_c_and_cpp_libraries():
-    listed = subprocess.run(["ldd", brokers.BINARY], capture_output=True, text=True, check=True).stdout
+    listed = subprocess.run(["ldd", BINARY], capture_output=True, text=True, check=True).stdout
     needed = {re.match(r"\s*(?:\S*/)?([^/\s]+?)\.so", line)[1] for line in listed.splitlines()}
     assert needed <= SYSTEM_LIBRARIES
 
@@ -120,7 +118,7 @@ def test_file_descriptor_exhaustion_is_survived(make_broker):
     crowd = [Raw(broker) for _ in range(400)]
     assert established.api_versions()[0] == 0, "who is in is served"
     for each in crowd:
-        each.send(Raw.API_VERSIONS, 0, b"")
+        each.send("ApiVersions", 0)
     responded = crowd[0].receive()
     assert responded[0] == 1
     assert established.api_versions()[0] == 0
@@ -174,9 +172,7 @@ def test_connections_leave_descriptors_to_the_logs(make_broker):
 def test_topics_that_cannot_be_made_on_demand_are_one_warning(broker):
     names = [f"many-{number}" for number in range(15_000)]
     connection = Raw(broker)
-    connection.send(
-        Raw.METADATA, 4, struct.pack(">i", len(names)) + b"".join(map(string, names)) + struct.pack(">b", 1))
-    connection.receive()
+    connection.call("Metadata", 4, topics=[{"name": name} for name in names], allowAutoTopicCreation=True)
     warning = wait_for_line(broker, "topics could not be created on demand")
     assert "15000" in warning and "many-0" in warning
     assert broker.log_text().count("not be created on demand") == 1
@@ -184,12 +180,7 @@ def test_topics_that_cannot_be_made_on_demand_are_one_warning(broker):
 
 def wait_for_line(broker, text):
     """The first line of the broker's log that has the text."""
-    for _ in range(600):
-        for line in broker.log_text().splitlines():
-            if text in line:
-                return line
-        time.sleep(0.1)
-    raise AssertionError(f"no line says {text!r}")
+    return wait_until(lambda: [line for line in broker.log_text().splitlines() if text in line], what=text)[0]
 
 
 def test_slow_reader_costs_bounded_memory(broker):

@@ -8,12 +8,13 @@ from pathlib import Path
 
 import pytest
 
-import brokers
-from clients import wait_until
-from reserved_ports import reserve_port
+from testkit import brokers
+from testkit.paths import BINARY
+from testkit.reserved_ports import reserve_port
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
-EPHEMERAL = [brokers.BINARY, "server", "--ephemeral"]
+EPHEMERAL = [BINARY, "server", "--ephemeral"]
 
 
 def kcat(address, *arguments, text=""):

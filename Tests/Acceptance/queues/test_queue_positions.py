@@ -4,10 +4,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-import queues
-from clients import wait_until
-from clusters import run
-from http_api import Api, column
+from testkit import queues
+from testkit.cli import run
+from testkit.http_api import Api, column
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 LOSS_WARNING = "the log has lost records that a share group had reached"

@@ -5,23 +5,32 @@ import signal
 import socket
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
-from confluent_kafka import AcknowledgeType
 
-import clients
-import group_protocol
-import groups
-import http_api
-import queues
-from clients import wait_until
-from clusters import Cluster, run
-from http_api import Api, column, refusal
-
-ACCEPT, RELEASE, REJECT = AcknowledgeType
-NO_COPY = "errors.deadletterqueue.copy.record.enable=false"
-QUICK_CLEANING = {"log.cleaner.backoff.ms": 100, "log.initial.task.delay.ms": 100, "log.retention.check.interval.ms": 100}
+from testkit import clients, group_protocol, groups, http_api, queues
+from testkit.cli import run
+from testkit.clusters import Cluster
+from testkit.http_api import Api, column, refusal
+from testkit.paths import TESTS
+from testkit.queues import (
+    ACCEPT,
+    NO_COPY,
+    QUICK_CLEANING,
+    REJECT,
+    RELEASE,
+    acknowledge,
+    first,
+    numbers,
+    offered,
+    recreate,
+    redrive,
+    reject,
+    state,
+    take,
+    work,
+)
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 nightly = pytest.mark.nightly
@@ -48,65 +57,6 @@ def cluster(request, tmp_path):
     with Cluster(tmp_path, queues.REPLICATED) as running:
         request.node.brokers = running.brokers
         yield running
-
-
-def work(worker, count, outcome=lambda job: ACCEPT):
-    """Handles at least `count` deliveries; their jobs and delivery counts, sorted."""
-    found = []
-
-    def poll():
-        for message in worker.poll(0.5):
-            assert not message.error(), message.error()
-            found.append((int(message.value()), message.delivery_count()))
-            worker.acknowledge(message, outcome(int(message.value())))
-        assert not any(worker.commit_sync().values())
-        return len(found) >= count
-
-    wait_until(poll)
-    return sorted(found)
-
-
-def first(jobs):
-    return [(job, 1) for job in jobs]
-
-
-def offered(broker, limit=100):
-    return Api(broker).post("/topics/jobs/jobs", group="workers", limit=limit, waitMs=200)["records"]
-
-
-def take(broker, count):
-    jobs = []
-    wait_until(lambda: jobs.extend(offered(broker, count - len(jobs))) or len(jobs) == count)
-    return jobs
-
-
-def acknowledge(broker, **jobs):
-    Api(broker).post("/topics/jobs/acknowledgements", **{kind: column(each, "receipt") for kind, each in jobs.items()})
-
-
-def numbers(records):
-    return [int(record["value"]) for record in records]
-
-
-def reject(queue, count):
-    acknowledge(queue.servers, reject=take(queue.servers, count))
-    queue.await_end()
-
-
-def state(queue):
-    return queue.describe()["partitions"][0]["share"]
-
-
-def redrive(queue, *options):
-    """How many records were sent, how many the guard against loops left out, and which are gone."""
-    result = json.loads(queue.call("group", "redrive", "workers", "--json", *options))
-    return result["count"], result["looping"], result["gone"]
-
-
-def recreate(queue, topic, **settings):
-    queue.call("topic", "delete", topic, "--yes")
-    clients.create_topic(queue.servers, topic, **settings)
-    queue.producer = http_api.producer(queue.servers)
 
 
 # Deliveries
@@ -155,7 +105,8 @@ def test_a_pause_ends_outlasts_a_kill_and_stalls_no_other_job(broker, queue, wor
 
 
 DYING_WORKER = """
-import os, sys, queues
+import os, sys
+from testkit import queues
 consumer = queues.consumer(sys.argv[1])
 while True:
     for message in consumer.poll(1):
@@ -170,7 +121,7 @@ while True:
 def test_a_job_that_kills_every_worker_dies_alone(broker, queue):
     queue.add(range(20))
     for _ in range(5):
-        assert subprocess.run([sys.executable, "-c", DYING_WORKER, broker.address], cwd=Path(__file__).parent, timeout=120).returncode == 7
+        assert subprocess.run([sys.executable, "-c", DYING_WORKER, broker.address], cwd=TESTS, timeout=120).returncode == 7
     wait_until(lambda: acknowledge(broker, accept=offered(broker)) or queue.describe()["lag"] == 0)
     assert numbers(queue.letters()) == [7]
 

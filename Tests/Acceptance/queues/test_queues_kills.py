@@ -14,12 +14,12 @@ import time
 
 import pytest
 
-import queue_worker
-import queues
-from clients import wait_until
-from clusters import Cluster
-from conftest import SEED
-from programs import Program
+from testkit import queues
+from testkit.clusters import Cluster
+from testkit.paths import TESTS
+from testkit.programs import Program
+from testkit.selection import SEED
+from testkit.waiting import wait_until
 
 JOBS = int(os.environ.get("QUEUE_JOBS", 100_000))
 KILLS = int(os.environ.get("QUEUE_KILLS", 50))
@@ -38,7 +38,7 @@ class Workers(contextlib.ExitStack):
         self.running = [self.start() for _ in range(6)]
 
     def start(self):
-        return self.enter_context(Program(sys.executable, queue_worker.__file__, self.cluster.address))
+        return self.enter_context(Program(sys.executable, "-m", "testkit.queue_worker", self.cluster.address, cwd=TESTS))
 
     def read(self, worker):
         with worker.changed:

@@ -7,15 +7,25 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from confluent_kafka import Consumer, TopicPartition
 
-import http_api
-from clients import wait_until
-from clusters import run
-from http_api import Api, column, refusal
-from test_queues import NO_COPY, acknowledge, broker, numbers, queue, recreate, redrive, reject, state, take  # noqa: F401
+from testkit import http_api, queues
+from testkit.cli import run
+from testkit.http_api import Api, column, refusal
+from testkit.queues import NO_COPY, QUICK_CLEANING, acknowledge, numbers, recreate, redrive, reject, state, take
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 nightly = pytest.mark.nightly
 ROUTE = "/groups/workers/redrive"
+
+
+@pytest.fixture
+def broker(make_broker):
+    return make_broker(settings=queues.SETTINGS | QUICK_CLEANING).start()
+
+
+@pytest.fixture
+def queue(broker):
+    return queues.Queue(broker)
 
 
 def sent_back(broker):

@@ -3,11 +3,11 @@ import re
 
 import pytest
 
-import clients
-import groups
-from test_ecosystem import counts, send_lines, wait_until
-from test_group_tools import COUNT, fill, table
-from transactions import call
+from testkit import clients, groups
+from testkit.group_tools import COUNT, fill, table
+from testkit.transactions import call
+from testkit.waiting import wait_until
+from testkit.word_count import counts, send_lines
 
 SETTINGS = groups.SETTINGS | groups.STREAMS_SETTINGS | {
     "offsets.topic.num.partitions": 3, "group.streams.num.standby.replicas": 1,
@@ -59,7 +59,7 @@ def test_share_groups_lists_describes_resets_and_deletes(kafka_tools, broker):
     fill(broker, "jobs", 2)
     assert tool.rows(f"{reset} --to-earliest", "PARTITION NEW-OFFSET") == ["0 0", "1 0"]
     with kafka_tools.start("kafka-console-share-consumer", "--bootstrap-server", broker.address, "--topic", "jobs", "--group", "workers") as worker:
-        wait_until(lambda: sorted(numbers("\n".join(worker.lines))) == sorted([*range(COUNT)] * 2), lambda: worker.lines[-20:])
+        wait_until(lambda: sorted(numbers("\n".join(worker.lines))) == sorted([*range(COUNT)] * 2), seconds=120, what=lambda: worker.lines[-20:])
         assert tool.rows("--list --state", "GROUP STATE") == ["workers Stable"]
         assert tool.rows(f"{describe} --members", "CLIENT-ID ASSIGNMENT") == ["console-share-consumer jobs:0,1"]
         assert "not empty" in tool("--delete --group workers").lower()
@@ -91,7 +91,7 @@ def test_a_standby_replica_answers_queries_and_takes_over(kafka_tools, broker, j
     send_lines(broker, range(900))
     with instance("a") as first, instance("b") as second:
         instances = {"a": first, "b": second}
-        instances.pop(wait_until(active_host, answers)).stop()
+        instances.pop(wait_until(active_host, seconds=120, what=answers)).stop()
         send_lines(broker, range(900, 1800))
         [(host, survivor)] = instances.items()
         survivor.wait_for(rf"query active={host} standby=\[\] count={counts(range(1800))['martlet']}$")
@@ -106,8 +106,8 @@ def test_streams_groups_lists_describes_resets_and_deletes(kafka_tools, broker, 
         clients.create_topic(broker, topic)
     send_lines(broker, range(COUNT))
     with kafka_tools.start_class(java_classes, "WordCount", broker.address, tmp_path / "state", "at_least_once", "streams") as application:
-        wait_until(lambda: committed() == COUNT, lambda: application.lines[-20:])
-        wait_until(lambda: tool.rows("--list --state", "GROUP STATE") == ["word-count Stable"], lambda: tool("--list --state"))
+        wait_until(lambda: committed() == COUNT, seconds=120, what=lambda: application.lines[-20:])
+        wait_until(lambda: tool.rows("--list --state", "GROUP STATE") == ["word-count Stable"], seconds=120, what=lambda: tool("--list --state"))
         assert sorted(re.findall(r"ACTIVE: (\d:\[0\])", tool(f"{describe} --members"))) == ["0:[0]", "1:[0]"]
         assert "lines 0" in tool.rows(describe, "TOPIC OFFSET-LAG")
         application.stop()

@@ -5,11 +5,11 @@ import uuid
 
 import pytest
 
-import brokers
-from http_api import SETTINGS, Api, column, consume, problem, producer, send
-from registries import Registry, avro, json_schema, protobuf
-from reserved_ports import reserve_port
-from test_daily_commands import Commands
+from testkit import brokers
+from testkit.cli import Commands
+from testkit.http_api import SETTINGS, Api, column, consume, problem, producer, send
+from testkit.registries import Registry, avro, json_schema, protobuf
+from testkit.reserved_ports import reserve_port
 
 pytestmark = pytest.mark.martlet
 TWO_MESSAGES = protobuf("message Created { string id = 1; } message Cancelled { string id = 1; }")

@@ -6,9 +6,9 @@ import uuid
 
 import pytest
 
-import clients
-import clusters
-from registries import SETTINGS, Refused, Registry, avro, json_schema, protobuf, referring
+from testkit import cli
+from testkit.registries import SETTINGS, Refused, Registry, avro, json_schema, protobuf, referring
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 FIRST, SECOND = avro(page="string"), avro(page="string", ms=("int", 0))
@@ -253,10 +253,10 @@ def test_a_corrupt_batch_on_the_disk_costs_only_its_schema(registry):
 
 
 def test_a_topic_that_would_lose_schemas_takes_none(registry):
-    clusters.call(registry.broker, "topic", "create", "_schemas")
+    cli.call(registry.broker, "topic", "create", "_schemas")
     with pytest.raises(Refused, match="cleanup.policy=compact"):
         registry.register("a", FIRST)
-    clusters.call(registry.broker, "topic", "delete", "_schemas")
+    cli.call(registry.broker, "topic", "delete", "_schemas")
     assert registry.register("a", FIRST) == 1
 
 
@@ -285,7 +285,7 @@ def test_responses_that_nobody_reads_are_limited(registry):
     for number in range(40):
         registry.register(f"s{number}", json_schema(title="x" * 1_000_000))
     assert registry.refusal("GET", "/schemas") == 42209
-    assert len(clusters.call(registry.broker, "schema", "list", "--registry", registry.url).splitlines()) == 41
+    assert len(cli.call(registry.broker, "schema", "list", "--registry", registry.url).splitlines()) == 41
     connections = [http.client.HTTPConnection(registry.url.removeprefix("http://")) for _ in range(5)]
     unread = [connection.request("GET", "/schemas?limit=30") or connection.getresponse() for connection in connections]
     assert unread[0].status == 200 and unread[-1].status == 503 and len(registry.get("/subjects")) == 40
@@ -305,5 +305,5 @@ def test_a_full_disk_refuses_changes_until_there_is_space(make_broker, small_dis
     assert registry.refusal_of("b", large) == 50002
     assert registry.register("a", FIRST) == 1 and registry.get("/subjects") == ["a"]
     (disk / "filler").unlink()
-    clients.wait_until(lambda: registry.refusal_of("b", large) is None)
+    wait_until(lambda: registry.refusal_of("b", large) is None)
     assert registry.get("/subjects/b/versions/1")["id"] == 2

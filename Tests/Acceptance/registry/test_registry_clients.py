@@ -1,39 +1,20 @@
 """Unmodified serializers and Martlet's commands use the registry, and topics check what they write."""
-import importlib
 import json
-import subprocess
-import sys
 
 import pytest
 from confluent_kafka import KafkaError, Producer
 from confluent_kafka import schema_registry as confluent
-from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
-from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
-from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
-from google.protobuf.json_format import ParseDict
 from kafka import KafkaConsumer, TopicPartition
 from schema_registry.client import SchemaRegistryClient, schema
 from schema_registry.serializers import AvroMessageSerializer, JsonMessageSerializer
 
-import brokers
-import clients
-import raw
-from registries import avro, json_schema
+from testkit import clients, raw
+from testkit.cli import martlet
+from testkit.registries import avro
+from testkit.serializers import ORDER, serde
 
 pytestmark = pytest.mark.martlet
-ORDER = {"customer": "annabel", "total": {"cents": 1250}}
-PROTO_FILES = {
-    "money.proto": 'syntax = "proto3"; package shop; message Money { int32 cents = 1; }',
-    "order.proto": """
-        syntax = "proto3";
-        package shop;
-        import "money.proto";
-        import "google/protobuf/timestamp.proto";
-        message Note { map<string, string> labels = 1; optional google.protobuf.Timestamp at = 2; }
-        // Not the first message, so that its index matters.
-        message Order { string customer = 1; Money total = 2; }""",
-}
 STRATEGIES = {
     "TopicNameStrategy": (confluent.topic_subject_name_strategy, "orders-value"),
     "RecordNameStrategy": (confluent.record_subject_name_strategy, "shop.Order"),
@@ -41,41 +22,9 @@ STRATEGIES = {
 }
 
 
-@pytest.fixture(scope="module")
-def protos(tmp_path_factory):
-    """The folder of the .proto files, whose modules can be imported."""
-    folder = tmp_path_factory.mktemp("protos")
-    for name, text in PROTO_FILES.items():
-        (folder / name).write_text(text)
-    subprocess.run(["protoc", "--python_out=.", *PROTO_FILES], cwd=folder, check=True)
-    sys.path.append(str(folder))
-    return folder
-
-
-def serde(kind, registry, settings):
-    """A serializer and a deserializer that share no cache, and an order for them. Its schema refers to another."""
-    writing, reading = (confluent.SchemaRegistryClient({"url": registry.url}) for _ in range(2))
-    if kind == "protobuf":
-        message = importlib.import_module("order_pb2").Order
-        return (ProtobufSerializer(message, writing, settings), ProtobufDeserializer(message, {}, reading),
-                ParseDict(ORDER, message()))
-    if kind == "avro":
-        registry.register("money", avro("shop.Money", cents="int"))
-        text = avro("shop.Order", customer="string", total="shop.Money")["schema"]
-        order = confluent.Schema(text, "AVRO", [confluent.SchemaReference("shop.Money", "money", 1)])
-        return AvroSerializer(writing, order, conf=settings), AvroDeserializer(reading), ORDER
-    registry.register("money", json_schema(type="object", properties={"cents": {"type": "integer"}}))
-    text = json.dumps({"title": "shop.Order", "type": "object", "properties": {"total": {"$ref": "money.json"}}})
-    order = confluent.Schema(text, "JSON", [confluent.SchemaReference("money.json", "money", 1)])
-    return JSONSerializer(order, writing, conf=settings), JSONDeserializer(None, schema_registry_client=reading), ORDER
-
-
-def martlet(registry, *arguments, text="", status=0):
+def printed_by(registry, *arguments, text="", status=0):
     """What a command prints: its output, or its errors if it has to fail."""
-    done = subprocess.run(
-        [brokers.BINARY, *arguments, "--bootstrap", registry.broker.address, "--registry", registry.url], input=text,
-        text=True, capture_output=True, timeout=120)
-    assert done.returncode == status, done.stderr
+    done = martlet(*arguments, "--registry", registry.url, broker=registry.broker, input=text, status=status, timeout=120)
     return done.stderr if status else done.stdout
 
 
@@ -101,7 +50,7 @@ def test_confluents_serializers_on_a_topic_that_validates(registry, protos, kind
     assert registry.get(f"/subjects/{subject}/versions") == [1] and len(context.headers) == (place == "header")
     assert produce(registry, value=value, headers=context.headers) is None
     assert produce(registry, value=value[:-1], headers=context.headers) == KafkaError.INVALID_RECORD
-    assert json.loads(martlet(registry, "consume", "orders", "--from", "beginning", "--until-end", "--decode")) == ORDER
+    assert json.loads(printed_by(registry, "consume", "orders", "--from", "beginning", "--until-end", "--decode")) == ORDER
     assert deserialize(value, context) == order
 
     registry.broker.kill()
@@ -117,9 +66,9 @@ def test_what_the_command_line_writes_is_read_by_deserializers(registry, protos,
         assert serde(kind, registry, settings | {"auto.register.schemas": False})[0](order, context) == value
 
     command = ["produce", "orders", "--schema", "orders-value", *(["--message", "Order"] if kind == "protobuf" else [])]
-    martlet(registry, *command, text=json.dumps(ORDER))
-    assert "cents" in martlet(registry, *command, text=json.dumps(ORDER | {"total": {"cents": "many"}}), status=1)
-    martlet(registry, *command, "--json", text=martlet(registry, "consume", "orders", "-f", "beginning", "-e", "-d", "-j"))
+    printed_by(registry, *command, text=json.dumps(ORDER))
+    assert "cents" in printed_by(registry, *command, text=json.dumps(ORDER | {"total": {"cents": "many"}}), status=1)
+    printed_by(registry, *command, "--json", text=printed_by(registry, "consume", "orders", "-f", "beginning", "-e", "-d", "-j"))
     consumer = KafkaConsumer(bootstrap_servers=registry.broker.address, auto_offset_reset="earliest")
     consumer.assign([TopicPartition("orders", 0)])
     assert [deserialize(next(consumer).value, context) for _ in range(2)] == [order] * 2
@@ -127,11 +76,11 @@ def test_what_the_command_line_writes_is_read_by_deserializers(registry, protos,
 
 
 def test_a_proto_file_and_its_descriptor_have_one_id(registry, protos):
-    martlet(registry, "schema", "register", "money.proto", protos / "money.proto")
-    martlet(registry, "schema", "register", "text", protos / "order.proto", "--reference", "money.proto=money.proto")
+    printed_by(registry, "schema", "register", "money.proto", protos / "money.proto")
+    printed_by(registry, "schema", "register", "text", protos / "order.proto", "--reference", "money.proto=money.proto")
     serialize, _, order = serde("protobuf", registry, {})
     assert serialize(order, SerializationContext("orders", MessageField.VALUE))[:5] == b"\0\0\0\0\2"
-    assert "map<string, string> labels = 1;" in martlet(registry, "schema", "show", "orders-value")
+    assert "map<string, string> labels = 1;" in printed_by(registry, "schema", "show", "orders-value")
 
 
 def test_python_schema_registry_client(registry):
@@ -169,7 +118,7 @@ def test_a_batch_with_bad_records_is_refused_whole_and_names_each(registry):
 
 def test_schema_commands(registry):
     def with_schema(command, *more, status=0, **fields):
-        return martlet(registry, "schema", command, "views", "-", "-t", "avro", *more, text=avro(**fields)["schema"], status=status)
+        return printed_by(registry, "schema", command, "views", "-", "-t", "avro", *more, text=avro(**fields)["schema"], status=status)
 
     assert "--allow-new" in with_schema("check", page="string", status=1)
     assert "can be registered" in with_schema("check", "--allow-new", page="string")
@@ -177,12 +126,12 @@ def test_schema_commands(registry):
     assert "At View.ms, " in with_schema("check", page="string", ms="int", status=1)
     assert "New readers cannot read old records" in with_schema("diff", page="string", ms="int")
     with_schema("register", page="string", ms=("int", 0))
-    changes = [line for line in martlet(registry, "schema", "diff", "views").splitlines() if line[:2] in ("+ ", "- ")]
+    changes = [line for line in printed_by(registry, "schema", "diff", "views").splitlines() if line[:2] in ("+ ", "- ")]
     assert changes == ['+    {"name": "ms", "type": "int", "default": 0}']
-    assert martlet(registry, "schema", "list").splitlines()[1].split() == ["views", "2", "2", "AVRO"]
-    assert json.loads(martlet(registry, "schema", "show", "views@1")) == json.loads(avro(page="string")["schema"])
-    assert martlet(registry, "schema", "compatibility", "views", "--set", "FULL") == "FULL\n"
-    martlet(registry, "schema", "delete", "views@2", "--permanent")
-    assert "not found" in martlet(registry, "schema", "show", "--id", "2", status=1)
+    assert printed_by(registry, "schema", "list").splitlines()[1].split() == ["views", "2", "2", "AVRO"]
+    assert json.loads(printed_by(registry, "schema", "show", "views@1")) == json.loads(avro(page="string")["schema"])
+    assert printed_by(registry, "schema", "compatibility", "views", "--set", "FULL") == "FULL\n"
+    printed_by(registry, "schema", "delete", "views@2", "--permanent")
+    assert "not found" in printed_by(registry, "schema", "show", "--id", "2", status=1)
     registry.broker.kill()
     assert "does not respond" in with_schema("check", page="string", status=1)

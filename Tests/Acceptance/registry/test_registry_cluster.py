@@ -8,10 +8,10 @@ import pytest
 from confluent_kafka import KafkaError
 from confluent_kafka.admin import AdminClient, NewTopic
 
-import clients
-import raw
-from clusters import Cluster
-from registries import SETTINGS, Refused, Registry, avro
+from testkit import clients, raw
+from testkit.clusters import Cluster
+from testkit.registries import SETTINGS, Refused, Registry, avro
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
@@ -65,7 +65,7 @@ def test_no_id_is_lost_or_given_twice_while_leaders_are_lost(cluster):
 
     def go_on():
         count = len(acknowledged)
-        clients.wait_until(lambda: len(acknowledged) > count + 20)
+        wait_until(lambda: len(acknowledged) > count + 20)
 
     writers = [clients.Background(register, Registry(broker), prefix) for broker, prefix in zip(cluster.brokers, "ABC")]
     try:
@@ -100,7 +100,7 @@ def test_a_broker_without_the_leader_serves_what_it_knows_and_denies_nothing(clu
         connection.send_produce("views", [(None, b"\0" + number.to_bytes(4, "big"))])
         return connection.receive_produce()[0]
 
-    clients.wait_until(lambda: error_of(1) == KafkaError.INVALID_RECORD)
+    wait_until(lambda: error_of(1) == KafkaError.INVALID_RECORD)
     for number in range(1, 11):
         assert error_of(Registry(leader).register("views-value", avro(**{f"f{number}": ("int", 0)}))) == 0
     leader.kill()
@@ -116,5 +116,5 @@ def test_a_broker_without_the_leader_serves_what_it_knows_and_denies_nothing(clu
             pipelined.receive_produce()
     assert b"overtaking" not in raw.Raw(other).fetch("views", 0, 0)[1], "no batch passes one that will be sent again"
     leader.start()
-    clients.wait_until(lambda: error_of(11) == KafkaError.INVALID_RECORD)
+    wait_until(lambda: error_of(11) == KafkaError.INVALID_RECORD)
     assert registry.refusal("GET", "/schemas/ids/11") == 40403

@@ -4,18 +4,13 @@ import shlex
 
 import pytest
 
-import brokers
-import clients
-import hostile
-import http_api
-import sasl
-import secured
-import transactions
-from authorization import rule_filter
-from clusters import Cluster
-from hostile import Peer
-from secured import AUTHORIZER, Secured
-from transaction_protocol import Request, coordinator, errors
+from testkit import brokers, clients, hostile, http_api, sasl, secured, transactions
+from testkit.authorization import rule_filter
+from testkit.clusters import Cluster
+from testkit.hostile import Peer
+from testkit.secured import AUTHORIZER, Secured
+from testkit.transaction_protocol import Request, coordinator, errors
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 TOPIC_AUTHORIZATION_FAILED = 29
@@ -126,11 +121,11 @@ def test_a_waiting_fetch_of_a_follower_gets_no_record_after_its_permission_was_r
         topic = {"name": "orders", "numPartitions": -1, "replicationFactor": -1, "assignments": assignments}
         Request("CreateTopics", 4, topics=[topic]).done(Peer(leader))
         follower = Peer(leader)
-        clients.wait_until(lambda: not fetch(0).errors(follower))
+        wait_until(lambda: not fetch(0).errors(follower))
         waiting = fetch(600_000)
         follower.send(waiting.frame)
         cluster.call("acl", "deny", "ANONYMOUS", "cluster-action", "--cluster")
-        clients.wait_until(lambda: fetch(0).errors(Peer(leader)))
+        wait_until(lambda: fetch(0).errors(Peer(leader)))
         http_api.send(http_api.producer(leader, acks=1), "orders", [{"value": "secret"}])
         assert errors(waiting.read_response(follower)) == {TOPIC_AUTHORIZATION_FAILED}
 
@@ -209,9 +204,9 @@ def test_lines_wait_for_a_file_that_cannot_be_written_and_go_to_the_log_at_the_s
     broker.start()
     folder.rename(tmp_path / "away")
     clients.create_topic(broker, "first")
-    clients.wait_until(lambda: "the audit cannot be stored" in broker.log_text())
+    wait_until(lambda: "the audit cannot be stored" in broker.log_text())
     (tmp_path / "away").rename(folder)
-    clients.wait_until(lambda: audited(broker, "changed"))
+    wait_until(lambda: audited(broker, "changed"))
     folder.rename(tmp_path / "away")
     clients.create_topic(broker, "second")
     assert broker.stop() == 0 and "create topic second" in broker.log_text()

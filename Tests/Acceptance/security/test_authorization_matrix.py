@@ -7,13 +7,13 @@ import re
 
 import pytest
 
-import brokers
-from authorization import KINDS, PASSWORD, PLAIN, Operation, rule, staged
-from authorization_scenarios import SCENARIOS, populate
-from authorization_stories import STORIES, everyone_allowed
-from conftest import need
-from group_protocol import APIS
-from tools import Tools
+from testkit import brokers
+from testkit.authorization import KINDS, PASSWORD, PLAIN, Operation, rule, staged
+from testkit.authorization_scenarios import SCENARIOS, populate
+from testkit.authorization_stories import STORIES, everyone_allowed
+from testkit.selection import need
+from testkit.tools import Tools
+from testkit.wire import CODEC
 
 pytestmark = pytest.mark.timeout(600)
 CLUSTER_AUTHORIZATION_FAILED = 31
@@ -107,8 +107,7 @@ def test_each_right_that_a_scenario_needs_decides_by_each_kind_of_rule(kafka):
 
 @pytest.mark.martlet
 def test_every_api_that_is_served_has_a_scenario_in_its_newest_version(stage):
-    names = {request.key: name for name, (request, _) in APIS.items()}
-    served = {(names[row["apiKey"]], row["maxVersion"]) for row in stage.arrange("ApiVersions", 0)["apiKeys"]}
+    served = {(CODEC.api_names[row["apiKey"]], row["maxVersion"]) for row in stage.arrange("ApiVersions", 0)["apiKeys"]}
     played = {(each.api, version) for each in SCENARIOS for version in each.versions}
     # These two come before the login, in any version.
     assert {api for api, _ in served - played} == {"ApiVersions", "SaslHandshake"}

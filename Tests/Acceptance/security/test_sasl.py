@@ -12,15 +12,25 @@ import kafka
 import kafka.net.sasl.oauth
 import pytest
 
-import brokers
-import certificates
-import group_protocol
-from clients import wait_until
-from clusters import Cluster
-from conftest import need
-from sasl import ANY_TOKEN, MECHANISMS, PASSWORD, SHA256, SHA512, Key, Peer, Provider, Refused, initial_credentials, jaas
-from secured import AUTHORIZER
-from tools import Tools
+from testkit import brokers, certificates, wire
+from testkit.clusters import Cluster
+from testkit.sasl import (
+    ANY_TOKEN,
+    MECHANISMS,
+    PASSWORD,
+    SHA256,
+    SHA512,
+    Key,
+    Peer,
+    Provider,
+    Refused,
+    initial_credentials,
+    jaas,
+)
+from testkit.secured import AUTHORIZER
+from testkit.selection import need
+from testkit.tools import Tools
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
@@ -173,10 +183,10 @@ def test_nothing_else_is_served_without_a_login(shared):
         "new": (lambda peer: None, {"ApiVersions", "SaslHandshake"}),
         "after the handshake": (lambda peer: peer.handshake("PLAIN"), {"SaslAuthenticate"}),
         "challenged": (lambda peer: peer.challenge("alice"), {"SaslAuthenticate"})}
-    for api, (request, _) in group_protocol.APIS.items():
+    for api, request in wire.CODEC.requests.items():
         for stage, (prepare, responded) in stages.items():
             prepare(peer := Peer(shared))
-            peer.socket.sendall(group_protocol.frame(api, request.versions[-1], {}))
+            peer.socket.sendall(wire.frame(api, request.versions[-1], {}))
             assert peer.is_closed() == (api not in responded), (api, stage)
 
 
@@ -184,8 +194,8 @@ def test_nothing_else_is_served_without_a_login(shared):
 def test_a_request_behind_a_password_waits_for_its_check(shared, password):
     peer = Peer(shared).handshake("PLAIN")
     peer.socket.sendall(
-        group_protocol.frame("SaslAuthenticate", 1, {"authBytes": f"\0alice\0{password}"}) + group_protocol.frame("Metadata", 1, {}))
-    peer.frame()
+        wire.frame("SaslAuthenticate", 1, {"authBytes": f"\0alice\0{password}"}) + wire.frame("Metadata", 1, {}))
+    peer.read_frame()
     assert peer.is_closed() == (password != PASSWORD)
 
 
@@ -225,12 +235,12 @@ def test_what_comes_before_a_login_is_bounded(make_broker, tmp_path):
 def test_a_flood_of_wrong_passwords_leaves_space_for_others(shared):
     flood = [Peer(shared).handshake("PLAIN") for _ in range(200)]
     for peer in flood:
-        peer.socket.sendall(group_protocol.frame("SaslAuthenticate", 1, {"authBytes": "\0alice\0wrong"}))
+        peer.socket.sendall(wire.frame("SaslAuthenticate", 1, {"authBytes": "\0alice\0wrong"}))
     assert Peer(shared).scram("alice").is_served()
     for peer in flood:
         with pytest.raises(ConnectionError):
-            assert group_protocol.parse("SaslAuthenticate", 1, peer.frame())["errorCode"] == 58
-            peer.frame()
+            assert wire.parse("SaslAuthenticate", 1, peer.read_frame())["errorCode"] == 58
+            peer.read_frame()
     assert Peer(shared).plain("alice").is_served()
 
 

@@ -10,20 +10,20 @@ from pathlib import Path
 
 import pytest
 
-import brokers
-import clusters
-from certificates import Identity
-from clients import wait_until
-from conftest import need
-from programs import Program
-from reserved_ports import reserve_ports
-from tools import Tools
+from testkit import brokers, clusters
+from testkit.certificates import Identity
+from testkit.paths import BINARY, ROOT
+from testkit.programs import Program
+from testkit.reserved_ports import reserve_ports
+from testkit.selection import need
+from testkit.tools import Tools
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
 
 def shell(line, environment=None):
-    folders = [brokers.BINARY.parent, Path(sys.executable).parent, f"{brokers.KAFKA_HOME}/bin", clusters.etcd_path()]
+    folders = [BINARY.parent, Path(sys.executable).parent, f"{brokers.KAFKA_HOME}/bin", clusters.etcd_path()]
     environment = (environment or brokers.broker_environment()) | {"PATH": os.pathsep.join(map(str, folders))}
     return subprocess.run(["bash", "-ec", line], env=environment, text=True, capture_output=True, timeout=120)
 
@@ -54,7 +54,7 @@ class Secured(brokers.Martlet):
         return re.findall(rf"^    ((?:{start}).*)", self.printed, re.MULTILINE)
 
     def command(self):
-        return [brokers.BINARY, *self.lines("martlet server")[0].split()[1:], *self.arguments]
+        return [BINARY, *self.lines("martlet server")[0].split()[1:], *self.arguments]
 
 
 @pytest.mark.nightly
@@ -80,7 +80,7 @@ def test_the_printed_lines_start_a_broker_and_connect(tmp_path):
 def test_secured_data_is_not_served_by_other_settings(tmp_path):
     broker = Secured(tmp_path)
     place = f"--listen localhost:0 --data {broker.data}"
-    for options in (place, f"{place} --config {brokers.ROOT}/packaging/server.properties"):
+    for options in (place, f"{place} --config {ROOT}/packaging/server.properties"):
         assert "open to everybody" in shell(f"timeout 60 martlet server {options}").stderr
         assert findings(options) == ["data.open"]
     assert "the listeners are CLIENTS, BROKERS" in shell(f"timeout 60 martlet server {place} --config {broker.config}").stderr
@@ -98,7 +98,7 @@ def test_the_way_back_for_a_deleted_administrator(tmp_path, way):
     broker = Secured(tmp_path)
     (tmp_path / "secured").symlink_to(broker.data)
     ports = dict(zip(("9092", "9093"), re.findall(r"port (\d+)", broker.secure)))
-    page = re.sub("909[23]", lambda port: ports[port[0]], (brokers.ROOT / "docs/security/LOCKED-OUT.md").read_text())
+    page = re.sub("909[23]", lambda port: ports[port[0]], (ROOT / "docs/security/LOCKED-OUT.md").read_text())
     blocks = {
         section.split("\n")[0]: [f"cd {tmp_path}\n{block}" for block in re.findall(r"```sh\n(.*?)```", section, re.DOTALL)]
         for section in page.split("\n## ")}
@@ -109,7 +109,7 @@ def test_the_way_back_for_a_deleted_administrator(tmp_path, way):
         output(*blocks["A new password"])
         if start:
             assert broker.stop() == 0
-            broker.command = lambda: ["env", f"PATH={brokers.BINARY.parent}:/usr/bin", "bash", "-ec", start[0].replace("martlet server", "exec martlet server")]
+            broker.command = lambda: ["env", f"PATH={BINARY.parent}:/usr/bin", "bash", "-ec", start[0].replace("martlet server", "exec martlet server")]
             broker.start()
             del broker.command
         output(add)

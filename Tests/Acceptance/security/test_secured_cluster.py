@@ -7,16 +7,14 @@ import threading
 import pytest
 from confluent_kafka import Consumer, KafkaError, Producer
 
-import brokers
-import clusters
-import registries
-import transactions
-from certificates import Identity
-from clients import Background, wait_until
-from hostile import Peer
-from reserved_ports import reserve_ports
-from secured import AUTHORIZER, BROKERS_LOG_IN, Secured
-from transaction_protocol import Request
+from testkit import brokers, clusters, registries, transactions
+from testkit.certificates import Identity
+from testkit.clients import Background
+from testkit.hostile import Peer
+from testkit.reserved_ports import reserve_ports
+from testkit.secured import AUTHORIZER, BROKERS_LOG_IN, Secured
+from testkit.transaction_protocol import Request
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 

@@ -6,12 +6,13 @@ from types import SimpleNamespace
 
 import pytest
 
-import brokers
-import sasl
-from certificates import Identity
-from clients import wait_until
-from programs import Program
-from secured import AUTHORIZER, Secured, martlet, output, password_of, trusting
+from testkit import sasl
+from testkit.certificates import Identity
+from testkit.cli import martlet
+from testkit.paths import BINARY
+from testkit.programs import Program
+from testkit.secured import AUTHORIZER, Secured, output, password_of, trusting
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
@@ -67,8 +68,8 @@ def test_commands_outlive_their_sessions(broker):
         return sum(line["count"] for line in map(json.loads, lines) if line.get("mechanism") == sasl.SHA256)
 
     settings = broker.file(broker.client() | {"sasl.mechanism": sasl.SHA256})
-    with (Program(brokers.BINARY, "produce", "orders", "--command-config", settings, stdin=subprocess.PIPE) as idle,
-          Program(brokers.BINARY, "consume", "orders", "--from", "beginning", "--command-config", settings) as busy):
+    with (Program(BINARY, "produce", "orders", "--command-config", settings, stdin=subprocess.PIPE) as idle,
+          Program(BINARY, "consume", "orders", "--from", "beginning", "--command-config", settings) as busy):
         print("early", file=idle.process.stdin, flush=True)
         # Three connections, and two renewals of the one that fetches.
         wait_until(lambda: logins() >= 5)
@@ -122,8 +123,8 @@ def test_users(broker):
 def test_deleting_the_own_user_is_asked_for(broker):
     broker.add_users("own", client=broker.client())
     broker.call("acl", "grant", "own", "admin", "--cluster")
-    command = [brokers.BINARY, "user", "delete", "own", "--command-config", broker.file(broker.client(user="own"))]
-    assert "--yes" in martlet(*command[1:], stdin="y\n").stderr
+    command = [BINARY, "user", "delete", "own", "--command-config", broker.file(broker.client(user="own"))]
+    assert "--yes" in martlet(*command[1:], input="y\n", timeout=120).stderr
     for response, status in [(b"\n", 1), (b"y\n", 0)]:
         keyboard, terminal = os.openpty()
         os.write(keyboard, response)
@@ -139,10 +140,11 @@ def test_a_placeholder_is_not_sent_as_the_password(broker):
 
 
 def test_profiles(broker, tmp_path):
-    def run(*arguments, **environment):
-        return martlet(*arguments, XDG_CONFIG_HOME=str(tmp_path / "config"), **environment)
+    def run(*arguments, stdin="", **environment):
+        environment["XDG_CONFIG_HOME"] = str(tmp_path / "config")
+        return martlet(*arguments, input=stdin, env=os.environ | environment, timeout=120)
 
-    def is_admin(*arguments, **environment):
+    def is_admin(*arguments, stdin="", **environment):
         return "orders" in output(run("topic", "list", *arguments, **environment))
 
     anonymous = broker.address_of("PLAINTEXT")

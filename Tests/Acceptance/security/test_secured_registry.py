@@ -1,45 +1,24 @@
 """HTTPS, and who may do what in the schema registry."""
 import contextlib
-import json
 import re
 import socket
 import ssl
-import subprocess
 
 import pytest
 from confluent_kafka.schema_registry import Schema, SchemaRegistryClient, SchemaRegistryError
 
-import brokers
-import sasl
-from clients import wait_until
-from registries import Refused, Registry, avro, referring
-from reserved_ports import reserve_ports
-from secured import AUTHORIZER, Secured, password_of, trusting
+from testkit import brokers, sasl
+from testkit.registries import Registry, avro, referring
+from testkit.reserved_ports import reserve_ports
+from testkit.secured import AUTHORIZER, Secured, password_of, trusting
+from testkit.secured_registry import Caller, curl
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
 KEY = sasl.Key("ES256")
 ORDER, SECRET = avro("Order"), avro("Secret")
 FORBIDDEN = 40301
-
-
-def curl(broker, *arguments):
-    done = subprocess.run(
-        ["curl", "-sS", "--noproxy", "*", "--cacert", broker.authority.chain_file, "-w", "%{http_code}", *arguments],
-        text=True, capture_output=True, check=True, timeout=120)
-    return int(done.stdout[-3:]), done.stdout[:-3]
-
-
-class Caller(Registry):
-    def __init__(self, broker, user=None, options=()):
-        super().__init__(broker)
-        self.options = ["--user", f"{user}:{password_of(user)}"] if user else options
-
-    def call(self, method, path, body=None):
-        status, text = curl(self.broker, *self.options, "-X", method, *(["-d", json.dumps(body)] if body else []), self.broker.https + path)
-        if status >= 300:
-            raise Refused(status, json.loads(text))
-        return json.loads(text or "null")
 
 
 @pytest.fixture(scope="module")

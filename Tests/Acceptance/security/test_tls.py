@@ -16,12 +16,12 @@ from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, C
 from cryptography.hazmat.primitives.asymmetric import rsa
 from cryptography.hazmat.primitives.serialization import PrivateFormat
 
-from brokers import StartFailed
-from certificates import Identity
-from clients import wait_until
-from conftest import need
-from raw import Raw, parse_fetch
-from tools import Tools
+from testkit.brokers import StartFailed
+from testkit.certificates import Identity
+from testkit.raw import Raw, parse_fetch
+from testkit.selection import need
+from testkit.tools import Tools
+from testkit.waiting import wait_until
 
 VERSIONS = [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3]
 OWN = "listener.name.plaintext."

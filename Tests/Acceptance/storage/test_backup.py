@@ -7,19 +7,20 @@ import subprocess
 
 import pytest
 
-import brokers
-import mirrors
-from clients import wait_until
-from clusters import Cluster, call, etcd_path
-from test_cluster_etcd import producer_id, stopped_etcd
+from testkit import brokers, mirrors
+from testkit.cli import call, martlet
+from testkit.clusters import Cluster, etcd_path, stopped_etcd
+from testkit.pages import shell_blocks
+from testkit.paths import BINARY
+from testkit.raw import producer_id
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
 
 def blocks(heading):
     """The commands in a section of the page, by blocks."""
-    section = (brokers.ROOT / "docs/BACKUP.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return re.findall(r"^```sh\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
+    return shell_blocks("docs/BACKUP.md", f"\n## {heading}\n")
 
 
 class Machine:
@@ -34,7 +35,7 @@ class Machine:
         self.environment = brokers.broker_environment()
         if etcd:
             self.environment |= {"PATH": etcd_path(), "ETCDCTL_ENDPOINTS": etcd.store.split("/")[2]}
-        self.environment["PATH"] = f"{brokers.BINARY.parent}{os.pathsep}{self.environment['PATH']}"
+        self.environment["PATH"] = f"{BINARY.parent}{os.pathsep}{self.environment['PATH']}"
 
     def attempt(self, line):
         for path, place in {
@@ -61,9 +62,7 @@ class Machine:
 
 
 def produce(broker, numbers):
-    done = subprocess.run(
-        [brokers.BINARY, "produce", "orders", "--bootstrap", broker.address], text=True, capture_output=True, timeout=200,
-        input="".join(f"{number}\n" for number in numbers))
+    done = martlet("produce", "orders", broker=broker, timeout=200, input="".join(f"{number}\n" for number in numbers))
     assert done.returncode == 0, done.stderr
 
 

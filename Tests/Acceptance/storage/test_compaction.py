@@ -4,13 +4,13 @@ import time
 
 import pytest
 
-import brokers
-import clients
-import records
-from clusters import Cluster, call
-from conftest import need
-from test_dumplog import BAD, files, run
-from tools import Tools
+from testkit import brokers, clients, records
+from testkit.cli import call
+from testkit.clusters import Cluster
+from testkit.dump_log import BAD, files, run
+from testkit.selection import need
+from testkit.tools import Tools
+from testkit.waiting import wait_until
 
 COUNT = 30_000
 KEYS = 997
@@ -98,10 +98,7 @@ def test_a_deleted_and_created_topic_starts_anew(make_broker):
         time.sleep(0.5)
         admin = clients.AdminClient({"bootstrap.servers": broker.address})
         admin.delete_topics(["compacted"])["compacted"].result(30)
-        deadline = time.monotonic() + 30
-        while "compacted" in admin.list_topics(timeout=10).topics:
-            assert time.monotonic() < deadline
-            time.sleep(0.05)
+        wait_until(lambda: "compacted" not in admin.list_topics(timeout=10).topics, seconds=30)
     clients.create_topic(broker, "compacted", 1, **TOPIC)
     clients.Confluent().produce(broker, "compacted", 0, "none", range(100), clients.Progress())
     broker.restart_after_kill()
@@ -119,5 +116,5 @@ def test_compacted_records_do_not_stay_in_the_memory_of_a_leader(tmp_path):
         # The last record is so much later that it begins a segment.
         for number in (0, KEYS, 2 * KEYS, 10 * KEYS):
             clients.Confluent().produce(leader, "compacted", 0, "none", [number], clients.Progress())
-        clients.wait_until(lambda: "log: compacted" in leader.log_text())
+        wait_until(lambda: "log: compacted" in leader.log_text())
         assert [record.offset for record in clients.Confluent().consume(leader, "compacted", 0)] == [2, 3]

@@ -3,14 +3,12 @@ import re
 
 import pytest
 
-import brokers
-import clients
-import records
+from testkit import brokers, clients, records
+from testkit.dump_log import BAD, files, run
+from testkit.selection import need
 
 # Some 3 MiB without a codec, in segments of 1 MiB, which is the least that Kafka takes.
 COUNTS = {codec: 20_000 if codec == "none" else 2_000 for codec in records.CODECS}
-# "-1 is followed by N" it says of every segment but the first.
-BAD = re.compile(r"exception|error|mismatch|corrupt|isvalid: false|not found|\d\d is followed by|did not", re.IGNORECASE)
 
 pytestmark = pytest.mark.nightly
 
@@ -74,14 +72,9 @@ def test_dump_log(filled, kafka_tools_for, state):
 
 @pytest.fixture
 def kafka_tools_for():
-    from conftest import need
-    from tools import Tools
+    from testkit.tools import Tools
 
     return lambda broker: Tools(need("KAFKA_HOME"), broker)
-
-
-def files(partition, ending):
-    return sorted(partition.glob(f"*.{ending}"))
 
 
 def dump(tools, partitions, endings, *options):
@@ -90,5 +83,3 @@ def dump(tools, partitions, endings, *options):
     return output
 
 
-def run(tools, names, *options):
-    return tools.run("kafka-dump-log", "--files", ",".join(map(str, names)), *options)

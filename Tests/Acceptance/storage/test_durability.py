@@ -7,9 +7,10 @@ import pytest
 from kafka import KafkaProducer
 from kafka.errors import KafkaStorageError
 
-import clients
-import records
-from raw import Raw, batch_spans
+from testkit import clients, records
+from testkit.disks import fill
+from testkit.raw import Raw
+from testkit.record_batches import batch_spans
 
 CORRUPT_MESSAGE = 2
 
@@ -69,16 +70,6 @@ def test_disk_full_recovers_by_itself(make_broker, small_disk):
     assert numbers_in(broker, "full") == [*stored, 1000], "no restart was needed"
     broker.restart_after_kill()
     assert numbers_in(broker, "full") == [*stored, 1000]
-
-
-def fill(path):
-    """Writes until the file system is full, then leaves 4 MiB of it."""
-    with open(path, "wb", buffering=0) as file:
-        try:
-            while True:
-                file.write(b"\0" * (1 << 20))
-        except OSError:
-            file.truncate(file.tell() - (4 << 20))
 
 
 @pytest.mark.martlet

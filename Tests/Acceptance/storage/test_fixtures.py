@@ -7,13 +7,12 @@ import pytest
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource
 
-import fixtures
-from raw import Raw, string
+from testkit import fixtures, transactions, wire
+from testkit.record_batches import split_batches
 
 pytestmark = pytest.mark.martlet
 
 NAMES = sorted(path.name.removesuffix(".tar.gz") for path in fixtures.FOLDER.glob("*.tar.gz"))
-HEADER = 61
 
 
 @pytest.fixture(params=NAMES)
@@ -25,25 +24,11 @@ def opened(request, make_broker):
     return broker.start(), json.loads((broker.directory / fixtures.MANIFEST).read_text())
 
 
-def batches(log):
-    """The record batches of a segment."""
-    position = 0
-    while len(log) - position >= HEADER and (length := struct.unpack_from(">i", log, position + 8)[0]):
-        yield log[position:position + 12 + length]
-        position += 12 + length
-
-
 def produce(broker, topic, partition, batch):
     """Sends one batch as it is; the error code and the base offset of the response."""
-    body = struct.pack(">hhii", -1, -1, 30_000, 1) + string(topic)
-    body += struct.pack(">iii", 1, partition, len(batch)) + batch
-    connection = Raw(broker)
-    try:
-        connection.send(Raw.PRODUCE, 3, body)
-        response = connection.receive()[1]
-    finally:
-        connection.close()
-    return struct.unpack_from(">hq", response, 4 + len(string(topic)) + 4 + 4)
+    response = transactions.call(broker, "Produce", 3, **wire.produce_values(topic, {partition: batch}))
+    row = response["responses"][0]["partitionResponses"][0]
+    return row["errorCode"], row["baseOffset"]
 
 
 def end_of(broker, topic):
@@ -77,7 +62,7 @@ def test_producers_are_recognised(opened):
     broker, _ = opened
     end = end_of(broker, "idempotent")
     segments = sorted((broker.data / "idempotent-0").glob("*.log"))
-    last = [batch for segment in segments for batch in batches(segment.read_bytes())][-1]
+    last = [batch for segment in segments for batch in split_batches(segment.read_bytes())][-1]
     base, = struct.unpack_from(">q", last)
     assert produce(broker, "idempotent", 0, struct.pack(">q", 0) + last[8:]) == (0, base)
     assert end_of(broker, "idempotent") == end

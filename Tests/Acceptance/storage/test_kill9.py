@@ -4,9 +4,8 @@ import signal
 
 import pytest
 
-import clients
-import records
-from conftest import each_client
+from testkit import clients, records
+from testkit.selection import each_client
 
 COUNT = int(os.environ.get("KILL9_RECORDS", 100_000))
 KILLS_PER_CODEC = int(os.environ.get("KILL9_KILLS_PER_CODEC", 1))

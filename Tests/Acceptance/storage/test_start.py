@@ -6,9 +6,7 @@ import pytest
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
-import brokers
-import clients
-import records
+from testkit import brokers, clients, records
 
 pytestmark = pytest.mark.martlet
 

@@ -1,47 +1,19 @@
 """Producers with keys, whose small batches become durable in the write-ahead log."""
 import re
-import subprocess
 
 import pytest
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 
-import clusters
-import raw
-from brokers import BINARY
-from transactions import wait_until
+from testkit import cli, clusters, raw, record_batches
+from testkit.cli import martlet
+from testkit.write_ahead_log import PARTITIONS, check_rounds, find, produce_until_logged
 
 pytestmark = pytest.mark.martlet
-PARTITIONS = 32
-
-
-def produce_until_logged(address, broker):
-    """Produces rounds of a record for each partition, until the newest ten are in the broker's write-ahead log. Returns the number of rounds."""
-    producer = Producer({"bootstrap.servers": address, "acks": "all", "linger.ms": 20})
-    errors, rounds = [], 0
-
-    def is_logged():
-        nonlocal rounds
-        for partition in range(PARTITIONS):
-            producer.produce("keyed", f"round {rounds:06}.", partition=partition, on_delivery=lambda error, _: errors.append(error))
-        assert producer.flush(60) == 0 and not any(errors)
-        rounds += 1
-        return rounds > 10 and find(broker, rounds - 10) is not None
-
-    wait_until(is_logged)
-    return rounds
 
 
 def log_command(*arguments):
-    return subprocess.run([BINARY, "log", *arguments], text=True, capture_output=True, timeout=60)
-
-
-def find(broker, number):
-    """A file of the write-ahead log that has a record of this round, and its position there."""
-    for path in (broker.data / "write-ahead-log").glob("*.wal"):
-        if (position := path.read_bytes().find(f"round {number:06}.".encode())) >= 0:
-            return path, position
-    return None
+    return martlet("log", *arguments)
 
 
 def damage(broker, number):
@@ -51,20 +23,8 @@ def damage(broker, number):
         file.write(b"R")
 
 
-def check_rounds(address, rounds):
-    consumer = Consumer({"bootstrap.servers": address, "group.id": "unused", "enable.auto.commit": False})
-    consumer.assign([TopicPartition("keyed", partition, 0) for partition in range(PARTITIONS)])
-    found = {partition: [] for partition in range(PARTITIONS)}
-    for _ in range(rounds * PARTITIONS):
-        record = consumer.poll(60)
-        assert record is not None and record.error() is None
-        found[record.partition()].append(record.value().decode())
-    consumer.close()
-    assert list(found.values()) == [[f"round {number:06}." for number in range(rounds)]] * PARTITIONS
-
-
 def test_records_that_only_the_write_ahead_log_has_are_shown_and_replayed(broker):
-    clusters.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
+    cli.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
     rounds = produce_until_logged(broker.address, broker)
     check_rounds(broker.address, rounds)
     broker.kill()
@@ -80,20 +40,20 @@ def test_records_that_only_the_write_ahead_log_has_are_shown_and_replayed(broker
 
 
 def test_one_fetch_returns_what_is_stored_and_what_is_still_buffered(broker):
-    clusters.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
+    cli.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
     # Large enough to be sent from its file.
     connection = raw.Raw(broker)
     connection.send_produce("keyed", [(None, b"s" * 100_000)])
     assert connection.receive_produce()[0] == 0
     rounds = produce_until_logged(broker.address, broker)
     error, records = connection.fetch("keyed", 0, 0)
-    assert error == 0 and [first for first, _, _ in raw.batch_spans(records)] == list(range(rounds + 1))
+    assert error == 0 and [first for first, _, _ in record_batches.batch_spans(records)] == list(range(rounds + 1))
     assert broker.stop() == 0
     assert records == (broker.data / "keyed-0" / "00000000000000000000.log").read_bytes()
 
 
 def test_a_clean_stop_leaves_only_kafkas_files(broker):
-    clusters.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
+    cli.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
     rounds = produce_until_logged(broker.address, broker)
     assert broker.stop() == 0
     assert not list(broker.data.glob("write-ahead-log*"))
@@ -102,7 +62,7 @@ def test_a_clean_stop_leaves_only_kafkas_files(broker):
 
 
 def test_a_topic_that_begins_to_sync_does_not_wait_for_a_checkpoint(broker):
-    clusters.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
+    cli.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
     produce_until_logged(broker.address, broker)
     admin = AdminClient({"bootstrap.servers": broker.address})
     producer = Producer({"bootstrap.servers": broker.address, "linger.ms": 0})
@@ -115,7 +75,7 @@ def test_a_topic_that_begins_to_sync_does_not_wait_for_a_checkpoint(broker):
 
 
 def test_damage_is_named_and_kept(broker):
-    clusters.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
+    cli.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
     rounds = produce_until_logged(broker.address, broker)
     broker.kill()
     damage(broker, rounds - 5)

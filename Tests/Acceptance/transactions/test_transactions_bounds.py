@@ -4,14 +4,12 @@ import urllib.request
 
 import pytest
 
-import clients
-import clusters
-import group_protocol
-import transaction_protocol as protocol
-import transactions
-from hostile import MIB, Memory, Peer
-from reserved_ports import reserve_port
-from transaction_protocol import Producer, Request
+from testkit import cli, clients, group_protocol, transactions
+from testkit import transaction_protocol as protocol
+from testkit.hostile import MIB, Memory, Peer
+from testkit.reserved_ports import reserve_port
+from testkit.transaction_protocol import Producer, Request
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 UNSYNCED = {"log.flush.interval.messages": 1 << 60}
@@ -57,7 +55,7 @@ def test_new_ids_are_refused_when_their_memory_is_used_up(make_broker):
     producer = Producer(broker)
     responses = [initialize(letter * 20_000).errors(producer.peer) for letter in "abcde"]
     assert responses == [set()] * 4 + [{protocol.POLICY_VIOLATION}]
-    clients.wait_until(lambda: "raise martlet.transaction.state.max.bytes" in broker.log_text())
+    wait_until(lambda: "raise martlet.transaction.state.max.bytes" in broker.log_text())
     producer.write("a")
     producer.finish(commit=True)
     assert transactions.read_settled(broker, "t") == ["a"]
@@ -86,7 +84,7 @@ def test_thousands_of_transactions_time_out_at_the_same_moment(make_broker):
         response = Request("InitProducerId", 0, transactionalId=name, transactionTimeoutMs=100).done(peer)
         rows.append({"transactionalId": name, "producerId": response["producerId"]})
     Request("AddPartitionsToTxn", 4, transactions=rows).done(peer)
-    clients.wait_until(lambda: sum(row["transactionState"] == "CompleteAbort" for row in listed(broker)) == 3_000)
+    wait_until(lambda: sum(row["transactionState"] == "CompleteAbort" for row in listed(broker)) == 3_000)
 
 
 def test_a_producer_goes_on_when_its_epochs_are_used_up(make_broker):
@@ -163,11 +161,11 @@ def test_metrics_and_the_log_say_who_holds_a_partition_back(make_broker):
         f'martlet_last_stable_offset_held_seconds{{topic="t",partition="1",producer_id="{slow.id}"}}',
         f'martlet_transaction_open_seconds{{transactional_id="shop",producer_id="{slow.id}",client_id="till",client_host="127.0.0.1"}}',
         'martlet_transactions_open{state="Ongoing"} 1')
-    clients.wait_until(lambda: all(shows(*held, "martlet_transaction_timeouts_total 1", "martlet_transactional_ids 2")))
+    wait_until(lambda: all(shows(*held, "martlet_transaction_timeouts_total 1", "martlet_transactional_ids 2")))
     assert re.findall("aborted a transaction that timed out (.*)", broker.log_text()) == [
         f"id=dead producer={dead.id} client=till host=127.0.0.1 timeout_ms=1 partitions=t-0,t-1"]
     slow.finish(commit=True)
-    clients.wait_until(lambda: not any(shows(*held)))
+    wait_until(lambda: not any(shows(*held)))
     assert shows('martlet_transactions_total{outcome="commit"} 1') == [True]
 
 
@@ -182,12 +180,12 @@ def test_a_group_does_not_lag_behind_markers_and_aborted_records(make_broker):
     producer.finish(commit=True)
     producer.write("aborted")
     for lag in (2, 3):
-        clients.wait_until(lambda: re.search(rf"kafka_consumergroup_lag{{.*}} {lag}\n", scrape(http)))
+        wait_until(lambda: re.search(rf"kafka_consumergroup_lag{{.*}} {lag}\n", scrape(http)))
         assert "kafka_consumergroup_lag_seconds{" not in scrape(http)
         producer.finish(commit=False)
     producer.write("unread")
     producer.finish(commit=True)
-    clients.wait_until(lambda: "kafka_consumergroup_lag_seconds{" in scrape(http))
+    wait_until(lambda: "kafka_consumergroup_lag_seconds{" in scrape(http))
 
 
 def test_the_topic_of_the_coordinators_can_neither_grow_nor_go(broker):
@@ -217,7 +215,7 @@ def test_a_long_pattern_over_long_ids_is_refused(broker):
 def test_a_reader_is_told_of_an_open_transaction_and_the_log_of_who_aborts_it(broker):
     clients.create_topic(broker, "t")
     Producer(broker).write("a")
-    read = clusters.run(broker, "consume", "t", "--from", "beginning", "--until-end", "--isolation", "read_committed")
+    read = cli.run(broker, "consume", "t", "--from", "beginning", "--until-end", "--isolation", "read_committed")
     assert "an open transaction holds t-0 back from offset 0 on" in read.stderr
-    clusters.run(broker, "txn", "abort", "shop")
-    clients.wait_until(lambda: "taken over its id id=shop client=till host=127.0.0.1 new_client=martlet" in broker.log_text())
+    cli.run(broker, "txn", "abort", "shop")
+    wait_until(lambda: "taken over its id id=shop client=till host=127.0.0.1 new_client=martlet" in broker.log_text())

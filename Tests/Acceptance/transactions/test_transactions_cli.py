@@ -7,12 +7,15 @@ import subprocess
 
 import pytest
 from confluent_kafka import KafkaException, Producer
-from kafka.record.default_records import DefaultRecordBatchBuilder
 
-import brokers
-from clients import create_topic, wait_until
-from programs import Program
-from group_protocol import Connection
+from testkit import brokers
+from testkit.cli import martlet
+from testkit.clients import create_topic
+from testkit.group_protocol import Connection
+from testkit.paths import BINARY
+from testkit.programs import Program
+from testkit.record_batches import build_batch
+from testkit.waiting import wait_until
 
 SETTINGS = {
     "transaction.partition.verification.enable": "false", "transaction.state.log.num.partitions": 3,
@@ -41,10 +44,10 @@ def start_producing(broker, name):
     started = []
 
     def start(*options):
-        command = [brokers.BINARY, "produce", name, "-p", "0", "--transactional-id", name, "-b", broker.address, *options]
+        command = [BINARY, "produce", name, "-p", "0", "--transactional-id", name, "-b", broker.address, *options]
         started.append(subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
         print("first", file=started[-1].stdin, flush=True)
-        martlet(broker, "consume", name, "--from", "beginning", "--count", "1")
+        martlet("consume", name, "--from", "beginning", "--count", "1", broker=broker, status=0)
         return started[-1]
 
     yield start
@@ -52,19 +55,12 @@ def start_producing(broker, name):
         process.kill()
 
 
-def martlet(broker, *arguments, text=None, status=0):
-    done = subprocess.run(
-        [brokers.BINARY, *arguments, "-b", broker.address], input=text, text=True, capture_output=True, timeout=60)
-    assert done.returncode == status, done.stderr
-    return done
-
-
 def rows(broker, *arguments, status=0):
-    return [json.loads(line) for line in martlet(broker, *arguments, "--json", status=status).stdout.splitlines()]
+    return [json.loads(line) for line in martlet(*arguments, "--json", broker=broker, status=status).stdout.splitlines()]
 
 
 def read(broker, topic, *options, isolation="read_committed"):
-    return martlet(broker, "consume", topic, "-f", "beginning", "-e", "--isolation", isolation, *options).stdout.split()
+    return martlet("consume", topic, "-f", "beginning", "-e", "--isolation", isolation, *options, broker=broker, status=0).stdout.split()
 
 
 def await_state(broker, name, state):
@@ -83,30 +79,28 @@ def begin(broker, transactional_id, topic, *partitions):
 
 
 async def write_without_coordinator(broker, name, producer_id, epoch):
-    batch = DefaultRecordBatchBuilder(2, 0, True, producer_id, epoch, 0, 1 << 20)
-    batch.append(0, None, None, b"hanging", [])
+    batch = build_batch(["hanging"], transactional=True, producer_id=producer_id, producer_epoch=epoch, sequence=0)
     connection = await Connection.open(broker)
     response = await connection.call(
         "Produce", 11, transactionalId=name, acks=-1, timeoutMs=30_000,
-        topicData=[{"name": name, "partitionData": [{"index": 0, "records": bytes(batch.build())}]}])
+        topicData=[{"name": name, "partitionData": [{"index": 0, "records": batch}]}])
     connection.close()
     assert response["responses"][0]["partitionResponses"][0]["errorCode"] == 0
 
 
 def test_all_input_is_committed(broker, name):
     text = "".join(f"{n}:{n}\n" for n in range(1000))
-    done = martlet(broker, "produce", name, "-K", ":", "--batch-size", "500", "--transactional-id", name, text=text)
+    done = martlet("produce", name, "-K", ":", "--batch-size", "500", "--transactional-id", name, broker=broker, input=text, status=0)
     assert "committed in 1 transaction\n" in done.stderr
     await_state(broker, name, "CompleteCommit")
     assert sorted(map(int, read(broker, name))) == list(range(1000))
-    assert name not in martlet(broker, "txn", "list").stdout
-    assert name in martlet(broker, "txn", "list", "--all").stdout
+    assert name not in martlet("txn", "list", broker=broker, status=0).stdout
+    assert name in martlet("txn", "list", "--all", broker=broker, status=0).stdout
 
 
 def test_a_bad_line_aborts_and_readers_pass_the_aborted_end(broker, name):
     text = "".join(f'{{"value": {n}}}\n' for n in range(1, 6)) + "{\n"
-    done = martlet(
-        broker, "produce", name, "--json", "-p", "0", "--transactional-id", name, "--commit-every", "2", text=text, status=1)
+    done = martlet("produce", name, "--json", "-p", "0", "--transactional-id", name, "--commit-every", "2", broker=broker, input=text, status=1)
     assert "error: line 6" in done.stderr and "aborted: the input is committed up to line 4" in done.stderr
     await_state(broker, name, "CompleteAbort")
     assert read(broker, name, isolation="read_uncommitted") == list("12345")
@@ -122,7 +116,7 @@ def test_a_reader_says_that_an_open_transaction_holds_records_back(broker, optio
     create_topic(broker, topic, 2)
     producer = begin(broker, topic, topic, 0, 1)
     command = ["consume", topic, "--from", "beginning", "--isolation", "read_committed", "-b", broker.address]
-    with Program(brokers.BINARY, *command, *options.split()) as reader:
+    with Program(BINARY, *command, *options.split()) as reader:
         reader.wait_for(f"an open transaction holds {topic}-0 back from offset 0 on, as in 1 other partition", seconds=45)
         reader.stop()
     producer.abort_transaction(30)
@@ -138,7 +132,7 @@ def test_an_interrupt_aborts_even_if_it_also_ends_the_input(broker, name, start_
 
 def test_a_second_producer_fences_the_first(broker, name, start_producing):
     process = start_producing()
-    martlet(broker, "produce", name, "--transactional-id", name, text="second\n")
+    martlet("produce", name, "--transactional-id", name, broker=broker, input="second\n", status=0)
     errors = process.communicate("late\n", timeout=30)[1]
     assert process.returncode == 1 and "fenced" in errors and "aborted: no line is committed" in errors
     await_state(broker, name, "CompleteCommit")
@@ -146,7 +140,7 @@ def test_a_second_producer_fences_the_first(broker, name, start_producing):
 
 
 def test_timeouts(broker, name, start_producing):
-    done = martlet(broker, "produce", name, "--transactional-id", name, "--transaction-timeout", "901", text="", status=1)
+    done = martlet("produce", name, "--transactional-id", name, "--transaction-timeout", "901", broker=broker, input="", status=1)
     assert "transaction.max.timeout.ms" in done.stderr
     process = start_producing("--transaction-timeout", "2")
     await_state(broker, name, "CompleteAbort")
@@ -171,34 +165,34 @@ def test_who_holds_readers_back_is_shown_and_aborted_as_a_whole(broker, name):
     described, = rows(broker, "txn", "describe", name)
     assert described["client"] == (None if brokers.REFERENCE else "shop")
     assert [(row["startOffset"], row["holdsLastStableOffset"]) for row in described["partitions"]] == [(1, False), (0, True)]
-    assert martlet(broker, "txn", "describe", name).stdout.split()[-3:] == [f"{name}-1", "0", "yes"]
+    assert martlet("txn", "describe", name, broker=broker, status=0).stdout.split()[-3:] == [f"{name}-1", "0", "yes"]
     assert [row["transactionalId"] for row in rows(broker, "txn", "describe", "-t", name, "-p", "0")] == ["it's older", name]
     assert rows(broker, "txn", "find-hanging") == read(broker, name) == []
 
-    refusal = martlet(broker, "txn", "abort", "-t", name, "-p", "0", "--start-offset", "0", status=1).stderr
+    refusal = martlet("txn", "abort", "-t", name, "-p", "0", "--start-offset", "0", broker=broker, status=1).stderr
     assert "does not hang" in refusal
-    martlet(broker, *shlex.split(refusal.splitlines()[-1])[1:-2])
+    martlet(*shlex.split(refusal.splitlines()[-1])[1:-2], broker=broker, status=0)
     with pytest.raises(KafkaException, match="FENCED"):
         older.commit_transaction(30)
     newer.commit_transaction(30)
     await_state(broker, name, "CompleteCommit")
     assert read(broker, name) == ["open", "open"]
-    assert "no ongoing transaction" in martlet(broker, "txn", "abort", name, status=1).stderr
-    assert "no such id" in martlet(broker, "txn", "abort", "unknown", status=1).stderr
+    assert "no ongoing transaction" in martlet("txn", "abort", name, broker=broker, status=1).stderr
+    assert "no such id" in martlet("txn", "abort", "unknown", broker=broker, status=1).stderr
 
 
 def test_a_hanging_transaction_is_found_and_aborted(broker, name):
-    martlet(broker, "produce", name, "-p", "1", "--transactional-id", name, text="before\n")
+    martlet("produce", name, "-p", "1", "--transactional-id", name, broker=broker, input="before\n", status=0)
     await_state(broker, name, "CompleteCommit")
     owner, = rows(broker, "txn", "describe", name)
     asyncio.run(write_without_coordinator(broker, name, owner["producerId"], owner["producerEpoch"]))
-    martlet(broker, "produce", name, "-p", "0", text="behind\n")
+    martlet("produce", name, "-p", "0", broker=broker, input="behind\n", status=0)
     assert read(broker, name, "-p", "0") == []
 
-    found = martlet(broker, "txn", "find-hanging", status=1).stdout.splitlines()
+    found = martlet("txn", "find-hanging", broker=broker, status=1).stdout.splitlines()
     assert found[1].split()[:5] == [f"{name}-0", "0", name, str(owner["producerId"]), "hanging"]
     command = shlex.split(found[-1])[1:-2]
-    martlet(broker, *command)
+    martlet(*command, broker=broker, status=0)
     assert read(broker, name, "-p", "0") == ["behind"]
     assert rows(broker, "txn", "find-hanging") == []
-    assert "no open transaction" in martlet(broker, *command, status=1).stderr
+    assert "no open transaction" in martlet(*command, broker=broker, status=1).stderr

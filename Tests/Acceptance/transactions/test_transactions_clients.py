@@ -5,12 +5,10 @@ import subprocess
 import pytest
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 
-import clients
-import groups
-import raw
-import transactions
-from transactional_clients import AIOKafka, Confluent, Java, JavaError, KafkaPython, begin_with
-from transactions import call, described, read_settled, wait_for_state
+from testkit import clients, groups, raw, record_batches, transactions
+from testkit.transactional_clients import AIOKafka, Confluent, Java, JavaError, KafkaPython, begin_with
+from testkit.transactions import call, described, read_settled, wait_for_state
+from testkit.waiting import wait_until
 
 PYTHON_CLIENTS = [Confluent, KafkaPython, AIOKafka]
 NIGHTLY_JAVA = pytest.param(Java, marks=pytest.mark.nightly)
@@ -49,7 +47,7 @@ def committed(broker, group="g"):
 
 def stored_epochs(broker):
     batches, at = raw.Raw(broker).fetch("t", 0, 0)[1], 0
-    for _, _, size in raw.batch_spans(batches):
+    for _, _, size in record_batches.batch_spans(batches):
         yield struct.unpack_from(">h", batches, at + 51)[0]
         at += size
 
@@ -129,7 +127,7 @@ def test_a_commit_after_the_timeout_is_the_end_of_the_producer(broker, make, kin
     "transactional.id.expiration.ms": 4000, "transaction.remove.expired.transaction.cleanup.interval.ms": 100}], indirect=True)
 def test_an_expired_id_ends_the_producer_of_java_and_not_that_of_confluent(broker, make):
     java, confluent = make(Java, "java"), make(Confluent, "confluent")
-    transactions.wait_until(lambda: call(broker, "ListTransactions", 0)["transactionStates"] == [])
+    wait_until(lambda: call(broker, "ListTransactions", 0)["transactionStates"] == [], seconds=120)
     for operation in (lambda: begin_with(java, "t", "java"), java.abort):
         with pytest.raises(JavaError, match="InvalidPidMappingException"):
             operation()

@@ -3,13 +3,11 @@ import itertools
 
 import pytest
 
-import clients
-import clusters
-import hostile
-import transaction_protocol as protocol
-import transactions
-from hostile import MIB, Peer
-from transaction_protocol import Producer, Request
+from testkit import clients, clusters, hostile, transactions
+from testkit import transaction_protocol as protocol
+from testkit.hostile import MIB, Peer
+from testkit.transaction_protocol import Producer, Request
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 EAGER = {"cleanup.policy": "compact", "segment.bytes": str(MIB), "delete.retention.ms": "1", "min.cleanable.dirty.ratio": "0"}
@@ -35,7 +33,7 @@ def abort_and_compact(broker, producer):
     for _ in range(6):
         write_plain(broker)
         last = transactions.ends([broker], "t")[0] - 1
-        clients.wait_until(lambda: f"compacted topic=t partition=0 end={last} " in broker.log_text())
+        wait_until(lambda: f"compacted topic=t partition=0 end={last} " in broker.log_text())
 
 
 def test_a_restart_does_not_open_a_transaction_again_whose_marker_was_compacted(make_broker):

@@ -6,15 +6,14 @@ import time
 import urllib.request
 
 import pytest
-from kafka.record.default_records import DefaultRecordBatchBuilder
 
-import clients
-import groups
-import transactions
-from reserved_ports import reserve_port
-from test_ecosystem import Counts, counts, send_lines
-from transactional_clients import Confluent, begin_with
-from transactions import Reader, call, check_exactly_once, described, read_settled, wait_for_state
+from testkit import clients, groups, transactions
+from testkit.record_batches import build_batch
+from testkit.reserved_ports import reserve_port
+from testkit.transactional_clients import Confluent, begin_with
+from testkit.transactions import Reader, call, check_exactly_once, described, read_settled, wait_for_state
+from testkit.waiting import wait_until
+from testkit.word_count import Counts, counts, send_lines
 
 WORKER = {
     "exactly.once.source.support": "enabled", "plugin.discovery": "service_load", "scheduled.rebalance.max.delay.ms": 0,
@@ -53,7 +52,7 @@ class Worker:
                 self.program = self.tools.start(*self.command)
             return condition()
 
-        transactions.wait_until(is_met)
+        wait_until(is_met, seconds=120)
 
     def wait_for_records(self, reader, count):
         try:
@@ -76,7 +75,7 @@ def test_streams_counts_words_exactly_over_kills_and_the_loss_of_its_state(kafka
     def send_and_wait_until_taken_up(numbers):
         before = transactions.ends([broker], "word-count-words-repartition", 2)
         send_lines(broker, numbers)
-        transactions.wait_until(lambda: transactions.ends([broker], "word-count-words-repartition", 2) != before)
+        wait_until(lambda: transactions.ends([broker], "word-count-words-repartition", 2) != before, seconds=120)
 
     clients.create_topic(broker, "lines", 2)
     clients.create_topic(broker, "counts", 2)
@@ -128,7 +127,7 @@ def test_a_source_of_connect_writes_each_line_once_over_kills(kafka_tools, broke
     append(lines[:10_000])
     with Reader(broker, "lines") as reader:
         with Worker(kafka_tools, "source-0", "connect-distributed", settings) as worker:
-            transactions.wait_until(lambda: put_connector(rest, connector))
+            wait_until(lambda: put_connector(rest, connector), seconds=120)
             worker.wait_for_records(reader, 1000)
             broker.restart_after_kill()
             append(lines[10_000:25_000])
@@ -207,11 +206,10 @@ def leave_hanging(broker, transactional_id):
     """Writes a batch of an hour ago in a transaction of which the coordinator knows nothing; the producer id."""
     Confluent(broker, transactional_id).close()
     producer_id = described(broker, transactional_id)["producerId"]
-    batch = DefaultRecordBatchBuilder(2, 0, True, producer_id, 0, 0, 1000)
-    batch.append(0, int(time.time() - 3600) * 1000, None, b"hanging", [])
+    batch = build_batch(["hanging"], timestamp=int(time.time() - 3600) * 1000, transactional=True, producer_id=producer_id, producer_epoch=0, sequence=0)
     response = call(
         broker, "Produce", 11, transactionalId=transactional_id, acks=-1, timeoutMs=30_000,
-        topicData=[{"name": "t", "partitionData": [{"records": bytes(batch.build())}]}])
+        topicData=[{"name": "t", "partitionData": [{"records": batch}]}])
     assert response["responses"][0]["partitionResponses"][0]["errorCode"] == 0
     return producer_id
 

@@ -11,12 +11,9 @@ import time
 import pytest
 from confluent_kafka import Producer
 
-import clients
-import copiers
-import groups
-import transactions
-from clusters import Cluster
-from conftest import SEED
+from testkit import clients, copiers, groups, transactions
+from testkit.clusters import Cluster
+from testkit.selection import SEED
 
 RECORDS = 100_000
 KILLS = int(os.environ.get("TRANSACTION_KILLS", 20))

@@ -3,12 +3,11 @@ import signal
 
 import pytest
 
-import clients
-import clusters
-import transaction_protocol as protocol
-import transactions
-from hostile import Peer
-from transaction_protocol import Producer, Request
+from testkit import clients, clusters, transactions
+from testkit import transaction_protocol as protocol
+from testkit.hostile import Peer
+from testkit.transaction_protocol import Producer, Request
+from testkit.waiting import wait_until
 
 LATE = {
     "produce": lambda producer: producer.produce("late"),
@@ -129,7 +128,7 @@ def test_a_marker_that_overtakes_a_verification_keeps_the_batch_out(tmp_path):
         topic = {"name": "t", "numPartitions": -1, "replicationFactor": -1, "assignments": assignments}
         Request("CreateTopics", 5, topics=[topic], timeoutMs=60_000).done(Peer(leader))
         producer, peer = Producer(coordinator), Peer(leader)
-        clients.wait_until(lambda: not producer.add_partitions().errors(producer.peer))
+        wait_until(lambda: not producer.add_partitions().errors(producer.peer))
         batch = producer.produce("overtaken")
         coordinator.suspend()
         peer.send(batch.frame)

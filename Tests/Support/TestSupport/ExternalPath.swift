@@ -7,8 +7,8 @@ import Testing
 package enum ExternalPath: String, Sendable {
     /// Apache Kafka 4.3, with its `bin`.
     case kafka = "KAFKA_HOME"
-    /// The wire comparison (`wire`) and Kafka's message definitions (`protocol`).
-    case wire = "WIRE_HOME"
+    /// Kafka's message definitions, which `make` unpacks from its jars into `.build/kafka-messages`.
+    case kafkaMessages = "KAFKA_MESSAGES"
     /// A folder with the program `etcd` of version 3.6.
     case servers = "SERVERS_HOME"
     /// The Python with the packages of the acceptance tests.

@@ -8,11 +8,11 @@ import Testing
 @testable import Controller
 
 /// Replays requests for which Apache Kafka's responses were recorded, and compares the responses.
-@Suite(.needs(.wire)) struct GoldenTests {
+struct GoldenTests {
     private typealias Object = [String: Any]
 
     private func scenarios(_ prefix: String) throws -> [(name: String, steps: [Object])] {
-        let folder = URL(filePath: try ExternalPath.wire.path() + "/wire/golden/topics")
+        let folder = URL(filePath: ConformanceData.folder + "/golden/topics")
         let files = try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)
         return try files.filter { $0.lastPathComponent.hasPrefix(prefix) }.map { file in
             let content = try JSONSerialization.jsonObject(with: Data(contentsOf: file)) as? Object

@@ -4,7 +4,7 @@ import MartletTesting
 import TestSupport
 import Testing
 
-/// Compares the advertised versions with the response of Apache Kafka 4.3.1 (`wire/golden` in WIRE_HOME).
+/// Compares the advertised versions with the response of Apache Kafka 4.3.1 (`Tests/Conformance/golden`).
 @Suite struct ApiVersionsTests {
     private struct Golden: Decodable {
         struct Step: Decodable { let result: Response }
@@ -30,8 +30,7 @@ import Testing
     }
 
     private func golden() throws -> Golden.Response? {
-        let home = try ExternalPath.wire.path()
-        let file = URL(fileURLWithPath: "\(home)/wire/golden/apiversions/api_versions_table_4.json")
+        let file = URL(fileURLWithPath: "\(ConformanceData.folder)/golden/apiversions/api_versions_table_4.json")
         let decoder = JSONDecoder()
         decoder.keyDecodingStrategy = .custom { path in
             Key(stringValue: path.last.map { $0.stringValue.prefix(1).lowercased() + $0.stringValue.dropFirst() } ?? "")
@@ -48,7 +47,7 @@ import Testing
         return try WireClient(port: broker.port).call(request, version: version)
     }
 
-    @Test(.needs(.wire)) func everyRangeIsTheReferences() throws {
+    @Test func everyRangeIsTheReferences() throws {
         let golden = try #require(try golden())
         let response = try advertised(version: 4)
         #expect(response.apiKeys.count == 68)

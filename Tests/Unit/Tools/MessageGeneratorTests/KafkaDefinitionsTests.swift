@@ -9,9 +9,9 @@ import Testing
 struct KafkaDefinitionsTests {
     typealias Object = [String: Any]
 
-    @Test(.needs(.wire)) func allMessages() throws {
-        let home = try ExternalPath.wire.path()
-        let definitions = try KafkaDefinitionsTests.definitions(in: "\(home)/protocol/messages-4.3")
+    @Test(.needs(.kafkaMessages)) func allMessages() throws {
+        let folder = try ExternalPath.kafkaMessages.path()
+        let definitions = try KafkaDefinitionsTests.definitions(in: folder)
         let schemas = try readSchemas()
         var compared: Set<String> = []
         let ownRecords = ["GroupKindKey", "GroupKindValue", "SharePartitionKey", "SharePartitionValue"]

@@ -17,10 +17,9 @@ struct CaptureTests {
         let hex: String
     }
 
-    @Test("decode and encode again to the same bytes", .needs(.wire))
+    @Test("decode and encode again to the same bytes")
     func captures() throws {
-        let home = try ExternalPath.wire.path()
-        let folder = "\(home)/wire/captures"
+        let folder = "\(ConformanceData.folder)/captures"
         let files = try FileManager.default.contentsOfDirectory(atPath: folder).filter { $0.hasSuffix(".jsonl") }
         var count = 0
         for file in files.sorted() {

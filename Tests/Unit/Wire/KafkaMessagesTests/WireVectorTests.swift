@@ -5,7 +5,7 @@ import MessageCodecs
 import TestSupport
 import Testing
 
-/// Bytes that another codec made of every message and version, where they are at hand.
+/// Bytes that another codec made of every message and version.
 @Suite("Bytes of another codec")
 struct WireVectorTests {
     private struct Vector: Decodable {
@@ -15,10 +15,10 @@ struct WireVectorTests {
         let bytes: String
     }
 
-    @Test("decode and encode again to the same bytes", .needs(.wire))
+    @Test("decode and encode again to the same bytes")
     func vectors() throws {
-        let home = try ExternalPath.wire.path()
-        let lines = try String(contentsOfFile: "\(home)/wire/vectors.jsonl", encoding: .utf8).split(separator: "\n")
+        let file = "\(ConformanceData.folder)/vectors.jsonl"
+        let lines = try String(contentsOfFile: file, encoding: .utf8).split(separator: "\n")
         var expected: [UInt8] = []
         var counts: [String: Int] = [:]
         var versions: [String: Set<Int16>] = [:]

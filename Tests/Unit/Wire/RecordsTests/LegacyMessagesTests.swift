@@ -2,7 +2,7 @@ import Bytes
 import Records
 import Testing
 
-/// Messages as another library writes them are mirrored in `Tests/Acceptance/test_mirrors_sources.py`.
+/// Messages as another library writes them are mirrored in `Tests/Acceptance/mirrors/test_mirrors_sources.py`.
 struct LegacyMessagesTests {
     private let scratch = CodecScratch()
 

@@ -1,4 +1,4 @@
-"""The other side of CodecInteropTests: codecs of Python's libraries, and of the comparison tool where WIRE_HOME is set.
+"""The other side of CodecInteropTests: codecs of Python's libraries, and of the test kit.
 
 usage: codecs.py check DIR    unpacks every DIR/*.packed and compares it with the plain file that its name starts with
        codecs.py make DIR     packs every DIR/*.plain in as many ways as clients do
@@ -6,7 +6,6 @@ usage: codecs.py check DIR    unpacks every DIR/*.packed and compares it with th
 A packed file is called PLAIN.CODEC.HOW.packed.
 """
 import gzip
-import os
 import pathlib
 import struct
 import sys
@@ -17,12 +16,10 @@ import lz4.frame
 import snappy
 import zstandard
 
-wire = None
-if os.environ.get("WIRE_HOME"):
-    sys.path.insert(0, os.environ["WIRE_HOME"])
-    from wire import compress as wire
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[4]))
+from testkit import compression
 
-WIRE_LIMIT = 70_000         # that side is plain Python, and slow
+TEST_KIT_LIMIT = 70_000         # that side is plain Python, and slow
 CODES = {"gzip": 1, "snappy": 2, "lz4": 3, "zstd": 4}
 XERIAL = b"\x82SNAPPY\0" + struct.pack(">ii", 1, 1)
 
@@ -89,9 +86,9 @@ def ways(data):
     skippable = b"\x50\x2a\x4d\x18" + struct.pack("<I", 3) + b"abc"
     yield "zstd", "frames", pack(data[:half]) + skippable + pack(data[half:])
 
-    if wire and len(data) <= WIRE_LIMIT:
+    if len(data) <= TEST_KIT_LIMIT:
         for codec, code in CODES.items():
-            yield codec, "wire", wire.compress(code, data)
+            yield codec, "wire", compression.compress(code, data)
 
 
 def main(action, folder):
@@ -106,8 +103,8 @@ def main(action, folder):
             name, codec, _ = path.name.split(".", 2)
             plain, packed = (folder / f"{name}.plain").read_bytes(), path.read_bytes()
             views = unpack(codec, packed)
-            if wire and len(plain) <= WIRE_LIMIT:
-                views.append(wire.decompress(CODES[codec], packed))
+            if len(plain) <= TEST_KIT_LIMIT:
+                views.append(compression.decompress(CODES[codec], packed))
             for view in views:
                 if view != plain:
                     sys.exit(f"{path.name}: other bytes")

@@ -1,0 +1,36 @@
+"""Finds the code blocks of the documents, and runs them as a reader does."""
+import re
+import subprocess
+
+from testkit.paths import BINARY, ROOT
+
+
+def code_blocks(page, heading=None):
+    """The language and text of each block of a page, or of its section with this heading, such as `## Backups`."""
+    text = (ROOT / page).read_text()
+    if heading:
+        text = text.split(heading, 1)[1].split("\n## ", 1)[0]
+    return re.findall(r"^```(\w+)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
+
+
+def shell_blocks(page, heading=None):
+    return [text for language, text in code_blocks(page, heading) if language == "sh"]
+
+
+def run_script(script, timeout=200, **options):
+    """Runs commands in bash, and returns the CompletedProcess. All of them have to succeed."""
+    done = subprocess.run(["bash", "-euo", "pipefail", "-c", script], text=True, capture_output=True, timeout=timeout, **options)
+    assert done.returncode == 0, f"{script}\n{done.stdout}\n{done.stderr}"
+    return done
+
+
+def checkout(place, broker):
+    """A folder in which .build/release/martlet talks to this broker, as the reader's does to the one on port 9092."""
+    command = place / ".build/release/martlet"
+    command.parent.mkdir(parents=True)
+    command.write_text(
+        "#!/bin/bash\n"
+        f'if [ "$1" = server ]; then exec "{BINARY}" "$@"; fi\n'
+        f'exec "{BINARY}" "$@" --bootstrap {broker.address}\n')
+    command.chmod(0o755)
+    return place

@@ -1,0 +1,11 @@
+"""Where the repository and its programs are. The variable MARTLET_BINARY replaces both binaries."""
+import os
+from pathlib import Path
+
+TESTS = Path(__file__).resolve().parents[1]
+ROOT = TESTS.parent
+JAVA_SOURCES = TESTS / "testkit/java"
+# What the tests run.
+BINARY = Path(os.environ.get("MARTLET_BINARY", ROOT / ".build/release/martlet")).absolute()
+# What the benchmarks measure, and what the packages contain.
+RELEASE_BINARY = Path(os.environ.get("MARTLET_BINARY", ROOT / ".build/release/martlet")).absolute()
