@@ -6,6 +6,7 @@
 Three brokers run side by side, and take short loads in every order. The third has no authorizer either: its ratio to the
 first shows how much of a difference is chance.
 """
+
 import argparse
 import contextlib
 import itertools
@@ -25,7 +26,8 @@ def measure(folder, options):
     with contextlib.ExitStack() as stack:
         servers = [
             stack.enter_context(instructions.prepared([], folder, options.binary, cell, requests, acls))
-            for acls in (0, options.acls, 0)]
+            for acls in (0, options.acls, 0)
+        ]
         for order in itertools.islice(itertools.cycle(itertools.permutations(servers)), options.rounds):
             costs = {}
             for server in order:
@@ -50,8 +52,10 @@ def main():
     print(f"{'without an authorizer':22} {statistics.median(costs[0] for costs in rounds):6.2f} us")
     for place, name in (1, f"with {options.acls} ACLs"), (2, "without, once more"):
         lower, median, upper = statistics.quantiles(costs[place] / costs[0] for costs in rounds)
-        print(f"{name:22} {statistics.median(costs[place] for costs in rounds):6.2f} us, "
-              f"ratio {median:.3f} (quartiles {lower:.3f}-{upper:.3f})")
+        print(
+            f"{name:22} {statistics.median(costs[place] for costs in rounds):6.2f} us, "
+            f"ratio {median:.3f} (quartiles {lower:.3f}-{upper:.3f})"
+        )
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ cost           CPU and memory of the brokers for produces of 64 KiB at 25 MB/s, 
 latency        produces of 1 KiB with acks=all, 1,000 a second, the clusters in turn
 etcd           a producer and a consumer group while etcd is away
 """
+
 import argparse
 import contextlib
 import os
@@ -33,8 +34,11 @@ CLASSES = {"synced": {"flush.messages": 1}, "cached": {"flush.messages": 2**63 -
 
 
 def show(what, values, unit, digits=0):
-    print(f"{what:58} median {statistics.median(values):9.{digits}f} {unit} "
-          f"({min(values):.{digits}f} to {max(values):.{digits}f}, {len(values)} runs)", flush=True)
+    print(
+        f"{what:58} median {statistics.median(values):9.{digits}f} {unit} "
+        f"({min(values):.{digits}f} to {max(values):.{digits}f}, {len(values)} runs)",
+        flush=True,
+    )
 
 
 def gaps(cluster, runs, cell):
@@ -77,7 +81,9 @@ def partitions(cluster, runs, topic):
         admin = AdminClient({"bootstrap.servers": witness.address, **QUIET})
         began = time.monotonic()
         victim.kill()
-        while any(each.leader in (-1, number % 3 + 1) for each in admin.list_topics(topic).topics[topic].partitions.values()):
+        while any(
+            each.leader in (-1, number % 3 + 1) for each in admin.list_topics(topic).topics[topic].partitions.values()
+        ):
             time.sleep(0.02)
         led.append((time.monotonic() - began) * 1000)
         with RawLoad(cluster, topic, range(number % 3, count, 3)) as raw:
@@ -92,7 +98,18 @@ def partitions(cluster, runs, topic):
 
 def replicate(cluster, topic, size, records, requests, rate):
     """Has the load generator write to partition 0. Returns the 50th and 99th percentile of its requests' times, in ms."""
-    words = [cluster.directory.parent / "load", cluster.brokers[0].port, "replicate", topic, size, records, 1, 5, requests, rate]
+    words = [
+        cluster.directory.parent / "load",
+        cluster.brokers[0].port,
+        "replicate",
+        topic,
+        size,
+        records,
+        1,
+        5,
+        requests,
+        rate,
+    ]
     fields = subprocess.run(list(map(str, words)), check=True, capture_output=True, text=True).stdout.split()
     return int(fields[4]) / 1000, int(fields[5]) / 1000
 
@@ -111,7 +128,9 @@ def latency(cluster, topic, seconds):
 
 def in_turn(clusters, runs, measure):
     """Martlet in both classes, and Kafka with its default, after a warm-up for Java's compiler."""
-    rows = {(cluster, kind): [] for cluster in clusters for kind in CLASSES if cluster.name == "Martlet" or kind == "cached"}
+    rows = {
+        (cluster, kind): [] for cluster in clusters for kind in CLASSES if cluster.name == "Martlet" or kind == "cached"
+    }
     for cluster, kind in rows:
         cluster.create(f"{measure.__name__}-{kind}", 1, SMALL | CLASSES[kind])
         measure(cluster, f"{measure.__name__}-{kind}", 30 if cluster.name == "Kafka" else 1)
@@ -153,7 +172,9 @@ def etcd(cluster, minutes):
         load.goes_on()
     read_until(lambda: read >= load.sent - len(load.errors))
     consumer.close()
-    print(f"etcd is back: {load.sent} sent, {len(load.errors)} failed, {read} read, longest gap {load.take_longest_gap() * 1000:.0f} ms")
+    print(
+        f"etcd is back: {load.sent} sent, {len(load.errors)} failed, {read} read, longest gap {load.take_longest_gap() * 1000:.0f} ms"
+    )
 
 
 def main():

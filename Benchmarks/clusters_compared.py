@@ -1,4 +1,5 @@
 """Three brokers of Martlet or of Apache Kafka on this machine, and steady producers that note when they were acknowledged."""
+
 import os
 import shutil
 import threading
@@ -95,7 +96,7 @@ class SteadyLoad:
         longest = 0
         for times in self.acknowledged.values():
             seen = times[:]
-            del times[:len(seen) - 1]
+            del times[: len(seen) - 1]
             longest = max([longest, *(later - earlier for earlier, later in zip(seen, seen[1:]))])
         return longest
 
@@ -119,7 +120,9 @@ class LibraryLoad(SteadyLoad):
         value, began = os.urandom(10_000), time.monotonic()
         while not self.stopping.wait(0.004):
             while self.sent < (time.monotonic() - began) * self.rate:
-                producer.produce(self.topic, value, partition=self.sent % len(self.acknowledged), on_delivery=self.delivered)
+                producer.produce(
+                    self.topic, value, partition=self.sent % len(self.acknowledged), on_delivery=self.delivered
+                )
                 self.sent += 1
             producer.poll(0)
         producer.flush()
@@ -129,7 +132,9 @@ class RawLoad(SteadyLoad):
     """One request at a time for the same partitions. After an error it asks the next broker, without a library's pauses."""
 
     def write(self):
-        request = producing.produce(self.topic, dict.fromkeys(self.acknowledged, build_batch([(None, b"probe")])), acks=-1)
+        request = producing.produce(
+            self.topic, dict.fromkeys(self.acknowledged, build_batch([(None, b"probe")])), acks=-1
+        )
         connection, turn = None, 0
         while not self.stopping.wait(0.005):
             try:

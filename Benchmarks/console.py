@@ -8,6 +8,7 @@
 
 Needs cc and kcat; for the pages Playwright and Chromium, which `make nightly PARTS=console` installs.
 """
+
 import argparse
 import concurrent.futures
 import http.client
@@ -57,12 +58,17 @@ def timed(action):
 
 
 def show(name, values, unit, digits=2):
-    print(f"{name:44} {statistics.median(values):10,.{digits}f} {unit} ({min(values):,.{digits}f}–{max(values):,.{digits}f})", flush=True)
+    print(
+        f"{name:44} {statistics.median(values):10,.{digits}f} {unit} ({min(values):,.{digits}f}–{max(values):,.{digits}f})",
+        flush=True,
+    )
 
 
 def order(number, state="paid"):
-    return (f'{{"id":{number},"customer":"customer-{number % 9973}","state":"{state}","total":{number % 500}.5,'
-            f'"items":[{{"sku":"sku-{number % 101}","count":2}}],"address":{{"city":"Springfield","street":"{number % 97} Main Street"}}}}')
+    return (
+        f'{{"id":{number},"customer":"customer-{number % 9973}","state":"{state}","total":{number % 500}.5,'
+        f'"items":[{{"sku":"sku-{number % 101}","count":2}}],"address":{{"city":"Springfield","street":"{number % 97} Main Street"}}}}'
+    )
 
 
 def commit(port, numbers):
@@ -78,12 +84,42 @@ def commit(port, numbers):
 def lists(options, start, _):
     broker = start()
     for first in range(0, 4000, 500):
-        subprocess.run([options.binary, "topic", "create", *(f"topic-{n}" for n in range(first, first + 500)), "--partitions", "10",
-                        "--bootstrap", f"127.0.0.1:{broker.port}", "--timeout", "120"], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(
+            [
+                options.binary,
+                "topic",
+                "create",
+                *(f"topic-{n}" for n in range(first, first + 500)),
+                "--partitions",
+                "10",
+                "--bootstrap",
+                f"127.0.0.1:{broker.port}",
+                "--timeout",
+                "120",
+            ],
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
     record = build_batch([(b"key", order(1).encode())])
-    producing.Connection(broker.port).pour([producing.produce(f"topic-{n}", {0: record}) for n in range(4000)], in_flight=64)
-    subprocess.run([options.binary, "group", "reset-offsets", "group-0", "--topic", "topic-0", "--to-earliest", "--execute",
-                    "--bootstrap", f"127.0.0.1:{broker.port}"], check=True, capture_output=True)
+    producing.Connection(broker.port).pour(
+        [producing.produce(f"topic-{n}", {0: record}) for n in range(4000)], in_flight=64
+    )
+    subprocess.run(
+        [
+            options.binary,
+            "group",
+            "reset-offsets",
+            "group-0",
+            "--topic",
+            "topic-0",
+            "--to-earliest",
+            "--execute",
+            "--bootstrap",
+            f"127.0.0.1:{broker.port}",
+        ],
+        check=True,
+        capture_output=True,
+    )
     time.sleep(2)
     with concurrent.futures.ThreadPoolExecutor(16) as pool:
         list(pool.map(lambda first: commit(broker.port, range(first, 10_000, 16)), range(16)))
@@ -92,8 +128,10 @@ def lists(options, start, _):
     api = Api(broker)
     assert (api("/topics")["total"], api("/groups")["total"]) == (4000, 10_000)
     assert api("/groups?sort=lag")["items"][0]["lag"] == api("/groups?sort=-lag")["items"][0]["lag"] == 1
-    for path in ("/cluster /topics /topics?sort=-size /topics?filter=99 /topics/topic-7 /groups /groups?filter=99 /groups?sort=-lag "
-                 "/groups?topic=topic-7 /groups/group-7 /clients /transactions /schemas /findings").split():
+    for path in (
+        "/cluster /topics /topics?sort=-size /topics?filter=99 /topics/topic-7 /groups /groups?filter=99 /groups?sort=-lag "
+        "/groups?topic=topic-7 /groups/group-7 /clients /transactions /schemas /findings"
+    ).split():
         show(f"GET {path}", [1000 * timed(lambda: api(path)) for _ in range(options.rounds)], "ms", 0)
 
 
@@ -153,9 +191,14 @@ def search(options, start, folder):
 
     ways = {
         "kcat | grep": grep,
-        "the same without pauses for a full queue": lambda: grep("-X queued.min.messages=10000000 -X queued.max.messages.kbytes=2097151"),
-        "search by text": lambda: find(text="disputed"), "by a field with text": lambda: find(where=["state=disputed"]),
-        "by a field with a number": lambda: find([77], where=["id=77"]), "by key": lambda: find([77], key="77")}
+        "the same without pauses for a full queue": lambda: grep(
+            "-X queued.min.messages=10000000 -X queued.max.messages.kbytes=2097151"
+        ),
+        "search by text": lambda: find(text="disputed"),
+        "by a field with text": lambda: find(where=["state=disputed"]),
+        "by a field with a number": lambda: find([77], where=["id=77"]),
+        "by key": lambda: find([77], key="77"),
+    }
     rounds = [{name: timed(way) for name, way in ways.items()} for _ in range(options.rounds)]
     for name in ways:
         show(name, [count / 1e6 / seconds[name] for seconds in rounds], "million records/s")
@@ -171,9 +214,13 @@ def produce(options, start, _):
     broker.create("t", 16)
     records = [(str(n), order(n)) for n in range(100)]
     body = ('{"records":[' + ",".join(f'{{"key":"{key}","value":{value}}}' for key, value in records) + "]}").encode()
-    request = (b"POST /api/v1/topics/t/records HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
-               b"Content-Length: %d\r\n\r\n%s" % (len(body), body))
-    frame = producing.produce("t", {p: build_batch([(k.encode(), v.encode()) for k, v in records[p::16]]) for p in range(16)}, acks=-1)
+    request = (
+        b"POST /api/v1/topics/t/records HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+        b"Content-Length: %d\r\n\r\n%s" % (len(body), body)
+    )
+    frame = producing.produce(
+        "t", {p: build_batch([(k.encode(), v.encode()) for k, v in records[p::16]]) for p in range(16)}, acks=-1
+    )
 
     def by_http(_):
         connection = producing.Connection(int(broker.http.rsplit(":", 1)[1]))
@@ -191,7 +238,10 @@ def produce(options, start, _):
             producing.check_produced(connection.read_frame())
 
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
-        rates = [[4 * 500 * 100 / timed(lambda: list(pool.map(way, range(4)))) for way in (by_kafka, by_http)] for _ in range(options.rounds)]
+        rates = [
+            [4 * 500 * 100 / timed(lambda: list(pool.map(way, range(4)))) for way in (by_kafka, by_http)]
+            for _ in range(options.rounds)
+        ]
     show("Kafka's protocol", [kafka for kafka, _ in rates], "records/s", 0)
     show("HTTP", [rate for _, rate in rates], "records/s", 0)
     show("", [rate / kafka for kafka, rate in rates], "×")
@@ -217,9 +267,11 @@ def main():
     parser.add_argument("--rounds", type=int, default=5)
     options, brokers = parser.parse_args(), []
     with tempfile.TemporaryDirectory(dir=HERE.parent, prefix=".scale-") as folder:
+
         def start(*settings):
             brokers.append(Broker(options.binary, f"{folder}/data-{len(brokers)}", *settings))
             return brokers[-1]
+
         try:
             parts[options.what](options, start, pathlib.Path(folder))
         finally:

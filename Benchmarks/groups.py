@@ -9,6 +9,7 @@ then in reverse. Every connection commits for a group of its own: *simple* ones 
 *group* stands a member of a classic group, and a generation. The number says how many partitions a request commits. There
 are 64 connections, each with one request under way; *few* are 4 with 16, of which Kafka takes one after the other.
 """
+
 import argparse
 import os
 import pathlib
@@ -37,11 +38,21 @@ DELAY = {"group.initial.rebalance.delay.ms": 0}
 
 def become_member(connection, group):
     """Generation and member id of the only member of a group."""
-    joined = connection.call("JoinGroup", 1, groupId=group, sessionTimeoutMs=300_000, rebalanceTimeoutMs=300_000, protocolType="consumer", protocols=[{"name": "range"}])
+    joined = connection.call(
+        "JoinGroup",
+        1,
+        groupId=group,
+        sessionTimeoutMs=300_000,
+        rebalanceTimeoutMs=300_000,
+        protocolType="consumer",
+        protocols=[{"name": "range"}],
+    )
     assert joined["errorCode"] == 0, joined
     generation = joined["generationId"]
     member = joined["memberId"]
-    synced = connection.call("SyncGroup", 0, groupId=group, generationId=generation, memberId=member, assignments=[{"memberId": member}])
+    synced = connection.call(
+        "SyncGroup", 0, groupId=group, generationId=generation, memberId=member, assignments=[{"memberId": member}]
+    )
     assert synced["errorCode"] == 0, synced
     return generation, member
 
@@ -49,13 +60,22 @@ def become_member(connection, group):
 def commit(group, generation, member, partitions):
     """An OffsetCommit of version 7."""
     rows = [{"partitionIndex": number, "committedOffset": 1_000_000} for number in range(partitions)]
-    values = {"groupId": group, "generationIdOrMemberEpoch": generation, "memberId": member, "topics": [{"name": "t", "partitions": rows}]}
+    values = {
+        "groupId": group,
+        "generationIdOrMemberEpoch": generation,
+        "memberId": member,
+        "topics": [{"name": "t", "partitions": rows}],
+    }
     return wire.frame("OffsetCommit", 7, values, correlation=7, client="load")
 
 
 def committed(partitions):
     rows = [{"partitionIndex": number} for number in range(partitions)]
-    return sized(wire.CODEC.encode_response("OffsetCommit", 7, correlation_id=7, values={"topics": [{"name": "t", "partitions": rows}]}))
+    return sized(
+        wire.CODEC.encode_response(
+            "OffsetCommit", 7, correlation_id=7, values={"topics": [{"name": "t", "partitions": rows}]}
+        )
+    )
 
 
 def wait_for_coordinator(connection, group):
@@ -97,7 +117,8 @@ class Server:
 
     def pour(self, folder, pairs, in_flight, requests):
         done = subprocess.run(
-            [folder / "pour", str(self.broker.port), str(in_flight), str(requests)], input=pairs, capture_output=True)
+            [folder / "pour", str(self.broker.port), str(in_flight), str(requests)], input=pairs, capture_output=True
+        )
         if done.returncode != 0:
             sys.exit(f"{self.name}: {done.stderr.decode()}\n{self.broker.log_tail()}")
         return float(done.stdout)
@@ -106,8 +127,22 @@ class Server:
 def create_with_martlet(binary):
     def create(broker):
         subprocess.run(
-            [binary, "topic", "create", "t", "--partitions", str(PARTITIONS), "--bootstrap", broker.address,
-             "--timeout", "60"], check=True, stdout=subprocess.DEVNULL)
+            [
+                binary,
+                "topic",
+                "create",
+                "t",
+                "--partitions",
+                str(PARTITIONS),
+                "--bootstrap",
+                broker.address,
+                "--timeout",
+                "60",
+            ],
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
+
     return create
 
 
@@ -128,7 +163,8 @@ def main():
         subprocess.run(["cc", "-O2", "-D_GNU_SOURCE", "-o", folder / "pour", HERE / "pour.c"], check=True)
         servers = [
             Server("Martlet", brokers.Martlet(folder / "cached", settings | PAGE_CACHE), create),
-            Server("Martlet, synced", brokers.Martlet(folder / "synced", settings), create, share=10)]
+            Server("Martlet, synced", brokers.Martlet(folder / "synced", settings), create, share=10),
+        ]
         if options.kafka:
             servers.append(Server("Kafka", brokers.Kafka(folder / "kafka", DELAY), create))
         try:
@@ -154,8 +190,10 @@ def report(servers, cells, found):
     for cell in cells:
         for server in servers:
             rates, cpu = zip(*found[cell][server.name])
-            line = (f"{cell:10} {server.name:16} {statistics.median(rates):9.0f} commits/s ({min(rates):.0f}-{max(rates):.0f}), "
-                    f"{statistics.median(cpu):6.2f} s of CPU a million")
+            line = (
+                f"{cell:10} {server.name:16} {statistics.median(rates):9.0f} commits/s ({min(rates):.0f}-{max(rates):.0f}), "
+                f"{statistics.median(cpu):6.2f} s of CPU a million"
+            )
             if base and server.name != "Kafka":
                 ratios = [one[0] / other[0] for one, other in zip(found[cell][server.name], found[cell]["Kafka"])]
                 line += f"; Kafka's rate times {statistics.median(ratios):.2f} ({min(ratios):.2f}-{max(ratios):.2f})"

@@ -4,6 +4,7 @@
 Each round gives every load to each broker in turn, every other round in reverse. The results are printed as Markdown, with ratios taken
 within each round. `--publish` puts them, and plots, into docs/PERFORMANCE.md.
 """
+
 import argparse
 import contextlib
 import os
@@ -54,8 +55,10 @@ class Load:
 GROUPS = {
     "partitions": [Load("c", partitions, pace) for partitions in PARTITIONS for pace in (0, PACE)],
     "clients": [
-        load for client in ("java", "librdkafka")
-        for load in (Load(client, 256, window=320), Load(client, 256), Load(client, 256, CLIENT_PACE))],
+        load
+        for client in ("java", "librdkafka")
+        for load in (Load(client, 256, window=320), Load(client, 256), Load(client, 256, CLIENT_PACE))
+    ],
     "consumers": [Load("c", 256, PACE, consumers) for consumers in CONSUMERS if consumers],
 }
 
@@ -64,13 +67,40 @@ class Clients:
     """Each kind of producer returns its bytes, its seconds, and the 50th and 99th percentile of its latency in milliseconds."""
 
     def __init__(self, folder, stack, has_java):
-        self.program, system, libraries = folder / "keyed", HERE.parent / "Sources/System/CMartletSystem", f"{brokers.KAFKA_HOME}/libs/*"
-        subprocess.run(["cc", "-O2", "-D_GNU_SOURCE", f"-I{system}/include", "-o", self.program, HERE / "keyed.c", system / "crc32c.c"], check=True)
+        self.program, system, libraries = (
+            folder / "keyed",
+            HERE.parent / "Sources/System/CMartletSystem",
+            f"{brokers.KAFKA_HOME}/libs/*",
+        )
+        subprocess.run(
+            [
+                "cc",
+                "-O2",
+                "-D_GNU_SOURCE",
+                f"-I{system}/include",
+                "-o",
+                self.program,
+                HERE / "keyed.c",
+                system / "crc32c.c",
+            ],
+            check=True,
+        )
         if has_java:
             subprocess.run(["javac", "-proc:none", "-cp", libraries, "-d", folder, HERE / "Keyed.java"], check=True)
             self.process = subprocess.Popen(
-                ["java", "-Xms512M", "-Xmx512M", f"-Dlog4j2.configurationFile={brokers.KAFKA_HOME}/config/tools-log4j2.yaml",
-                 "-cp", f"{libraries}:{folder}", "Keyed"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+                [
+                    "java",
+                    "-Xms512M",
+                    "-Xmx512M",
+                    f"-Dlog4j2.configurationFile={brokers.KAFKA_HOME}/config/tools-log4j2.yaml",
+                    "-cp",
+                    f"{libraries}:{folder}",
+                    "Keyed",
+                ],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                text=True,
+            )
             stack.callback(self.process.kill)
 
     def produce(self, broker, load, seconds):
@@ -90,14 +120,20 @@ class Clients:
         def delivered(error, message):
             times.append(sys.exit(f"librdkafka: {error}") if error else message.latency() * 1e3)
 
-        producer = confluent_kafka.Producer({"bootstrap.servers": broker.address, "on_delivery": delivered} | ({"linger.ms": 0} if load.window else {}))
+        producer = confluent_kafka.Producer(
+            {"bootstrap.servers": broker.address, "on_delivery": delivered} | ({"linger.ms": 0} if load.window else {})
+        )
         # The first record waits for the topic's metadata.
         producer.produce(load.topic, value, b"first")
         producer.flush()
         times.clear()
         start, number = time.monotonic(), 0
         while (elapsed := time.monotonic() - start) < seconds:
-            due = int(elapsed * load.pace / len(value)) if load.pace else number + min(1_000, (load.window or 50_000) - len(producer))
+            due = (
+                int(elapsed * load.pace / len(value))
+                if load.pace
+                else number + min(1_000, (load.window or 50_000) - len(producer))
+            )
             for key in range(number, due):
                 producer.produce(load.topic, value, b"%d" % key)
             producer.poll(0 if due > number else 0.001)
@@ -112,7 +148,19 @@ class Clients:
 def consuming(broker, load):
     count, options, pause = CONSUMERS[load.consumers]
     # With the lowest priority: they stand for other machines, and would otherwise take the broker's core.
-    command = ["nice", "-n", "19", "kcat", "-q", "-b", broker.address, "-f", "", *(word.format(time=time.time()) for word in options), load.topic]
+    command = [
+        "nice",
+        "-n",
+        "19",
+        "kcat",
+        "-q",
+        "-b",
+        broker.address,
+        "-f",
+        "",
+        *(word.format(time=time.time()) for word in options),
+        load.topic,
+    ]
     processes = [subprocess.Popen(command) for _ in range(count)]
     try:
         time.sleep(pause)
@@ -137,10 +185,23 @@ def measure(clients, broker, load, seconds):
 
 def prepare(broker, clients, loads, warm_up_seconds):
     for topic, partitions in {load.topic: load.partitions for load in loads}.items():
-        martlet("topic", "create", topic, "--partitions", str(partitions), "--timeout", "120", broker=broker, status=0, timeout=None)
+        martlet(
+            "topic",
+            "create",
+            topic,
+            "--partitions",
+            str(partitions),
+            "--timeout",
+            "120",
+            broker=broker,
+            status=0,
+            timeout=None,
+        )
         # Kafka responds before its broker knows the topic, and that before the partitions have their logs.
         deadline = time.monotonic() + 120
-        while (read := subprocess.run(["kcat", "-C", "-q", "-e", "-b", broker.address, "-t", topic], capture_output=True)).returncode:
+        while (
+            read := subprocess.run(["kcat", "-C", "-q", "-e", "-b", broker.address, "-t", topic], capture_output=True)
+        ).returncode:
             if time.monotonic() > deadline:
                 sys.exit(read.stderr.decode())
     kinds = dict.fromkeys(Load(load.client, load.partitions, window=load.window) for load in loads)
@@ -165,7 +226,8 @@ def main():
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent / ".build")))
         servers = {
             "Martlet": stack.enter_context(brokers.Martlet(folder / "martlet")),
-            "Kafka": stack.enter_context(brokers.Kafka(folder / "kafka", prefix=KAFKA_HEAP))}
+            "Kafka": stack.enter_context(brokers.Kafka(folder / "kafka", prefix=KAFKA_HEAP)),
+        }
         clients = Clients(folder, stack, has_java="clients" in options.groups)
         for name, broker in servers.items():
             prepare(broker, clients, loads, KAFKA_WARM_UP_SECONDS if name == "Kafka" else 0)
@@ -176,7 +238,9 @@ def main():
                     results[load][name].append(measure(clients, servers[name], load, options.seconds))
             print(f"round {number + 1} of {options.rounds}", file=sys.stderr, flush=True)
     version = martlet("--version", status=0).stdout.strip()
-    text = keyed_report.table(results) + keyed_report.conditions(version, brokers.KAFKA_HOME, options.rounds, options.seconds)
+    text = keyed_report.table(results) + keyed_report.conditions(
+        version, brokers.KAFKA_HOME, options.rounds, options.seconds
+    )
     print(text)
     if options.publish:
         keyed_report.publish(text, results, HERE.parent / "docs")

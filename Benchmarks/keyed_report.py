@@ -1,4 +1,5 @@
 """The table and the plots of keyed.py. Results are: load → broker → for each round, figure → value."""
+
 import datetime
 import os
 import pathlib
@@ -16,7 +17,13 @@ def rounded(value):
 
 def title(load):
     words = [f"{CLIENTS[load.client]}{load.partitions:,} partition{'s' * (load.partitions > 1)}"]
-    words.append(f"{load.pace / 1e6:.0f} MB/s" if load.pace else f"{load.window} records under way" if load.window else "flat out")
+    words.append(
+        f"{load.pace / 1e6:.0f} MB/s"
+        if load.pace
+        else f"{load.window} records under way"
+        if load.window
+        else "flat out"
+    )
     if load.consumers:
         words.append(load.consumers)
     return ", ".join(words)
@@ -32,7 +39,8 @@ def table(results):
             mark = "**" if (median(ratios) < 1) == (figure == "MB/s") else ""
             lines.append(
                 f"| {'' if place else title(load)} | {figure} | {rounded(median(ours))} | {rounded(median(theirs))} "
-                f"| {mark}{rounded(median(ratios))}{mark} ({rounded(min(ratios))}–{rounded(max(ratios))}) |")
+                f"| {mark}{rounded(median(ratios))}{mark} ({rounded(min(ratios))}–{rounded(max(ratios))}) |"
+            )
     return "\n".join(lines) + "\n"
 
 
@@ -40,20 +48,29 @@ def conditions(version, kafka_home, rounds, seconds):
     kafka = next(pathlib.Path(kafka_home).glob("libs/kafka-clients-*.jar")).stem.removeprefix("kafka-clients-")
     return (
         f"\nMedians of {rounds} rounds of {seconds:g} s on {datetime.date.today()}: {version} beside Apache Kafka {kafka}. "
-        f"Brokers and clients share {os.cpu_count()} cores.\n")
+        f"Brokers and clients share {os.cpu_count()} cores.\n"
+    )
 
 
 def plot(results, figure, label, path):
     """A figure over the number of partitions: its median, and its range as a band."""
     import matplotlib.figure
 
-    loads = [load for load in results if load.client == "c" and not load.consumers and bool(load.pace) == (figure != "MB/s")]
+    loads = [
+        load for load in results if load.client == "c" and not load.consumers and bool(load.pace) == (figure != "MB/s")
+    ]
     partitions = [load.partitions for load in loads]
     picture = matplotlib.figure.Figure(figsize=(5, 3.2), layout="constrained")
     axes = picture.subplots()
     for name, colour in COLOURS.items():
         values = [[each[figure] for each in results[load][name]] for load in loads]
-        axes.plot(partitions, [*map(median, values)], "o-", color=colour, label=f"{name} ({'syncs' if name == 'Martlet' else 'does not sync'})")
+        axes.plot(
+            partitions,
+            [*map(median, values)],
+            "o-",
+            color=colour,
+            label=f"{name} ({'syncs' if name == 'Martlet' else 'does not sync'})",
+        )
         axes.fill_between(partitions, [*map(min, values)], [*map(max, values)], color=colour, alpha=0.15, linewidth=0)
     axes.set_xscale("log", base=2)
     axes.set_xticks(partitions, [f"{count:,}" for count in partitions])

@@ -9,6 +9,7 @@ defaults otherwise. The CPU is that of the whole broker for Martlet; for mm2 it 
 In each round all targets are stopped while 8 partitions are filled with records of 1 KiB, and then mirror them one after the other. Then each
 gets 10 MB/s, timed from the source's acknowledgement to a reader of the mirrored topic. A first round warms, and does not count.
 """
+
 import argparse
 import collections
 import contextlib
@@ -41,9 +42,26 @@ def end_of(connection, topic, partitions):
 
 class Mirror:
     def __init__(self, name, source, folder, stack):
-        self.name, self.broker = name, stack.enter_context(brokers.Martlet(folder / name, {} if name == "synced" else PAGE_CACHE))
+        self.name, self.broker = (
+            name,
+            stack.enter_context(brokers.Martlet(folder / name, {} if name == "synced" else PAGE_CACHE)),
+        )
         self.idle_bytes, self.pids = self.broker.resident_bytes(), [self.broker.pid]
-        martlet("mirror", "create", "--name", "m", "--from", source.address, "bulk", f"live-{name}", "--timeout", "60", broker=self.broker, status=0, timeout=None)
+        martlet(
+            "mirror",
+            "create",
+            "--name",
+            "m",
+            "--from",
+            source.address,
+            "bulk",
+            f"live-{name}",
+            "--timeout",
+            "60",
+            broker=self.broker,
+            status=0,
+            timeout=None,
+        )
 
     def pause(self):
         martlet("mirror", "pause", "m", "--timeout", "60", broker=self.broker, status=0, timeout=None)
@@ -55,16 +73,39 @@ class Mirror:
 class MirrorMaker:
     def __init__(self, name, source, folder, stack):
         self.name, self.broker = name, stack.enter_context(brokers.Kafka(folder / name, prefix=HEAP))
-        stores = ["config.storage", "offset.storage", "status.storage", "checkpoints.topic", "heartbeats.topic", "offset-syncs.topic"]
+        stores = [
+            "config.storage",
+            "offset.storage",
+            "status.storage",
+            "checkpoints.topic",
+            "heartbeats.topic",
+            "offset-syncs.topic",
+        ]
         settings = {
-            "clusters": "a, b", "a.bootstrap.servers": source.address, "b.bootstrap.servers": self.broker.address,
-            "a->b.enabled": "true", "a->b.topics": f"bulk,live-{name}", "b->a.emit.heartbeats.enabled": "false", "tasks.max": 2,
-            "replication.policy.class": "org.apache.kafka.connect.mirror.IdentityReplicationPolicy", "replication.factor": 1,
-            "b.session.timeout.ms": 600_000, "b.rebalance.timeout.ms": 600_000, **{f"{store}.replication.factor": 1 for store in stores}}
+            "clusters": "a, b",
+            "a.bootstrap.servers": source.address,
+            "b.bootstrap.servers": self.broker.address,
+            "a->b.enabled": "true",
+            "a->b.topics": f"bulk,live-{name}",
+            "b->a.emit.heartbeats.enabled": "false",
+            "tasks.max": 2,
+            "replication.policy.class": "org.apache.kafka.connect.mirror.IdentityReplicationPolicy",
+            "replication.factor": 1,
+            "b.session.timeout.ms": 600_000,
+            "b.rebalance.timeout.ms": 600_000,
+            **{f"{store}.replication.factor": 1 for store in stores},
+        }
         (folder / "mm2.properties").write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
         self.process = subprocess.Popen(
-            [*HEAP, f"LOG_DIR={folder}", f"{brokers.KAFKA_HOME}/bin/connect-mirror-maker.sh", folder / "mm2.properties"],
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            [
+                *HEAP,
+                f"LOG_DIR={folder}",
+                f"{brokers.KAFKA_HOME}/bin/connect-mirror-maker.sh",
+                folder / "mm2.properties",
+            ],
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+        )
         stack.callback(self.process.kill)
         self.pids = [self.process.pid, self.broker.pid]
 
@@ -97,7 +138,12 @@ def lateness(source, target, batch, seconds):
         offset = first
         while len(seen) < count:
             reader.send("Fetch", 4, **wire.fetch_values(topic, {0: offset}, maxWaitMs=500))
-            offset = max([offset, *(last + 1 for _, last, _ in record_batches.batch_spans(raw.parse_fetch(reader.receive()[1])[1]))])
+            offset = max(
+                [
+                    offset,
+                    *(last + 1 for _, last, _ in record_batches.batch_spans(raw.parse_fetch(reader.receive()[1])[1])),
+                ]
+            )
             seen.extend([time.monotonic()] * ((offset - first) // RECORDS - len(seen)))
 
     reading = threading.Thread(target=read)
@@ -121,13 +167,38 @@ def main():
     options = parser.parse_args()
     use_martlet()
     batch = build_batch([(None, os.urandom(1_014)) for _ in range(RECORDS)])
-    requests = [producing.produce("bulk", dict.fromkeys(range(PARTITIONS), batch))] * (options.megabytes * 10**6 // len(batch) // PARTITIONS)
-    kinds, found = {"martlet": Mirror, "synced": Mirror, "mm2": MirrorMaker}, collections.defaultdict(lambda: collections.defaultdict(list))
+    requests = [producing.produce("bulk", dict.fromkeys(range(PARTITIONS), batch))] * (
+        options.megabytes * 10**6 // len(batch) // PARTITIONS
+    )
+    kinds, found = (
+        {"martlet": Mirror, "synced": Mirror, "mm2": MirrorMaker},
+        collections.defaultdict(lambda: collections.defaultdict(list)),
+    )
     with tempfile.TemporaryDirectory(dir=HERE.parent) as name, contextlib.ExitStack() as stack:
         folder = pathlib.Path(name)
         source = stack.enter_context(brokers.Kafka(folder / "source", prefix=HEAP))
-        martlet("topic", "create", "bulk", "--partitions", str(PARTITIONS), "--timeout", "60", broker=source, status=0, timeout=None)
-        martlet("topic", "create", *(f"live-{name}" for name in kinds), "--timeout", "60", broker=source, status=0, timeout=None)
+        martlet(
+            "topic",
+            "create",
+            "bulk",
+            "--partitions",
+            str(PARTITIONS),
+            "--timeout",
+            "60",
+            broker=source,
+            status=0,
+            timeout=None,
+        )
+        martlet(
+            "topic",
+            "create",
+            *(f"live-{name}" for name in kinds),
+            "--timeout",
+            "60",
+            broker=source,
+            status=0,
+            timeout=None,
+        )
         targets = [kind(name, source, folder, stack) for name, kind in kinds.items()]
         while any(end_of(raw.Raw(target.broker), f"live-{target.name}", 1) < 0 for target in targets):
             time.sleep(0.2)
@@ -135,7 +206,7 @@ def main():
             for target in targets:
                 target.pause()
             producing.Connection(source.port).pour(requests)
-            for target in targets[::1 if number % 2 else -1]:
+            for target in targets[:: 1 if number % 2 else -1]:
                 os.sync()
                 figures = catch_up(target, (number + 1) * len(requests) * PARTITIONS * RECORDS, options.megabytes)
                 os.sync()
@@ -146,7 +217,9 @@ def main():
                 ratios = [value / base for value, base in zip(values, by_target["mm2"])]
                 print(f"{figure:26}{name:9}{summary(values):26}" + f"{summary(ratios)} x mm2" * (name != "mm2"))
         for target in targets[:2]:
-            peak = int(pathlib.Path(f"/proc/{target.broker.pid}/status").read_text().split("VmHWM:")[1].split()[0]) * 1024
+            peak = (
+                int(pathlib.Path(f"/proc/{target.broker.pid}/status").read_text().split("VmHWM:")[1].split()[0]) * 1024
+            )
             print(f"{'most MB above idle':26}{target.name:9}{(peak - target.idle_bytes) / 1e6:.0f}")
 
 

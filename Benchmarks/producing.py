@@ -1,4 +1,5 @@
 """Produce requests that are encoded once, and sent many times with several in flight."""
+
 import socket
 import struct
 import threading
@@ -40,7 +41,6 @@ class Connection(Raw):
     def __init__(self, port):
         super().__init__(SimpleNamespace(host="127.0.0.1", port=port), timeout=120)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-
 
     def pour(self, requests, in_flight=4):
         """Sends the requests and checks every response."""

@@ -9,6 +9,7 @@ turn and then in reverse. The client is queues.c, with a new group each time. To
 Loads: in *rate* 16 members accept a backlog of batches of 16 KiB without work. In *work* 100 members take 5 ms for each of its
 records. In *latency* 16 members wait for 1,000 records a second, which are produced with acks=all and without lingering.
 """
+
 import argparse
 import collections
 import contextlib
@@ -39,7 +40,12 @@ ROWS = [
     ("rate", "16 members: acknowledged records a second", lambda run: run.accepted / run.seconds, "≥ 3 ×"),
     ("rate", "the broker's CPU for a record, ns", lambda run: run.broker_cpu / run.accepted * 1e9, "≤ 0.25 ×"),
     ("rate", "the generator's CPU, % of a core", lambda run: run.generator_cpu / run.seconds * 100, ""),
-    ("work", "100 members, 5 ms a record: % of 20,000 a second", lambda run: run.accepted / run.seconds / 20_000 * 100, "≥ 80 %"),
+    (
+        "work",
+        "100 members, 5 ms a record: % of 20,000 a second",
+        lambda run: run.accepted / run.seconds / 20_000 * 100,
+        "≥ 80 %",
+    ),
     ("latency", "p99 from produce to delivery at 1,000 a second, ms", lambda run: run.p99 * 1e3, "≤ 2 ×"),
 ]
 
@@ -49,12 +55,26 @@ class Server:
         self.name, self.program, self.groups = kind.__name__, folder / "queues", 0
         self.results = collections.defaultdict(list)
         self.broker = stack.enter_context(kind(folder / self.name, prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]))
-        martlet("topic", "create", "backlog", "live", "--partitions", str(PARTITIONS), "--timeout", "60", broker=self.broker, status=0, timeout=None)
+        martlet(
+            "topic",
+            "create",
+            "backlog",
+            "live",
+            "--partitions",
+            str(PARTITIONS),
+            "--timeout",
+            "60",
+            broker=self.broker,
+            status=0,
+            timeout=None,
+        )
         self.connection = producing.Connection(self.broker.port)
         while not all(self.leads(topic, partition) for topic in ("backlog", "live") for partition in range(PARTITIONS)):
             time.sleep(0.05)
         batch, batches = build_batch([(None, os.urandom(100))] * BATCH_RECORDS), records // PARTITIONS // BATCH_RECORDS
-        self.connection.pour([producing.produce("backlog", dict.fromkeys(range(PARTITIONS), batch))] * batches, in_flight=32)
+        self.connection.pour(
+            [producing.produce("backlog", dict.fromkeys(range(PARTITIONS), batch))] * batches, in_flight=32
+        )
         self.backlog = batches * BATCH_RECORDS
 
     def leads(self, topic, partition):
@@ -62,7 +82,11 @@ class Server:
         return response["topics"][0]["partitions"][0]["errorCode"] == 0
 
     def begin_at_earliest(self, group):
-        resource = {"resourceType": 32, "resourceName": group, "configs": [{"name": "share.auto.offset.reset", "value": "earliest"}]}
+        resource = {
+            "resourceType": 32,
+            "resourceName": group,
+            "configs": [{"name": "share.auto.offset.reset", "value": "earliest"}],
+        }
         response = self.connection.call("IncrementalAlterConfigs", 0, resources=[resource])
         assert response["responses"][0]["errorCode"] == 0, response
 
@@ -71,7 +95,17 @@ class Server:
         group, topic = f"group-{self.groups}", "live" if load.rate else "backlog"
         if not load.rate:
             self.begin_at_earliest(group)
-        words = [self.program, self.broker.port, self.broker.pid, group, topic, PARTITIONS, self.backlog, *load, seconds]
+        words = [
+            self.program,
+            self.broker.port,
+            self.broker.pid,
+            group,
+            topic,
+            PARTITIONS,
+            self.backlog,
+            *load,
+            seconds,
+        ]
         return Result(*map(float, subprocess.check_output(list(map(str, words)), timeout=seconds + 60).split()))
 
     def warm(self, seconds):
@@ -86,7 +120,11 @@ def measure(servers, options):
         for load in options.loads:
             for server in servers if number % 2 == 0 else reversed(servers):
                 server.results[load].append(server.run(LOADS[load], options.seconds))
-                print(f"round {number + 1}, {load}, {server.name}: {server.results[load][-1]}", file=sys.stderr, flush=True)
+                print(
+                    f"round {number + 1}, {load}, {server.name}: {server.results[load][-1]}",
+                    file=sys.stderr,
+                    flush=True,
+                )
 
 
 def report(servers, loads):
@@ -100,7 +138,10 @@ def report(servers, loads):
         cells = [f"{median:,.0f}" if median >= 100 else f"{median:.3g}" for median in map(statistics.median, figures)]
         if len(servers) > 1:
             ratios = [martlet / kafka for kafka, martlet in zip(*figures)]
-            cells += [f"{statistics.median(ratios):.2f} × ({min(ratios):.2f}–{max(ratios):.2f})" if wanted else "", wanted]
+            cells += [
+                f"{statistics.median(ratios):.2f} × ({min(ratios):.2f}–{max(ratios):.2f})" if wanted else "",
+                wanted,
+            ]
         print(f"| {title} | {' | '.join(cells)} |")
 
 
@@ -121,8 +162,19 @@ def main():
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent)))
         system = HERE.parent / "Sources/System/CMartletSystem"
         subprocess.run(
-            ["cc", "-O2", "-D_GNU_SOURCE", f"-I{system}/include", "-o", folder / "queues", HERE / "queues.c", system / "crc32c.c", "-lm"],
-            check=True)
+            [
+                "cc",
+                "-O2",
+                "-D_GNU_SOURCE",
+                f"-I{system}/include",
+                "-o",
+                folder / "queues",
+                HERE / "queues.c",
+                system / "crc32c.c",
+                "-lm",
+            ],
+            check=True,
+        )
         kinds = [brokers.Martlet] if options.without_kafka else [brokers.Kafka, brokers.Martlet]
         servers = [Server(kind, folder, options.records, stack) for kind in kinds]
         # Or the backlog would be written back during a measurement.

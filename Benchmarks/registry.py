@@ -6,6 +6,7 @@
 
 Needs Python and, for the lookups, wrk (sudo apt install wrk).
 """
+
 import argparse
 import http.client
 import json
@@ -52,7 +53,9 @@ def schema_of(kind, number):
     """A schema of its own for each number, which may follow any other. In Avro it has 700 bytes."""
     names = [f"field_{index}_{number:07}" for index in range(10)]
     if kind == "PROTOBUF":
-        return 'syntax = "proto3"; message View {%s}' % "".join(f"string {name} = {n};" for n, name in enumerate(names, 1))
+        return 'syntax = "proto3"; message View {%s}' % "".join(
+            f"string {name} = {n};" for n, name in enumerate(names, 1)
+        )
     if kind == "JSON":
         return compact({"description": str(number), "properties": {name[:7]: {"type": "string"} for name in names}})
     fields = [{"name": name, "type": ["null", "string"], "default": None} for name in names]
@@ -69,8 +72,22 @@ def load(options, data):
         lines.append(f"{compact({'keytype': 'SCHEMA'} | place | {'magic': 1})}\t{compact(value)}\n")
     # A registry writes a batch for each schema.
     subprocess.run(
-        [options.binary, "produce", "_schemas", "-K", r"\t", "--batch-size", "1", "-q", "-b", f"127.0.0.1:{registry.port}"],
-        input="".join(lines), text=True, check=True)
+        [
+            options.binary,
+            "produce",
+            "_schemas",
+            "-K",
+            r"\t",
+            "--batch-size",
+            "1",
+            "-q",
+            "-b",
+            f"127.0.0.1:{registry.port}",
+        ],
+        input="".join(lines),
+        text=True,
+        check=True,
+    )
     seconds, memory = [], []
     for _ in range(options.rounds):
         registry.stop()
@@ -79,8 +96,10 @@ def load(options, data):
         registry.call("GET", f"/schemas/ids/{options.count}")
         seconds.append(time.monotonic() - began)
         memory.append(registry.memory()[1] - empty)
-    print(f"{options.count:,} schemas of {len(schema_of('AVRO', 1))} bytes: ready after {spread(seconds)} s, "
-          f"at most {spread(memory, 0)} MB above an empty broker")
+    print(
+        f"{options.count:,} schemas of {len(schema_of('AVRO', 1))} bytes: ready after {spread(seconds)} s, "
+        f"at most {spread(memory, 0)} MB above an empty broker"
+    )
     for kind in ("AVRO", "PROTOBUF", "JSON"):
         registrations(registry, kind)
     lookups(options, registry, data)
@@ -94,18 +113,24 @@ def registrations(registry, kind):
         began = time.monotonic()
         registry.call("POST", f"/subjects/{kind}-{number // 10}/versions", body)
         times.append((time.monotonic() - began) * 1000)
-    print(f"registering a new version, {kind}: median {statistics.median(times):.1f} ms, p99 {sorted(times)[494]:.1f} ms")
+    print(
+        f"registering a new version, {kind}: median {statistics.median(times):.1f} ms, p99 {sorted(times)[494]:.1f} ms"
+    )
 
 
 def lookups(options, registry, data):
     script = pathlib.Path(data, "lookups.lua")
-    script.write_text(f'request = function() return wrk.format("GET", "/schemas/ids/" .. math.random({options.count})) end')
+    script.write_text(
+        f'request = function() return wrk.format("GET", "/schemas/ids/" .. math.random({options.count})) end'
+    )
     first, *_, last = sorted(os.sched_getaffinity(0))
     subprocess.run(["taskset", "-acp", str(first), str(registry.process.pid)], check=True, capture_output=True)
     rates = []
     for _ in range(options.rounds):
         report = subprocess.check_output(
-            ["taskset", "-c", str(last), "wrk", "-t1", "-c16", "-d2s", "-s", script, f"http://{registry.address}"], text=True)
+            ["taskset", "-c", str(last), "wrk", "-t1", "-c16", "-d2s", "-s", script, f"http://{registry.address}"],
+            text=True,
+        )
         assert "Non-2xx" not in report, report
         rates.append(float(re.search(r"Requests/sec:\s+(\S+)", report)[1]))
     print(f"lookups of random ids, the broker on one core: {spread(rates, 0)} a second")
@@ -116,21 +141,26 @@ def validation(options, data):
     payloads = {
         "AVRO": (b"\x02" + signed_varint(len(text)) + text) * 10,
         "PROTOBUF": b"\0" + b"".join(bytes([number << 3 | 2, len(text)]) + text for number in range(1, 11)),
-        "JSON": compact({f"field_{index}": text.decode() for index in range(10)}).encode()}
+        "JSON": compact({f"field_{index}": text.decode() for index in range(10)}).encode(),
+    }
     levels, batches, each = ("false", "true", "full"), 2000, 250
     for kind, payload in payloads.items():
         registry = Registry(options.binary, f"{data}/{kind}")
         for level in levels:
             registry.create(level, 1, f"martlet.value.schema.validation={level}")
-            registry.call("POST", f"/subjects/{level}-value/versions", {"schemaType": kind, "schema": schema_of(kind, 1)})
+            registry.call(
+                "POST", f"/subjects/{level}-value/versions", {"schemaType": kind, "schema": schema_of(kind, 1)}
+            )
         batch, connection = build_batch([(None, b"\0\0\0\0\1" + payload)] * each), producing.Connection(registry.port)
         costs = {level: [] for level in levels}
         for level in levels * options.rounds:
             before = registry.cpu()
             connection.pour([producing.produce(level, {0: batch})] * batches, in_flight=16)
             costs[level].append((registry.cpu() - before) / (len(batch) * batches / 1e9))
-        print(f"{kind}, records of {len(payload) + 5} bytes, CPU s/GB: " + ", ".join(
-            f"{level} {spread(costs[level])}" for level in levels))
+        print(
+            f"{kind}, records of {len(payload) + 5} bytes, CPU s/GB: "
+            + ", ".join(f"{level} {spread(costs[level])}" for level in levels)
+        )
         registry.stop()
 
 

@@ -11,6 +11,7 @@ machine is a virtual one: page cache that the host has to find memory for first 
 Martlet runs in the page-cache class (flush.messages at Kafka's default), as the C server does.
 With --beside another build of Martlet takes the place of the C server.
 """
+
 import argparse
 import os
 import pathlib
@@ -47,7 +48,9 @@ def build(folder):
     crc = HERE.parent / "Sources/System/CMartletSystem/crc32c.c"
     include = HERE.parent / "Sources/System/CMartletSystem/include"
     for name in ("limit", "load"):
-        subprocess.run(["cc", "-O2", "-D_GNU_SOURCE", f"-I{include}", "-o", folder / name, HERE / f"{name}.c", crc], check=True)
+        subprocess.run(
+            ["cc", "-O2", "-D_GNU_SOURCE", f"-I{include}", "-o", folder / name, HERE / f"{name}.c", crc], check=True
+        )
 
 
 def cpu_times(pid):
@@ -70,7 +73,8 @@ class Limit:
         self.port = reserve_port()
         self.file = folder / "limit.log"
         self.process = subprocess.Popen(
-            [folder / "limit", str(self.port), self.file, str(records)], stdout=subprocess.PIPE, text=True)
+            [folder / "limit", str(self.port), self.file, str(records)], stdout=subprocess.PIPE, text=True
+        )
         self.process.stdout.readline()
 
     def stop(self):
@@ -83,11 +87,25 @@ class Martlet:
     def __init__(self, folder, binary, records):
         self.data = tempfile.TemporaryDirectory(dir=folder)
         self.process = subprocess.Popen(
-            [binary, "server", "--listen", "127.0.0.1:0", "--data", self.data.name,
-             "--set", "log.flush.interval.messages=9223372036854775807"], stdout=subprocess.PIPE, text=True)
+            [
+                binary,
+                "server",
+                "--listen",
+                "127.0.0.1:0",
+                "--data",
+                self.data.name,
+                "--set",
+                "log.flush.interval.messages=9223372036854775807",
+            ],
+            stdout=subprocess.PIPE,
+            text=True,
+        )
         self.port = int(self.process.stdout.readline().rsplit(":", 1)[1])
-        subprocess.run([binary, "topic", "create", "t", "--bootstrap", f"127.0.0.1:{self.port}"], check=True,
-                       stdout=subprocess.DEVNULL)
+        subprocess.run(
+            [binary, "topic", "create", "t", "--bootstrap", f"127.0.0.1:{self.port}"],
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
 
     def stop(self):
         self.process.send_signal(signal.SIGKILL)
@@ -98,8 +116,20 @@ class Martlet:
 def load(folder, port, cell, kind=None, requests=None):
     default_kind, size, records, connections, in_flight, default_requests = cell
     out = subprocess.run(
-        [folder / "load", str(port), kind or default_kind, "t", str(size), str(records), str(connections),
-         str(in_flight), str(requests or default_requests)], capture_output=True, text=True)
+        [
+            folder / "load",
+            str(port),
+            kind or default_kind,
+            "t",
+            str(size),
+            str(records),
+            str(connections),
+            str(in_flight),
+            str(requests or default_requests),
+        ],
+        capture_output=True,
+        text=True,
+    )
     if out.returncode != 0:
         sys.exit(f"load failed: {out.stdout} {out.stderr}")
     return float(out.stdout.split()[0])
@@ -137,12 +167,16 @@ def main():
                 for name, server_class, binary in servers[::-1] if round_number % 2 else servers:
                     results[cell][name].append(measure(server_class, folder, binary, CELLS[cell]))
             print(f"round {round_number + 1} of {options.rounds}", file=sys.stderr, flush=True)
-    print(f"{'cell':12} {other + ' us':>8} {'user':>6} {'Martlet us':>11} {'user':>6} {'ratio':>6} {'range':>12} {'Martlet/s':>10}")
+    print(
+        f"{'cell':12} {other + ' us':>8} {'user':>6} {'Martlet us':>11} {'user':>6} {'ratio':>6} {'range':>12} {'Martlet/s':>10}"
+    )
     for cell, found in results.items():
         ratios = [m[0] / c[0] for m, c in zip(found["Martlet"], found[other])]
         c, m = ([statistics.median(column) for column in zip(*found[name])] for name in (other, "Martlet"))
-        print(f"{cell:12} {c[0]:8.1f} {c[2]:6.1f} {m[0]:11.1f} {m[2]:6.1f} {statistics.median(ratios):6.2f} "
-              f"{min(ratios):5.2f}-{max(ratios):5.2f} {m[1]:10.0f}")
+        print(
+            f"{cell:12} {c[0]:8.1f} {c[2]:6.1f} {m[0]:11.1f} {m[2]:6.1f} {statistics.median(ratios):6.2f} "
+            f"{min(ratios):5.2f}-{max(ratios):5.2f} {m[1]:10.0f}"
+        )
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@
 
 Needs Python and, for compaction, cc; the data goes to --data and is removed at the end (--keep leaves it).
 """
+
 import argparse
 import itertools
 import os
@@ -40,7 +41,10 @@ class Broker:
         self.process = subprocess.Popen(
             [binary, "server", "--listen", "127.0.0.1:0", "--data", data]
             + [word for setting in ("martlet.http.listeners=127.0.0.1:0",) + settings for word in ("--set", setting)],
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         self.lines = []
         self.reader = threading.Thread(target=self.read_log, daemon=True)
         self.reader.start()
@@ -63,14 +67,30 @@ class Broker:
 
     def memory(self):
         """MB resident now, and at most so far."""
-        fields = dict(line.split(":", 1) for line in pathlib.Path(f"/proc/{self.process.pid}/status").read_text().splitlines())
+        fields = dict(
+            line.split(":", 1) for line in pathlib.Path(f"/proc/{self.process.pid}/status").read_text().splitlines()
+        )
         return tuple(int(fields[name].split()[0]) / 1000 for name in ("VmRSS", "VmHWM"))
 
     def create(self, topic, partitions, *settings):
         words = [word for setting in settings for word in ("--config", setting)]
         subprocess.run(
-            [self.binary, "topic", "create", topic, "--partitions", str(partitions), "--bootstrap",
-             f"127.0.0.1:{self.port}", "--timeout", "120"] + words, check=True, stdout=subprocess.DEVNULL)
+            [
+                self.binary,
+                "topic",
+                "create",
+                topic,
+                "--partitions",
+                str(partitions),
+                "--bootstrap",
+                f"127.0.0.1:{self.port}",
+                "--timeout",
+                "120",
+            ]
+            + words,
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
 
     @property
     def http(self):
@@ -100,20 +120,30 @@ def partitions(options, data):
     before = broker.cpu()
     for number in range(topics):
         broker.create(f"topic-{number}", each)
-    print(f"create {topics} × {each} partitions   {time.monotonic() - began:6.2f} s, {broker.cpu() - before:.2f} s of CPU")
+    print(
+        f"create {topics} × {each} partitions   {time.monotonic() - began:6.2f} s, {broker.cpu() - before:.2f} s of CPU"
+    )
     small = build_batch([(b"key", b"x" * 100)])
     connection = producing.Connection(broker.port)
     began = time.monotonic()
     before = broker.cpu()
-    connection.pour([
-        producing.produce(f"topic-{number}", {partition: small for partition in range(start, min(start + 500, each))})
-        for number in range(topics) for start in range(0, each, 500)])
+    connection.pour(
+        [
+            producing.produce(
+                f"topic-{number}", {partition: small for partition in range(start, min(start + 500, each))}
+            )
+            for number in range(topics)
+            for start in range(0, each, 500)
+        ]
+    )
     print(f"a record to each of them      {time.monotonic() - began:6.2f} s, {broker.cpu() - before:.2f} s of CPU")
     report_memory(broker)
     began = time.monotonic()
     before = broker.cpu()
     size = len(broker.metrics())
-    print(f"/metrics, {size / 1e6:.2f} MB           {time.monotonic() - began:6.3f} s, {broker.cpu() - before:.2f} s of CPU")
+    print(
+        f"/metrics, {size / 1e6:.2f} MB           {time.monotonic() - began:6.3f} s, {broker.cpu() - before:.2f} s of CPU"
+    )
     report_memory(broker)
     before = broker.cpu()
     print(f"clean stop                    {broker.stop():6.2f} s")
@@ -125,8 +155,10 @@ def partitions(options, data):
         time.sleep(0.5)
         memory = broker.memory()
         stops.append(broker.stop())
-    print(f"start after it                {statistics.median(seconds):6.2f} s ({min(seconds):.2f}–{max(seconds):.2f}), "
-          f"{statistics.median(cpu):.2f} s of CPU; {memory[0]:.0f} MB, at most {memory[1]:.0f} MB")
+    print(
+        f"start after it                {statistics.median(seconds):6.2f} s ({min(seconds):.2f}–{max(seconds):.2f}), "
+        f"{statistics.median(cpu):.2f} s of CPU; {memory[0]:.0f} MB, at most {memory[1]:.0f} MB"
+    )
     print(f"stop without any change       {statistics.median(stops):6.2f} s ({min(stops):.2f}–{max(stops):.2f})")
     return 0
 
@@ -143,7 +175,8 @@ def recovery(options, data):
     group = 16
     requests = [
         producing.produce("t", {partition: large for partition in range(start, min(start + group, options.partitions))})
-        for start in range(0, options.partitions, group)]
+        for start in range(0, options.partitions, group)
+    ]
     rounds = int(options.gib * (1 << 30) / len(large) / options.partitions)
     connection = producing.Connection(broker.port)
     began = time.monotonic()
@@ -158,8 +191,10 @@ def recovery(options, data):
     producer.join()
     broker = Broker(options.binary, data, *settings)
     checked = [line for line in broker.lines if "recovered" in line or "cut" in line]
-    print(f"ready after kill -9           {broker.start_seconds:6.2f} s, {broker.start_cpu:.2f} s of CPU; "
-          "{:.0f} MB, at most {:.0f} MB".format(*broker.memory()))
+    print(
+        f"ready after kill -9           {broker.start_seconds:6.2f} s, {broker.start_cpu:.2f} s of CPU; "
+        "{:.0f} MB, at most {:.0f} MB".format(*broker.memory())
+    )
     print(f"lines of the log about it: {len(checked)}")
     broker.stop()
     return 0
@@ -170,18 +205,27 @@ def replay(options, data):
     small = build_batch([(None, os.urandom(950))])
     requests = [
         producing.produce("t", {partition: small for partition in range(start, min(start + 16, options.partitions))})
-        for start in range(0, options.partitions, 16)]
+        for start in range(0, options.partitions, 16)
+    ]
     broker = Broker(options.binary, data)
     broker.create("t", options.partitions)
     for number in range(options.rounds):
         megabytes = 140 + 25 * number
-        producing.Connection(broker.port).pour(requests * (megabytes * 1_000_000 // len(small) // options.partitions), in_flight=20)
+        producing.Connection(broker.port).pour(
+            requests * (megabytes * 1_000_000 // len(small) // options.partitions), in_flight=20
+        )
         memory = broker.memory()[1]
         broker.kill()
         broker = Broker(options.binary, data)
-        replayed = next(int(line.rsplit("bytes=", 1)[1].split()[0]) for line in broker.lines if "replayed the write-ahead log" in line)
-        print(f"{megabytes} MB written with at most {memory:.0f} MB of memory, {replayed / 1e6:.0f} MB replayed: "
-              f"ready in {broker.start_seconds:.2f} s, {broker.start_cpu:.2f} s of CPU, at most {broker.memory()[1]:.0f} MB")
+        replayed = next(
+            int(line.rsplit("bytes=", 1)[1].split()[0])
+            for line in broker.lines
+            if "replayed the write-ahead log" in line
+        )
+        print(
+            f"{megabytes} MB written with at most {memory:.0f} MB of memory, {replayed / 1e6:.0f} MB replayed: "
+            f"ready in {broker.start_seconds:.2f} s, {broker.start_cpu:.2f} s of CPU, at most {broker.memory()[1]:.0f} MB"
+        )
         broker.stop()
         broker = Broker(options.binary, data)
     broker.stop()
@@ -195,7 +239,9 @@ def compaction(options, data):
         run.build(folder)
         library = folder / "crc.so"
         source = HERE.parent / "Sources/System/CMartletSystem"
-        subprocess.run(["cc", "-O2", "-shared", "-fPIC", f"-I{source}/include", "-o", library, source / "crc32c.c"], check=True)
+        subprocess.run(
+            ["cc", "-O2", "-shared", "-fPIC", f"-I{source}/include", "-o", library, source / "crc32c.c"], check=True
+        )
         use_crc32c_of(library)
         return compact(options, data, folder)
     finally:
@@ -217,25 +263,47 @@ def compact(options, data, folder):
     rounds = max(int(options.gib * (1 << 30) / sum(map(len, batches))), 2)
     producing.Connection(broker.port).pour(requests * rounds, in_flight=64)
     total = sum(map(len, batches)) * rounds
-    print(f"{options.keys} keys, each {rounds} times, {total / 1e6:.0f} MB in batches of {each} records of about 110 bytes")
+    print(
+        f"{options.keys} keys, each {rounds} times, {total / 1e6:.0f} MB in batches of {each} records of about 110 bytes"
+    )
     broker.stop()
     for cleaner in ("false", "true"):
         broker = Broker(options.binary, data, f"log.cleaner.enable={cleaner}", *settings)
         before = broker.cpu()
         began = time.monotonic()
         paced = subprocess.run(
-            [folder / "load", str(broker.port), "produce", "t", "1100", "1", "1", "1000", str(options.rate * 20), str(options.rate)],
-            capture_output=True, text=True, check=True).stdout.split()[4:]
-        print(f"cleaner {cleaner}: 1 KiB at {options.rate}/s for 20 s: "
-              + ", ".join(f"{name} {value} µs" for name, value in zip(("p50", "p99", "p99.9", "longest"), paced)))
+            [
+                folder / "load",
+                str(broker.port),
+                "produce",
+                "t",
+                "1100",
+                "1",
+                "1",
+                "1000",
+                str(options.rate * 20),
+                str(options.rate),
+            ],
+            capture_output=True,
+            text=True,
+            check=True,
+        ).stdout.split()[4:]
+        print(
+            f"cleaner {cleaner}: 1 KiB at {options.rate}/s for 20 s: "
+            + ", ".join(f"{name} {value} µs" for name, value in zip(("p50", "p99", "p99.9", "longest"), paced))
+        )
         if cleaner == "true":
-            while not (found := [line for line in broker.lines if "compacted" in line]) and time.monotonic() - began < 600:
+            while (
+                not (found := [line for line in broker.lines if "compacted" in line]) and time.monotonic() - began < 600
+            ):
                 time.sleep(0.2)
             print(f"CPU of the broker meanwhile   {broker.cpu() - before:.1f} s")
             for line in found:
                 fields = dict(word.split("=", 1) for word in line.split() if "=" in word)
-                print(f"compacted {int(fields['before']) / 1e6:.0f} MB to {int(fields['after']) / 1e6:.0f} MB, "
-                      f"{fields['keys']} keys, in {fields['ms']} ms: {int(fields['before']) / 1e3 / int(fields['ms']):.0f} MB/s")
+                print(
+                    f"compacted {int(fields['before']) / 1e6:.0f} MB to {int(fields['after']) / 1e6:.0f} MB, "
+                    f"{fields['keys']} keys, in {fields['ms']} ms: {int(fields['before']) / 1e3 / int(fields['ms']):.0f} MB/s"
+                )
         broker.stop()
     return 0
 
@@ -259,14 +327,18 @@ def main():
     parser.add_argument("--keys", type=int, default=2_000_000)
     parser.add_argument("--rate", type=int, default=1_000, help="requests a second while a log is compacted")
     parser.add_argument("--partitions", type=int, default=200)
-    parser.add_argument("--flush-messages", type=int, help="log.flush.interval.messages; by default every batch is synced")
+    parser.add_argument(
+        "--flush-messages", type=int, help="log.flush.interval.messages; by default every batch is synced"
+    )
     parser.add_argument("--data", help="a new folder for the data; by default beside the sources")
     parser.add_argument("--keep", action="store_true", help="leave the data where it is")
     options = parser.parse_args()
     options.gib = options.gib or {"recovery": 10, "compaction": 1}.get(options.what)
     data = options.data or tempfile.mkdtemp(dir=HERE.parent, prefix=".scale-")
     try:
-        return {"partitions": partitions, "recovery": recovery, "replay": replay, "compaction": compaction}[options.what](options, data)
+        return {"partitions": partitions, "recovery": recovery, "replay": replay, "compaction": compaction}[
+            options.what
+        ](options, data)
     finally:
         if not options.keep:
             shutil.rmtree(data, ignore_errors=True)

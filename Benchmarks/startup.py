@@ -7,6 +7,7 @@
 Each time runs from the start of the command to the line that says that the broker is ready. Martlet's is taken inside the container, and
 includes the entry point and the formatting of an empty volume. Kafka runs on the host, in a directory that was formatted before.
 """
+
 import argparse
 import os
 import statistics
@@ -28,7 +29,8 @@ read -r line < <(exec /usr/libexec/martlet/entrypoint 2> /dev/null)
 def in_container():
     times = subprocess.check_output(
         ["podman", "run", "--rm", "localhost/martlet:latest", "bash", "-c", INSIDE],
-        env={"CONTAINERS_CONF": ROOT / "Tests/Packaging/containers.conf", **os.environ})
+        env={"CONTAINERS_CONF": ROOT / "Tests/Packaging/containers.conf", **os.environ},
+    )
     start, end = map(float, times.split())
     return end - start
 
@@ -58,6 +60,7 @@ def main():
         os.sync()
         sys.path.append(site)
         import martlet
+
         columns = list(zip(*[(in_container(), until_entered(martlet.Broker), kafka()) for _ in range(rounds)]))
     medians = [statistics.median(times) for times in columns]
     for name, median, times in zip(["in the container", "pytest fixture", "Apache Kafka"], medians, columns):

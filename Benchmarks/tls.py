@@ -8,6 +8,7 @@ warmed; each round runs every cell on both, in turn and then in reverse. A hands
 its connection. The clients share the machine, so the broker's CPU says more than the rate.
 It needs 5 GB of disk.
 """
+
 import argparse
 import collections
 import contextlib
@@ -36,11 +37,28 @@ IN_FLIGHT = 4
 class Server:
     def __init__(self, kind, folder, suite, stack):
         self.name, root = kind.__name__.lower(), Identity(folder)
-        settings = root.broker_settings() | {"ssl.cipher.suites": suite} | (PAGE_CACHE if kind is brokers.Martlet else {})
-        self.broker = stack.enter_context(kind(folder / self.name, settings, prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]))
+        settings = (
+            root.broker_settings() | {"ssl.cipher.suites": suite} | (PAGE_CACHE if kind is brokers.Martlet else {})
+        )
+        self.broker = stack.enter_context(
+            kind(folder / self.name, settings, prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"])
+        )
         subprocess.run(
-            ["kcat", "-P", "-b", self.broker.address, "-t", "tls", "-X", "security.protocol=SSL", "-X",
-             f"ssl.ca.location={root.chain_file}"], input=b"makes the topic", check=True)
+            [
+                "kcat",
+                "-P",
+                "-b",
+                self.broker.address,
+                "-t",
+                "tls",
+                "-X",
+                "security.protocol=SSL",
+                "-X",
+                f"ssl.ca.location={root.chain_file}",
+            ],
+            input=b"makes the topic",
+            check=True,
+        )
         # To verify would only slow the clients down.
         self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         self.context.check_hostname, self.context.verify_mode = False, ssl.CERT_NONE
@@ -62,7 +80,10 @@ class Server:
 
     def fetch(self, count):
         """Reads the first 100 MiB again and again."""
-        requests = [wire.frame("Fetch", 4, wire.fetch_values("tls", {0: 1 + number * 16 * 64}), client="load") for number in range(100)]
+        requests = [
+            wire.frame("Fetch", 4, wire.fetch_values("tls", {0: 1 + number * 16 * 64}), client="load")
+            for number in range(100)
+        ]
         space = bytearray(16 << 10)
         for number in range(count):
             self.connection.socket.sendall(requests[number % 100])
@@ -77,6 +98,7 @@ class Server:
             connection.socket.sendall(wire.frame("ApiVersions", 0, {}, client="load"))
             connection.read_frame()
             connection.socket.close()
+
         with ThreadPoolExecutor(IN_FLIGHT) as pool:
             list(pool.map(one, range(count)))
 
@@ -92,7 +114,10 @@ class Server:
     def measure(self, cell, count):
         cpu, start = precise_cpu_seconds(self.broker.pid), time.monotonic()
         getattr(self, cell)(count)
-        return {"us of CPU each": (precise_cpu_seconds(self.broker.pid) - cpu) / count * 1e6, "a second": count / (time.monotonic() - start)}
+        return {
+            "us of CPU each": (precise_cpu_seconds(self.broker.pid) - cpu) / count * 1e6,
+            "a second": count / (time.monotonic() - start),
+        }
 
 
 def main():
@@ -105,7 +130,9 @@ def main():
     parser.add_argument("--warm", type=float, default=120, help="seconds of load for Kafka before the first round")
     parser.add_argument("--suite", default="TLS_AES_256_GCM_SHA384", help="by default the one that Kafka prefers")
     parser.add_argument("--binary", default=str(RELEASE_BINARY))
-    parser.add_argument("--kafka", default=brokers.KAFKA_HOME, required=not brokers.KAFKA_HOME, help="by default KAFKA_HOME")
+    parser.add_argument(
+        "--kafka", default=brokers.KAFKA_HOME, required=not brokers.KAFKA_HOME, help="by default KAFKA_HOME"
+    )
     options = parser.parse_args()
     use_martlet(options.binary)
     brokers.KAFKA_HOME = options.kafka
@@ -124,7 +151,9 @@ def main():
                         found[cell, unit][server.name].append(value)
     for (cell, unit), values in found.items():
         ratios = [own / other for own, other in zip(*values.values())]
-        print(f"{cell:9} {unit:14} martlet {summary(values['martlet'])}, kafka {summary(values['kafka'])}: kafka times {summary(ratios)}")
+        print(
+            f"{cell:9} {unit:14} martlet {summary(values['martlet'])}, kafka {summary(values['kafka'])}: kafka times {summary(ratios)}"
+        )
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ begin. *read* fetches 1,600 transactions of 100 records, every tenth aborted, 1 
 
 Clients: *java* is Kafka's producer with its defaults, *lean* is transact.c. In the end Kafka's consumer counts the committed records.
 """
+
 import argparse
 import collections
 import contextlib
@@ -42,14 +43,39 @@ PARTITIONS = 16
 
 class Clients:
     def __init__(self, folder, stack):
-        self.program, system, libraries = folder / "transact", HERE.parent / "Sources/System/CMartletSystem", f"{brokers.KAFKA_HOME}/libs/*"
+        self.program, system, libraries = (
+            folder / "transact",
+            HERE.parent / "Sources/System/CMartletSystem",
+            f"{brokers.KAFKA_HOME}/libs/*",
+        )
         subprocess.run(
-            ["cc", "-O2", "-D_GNU_SOURCE", f"-I{system}/include", "-o", self.program, HERE / "transact.c", system / "crc32c.c"],
-            check=True)
+            [
+                "cc",
+                "-O2",
+                "-D_GNU_SOURCE",
+                f"-I{system}/include",
+                "-o",
+                self.program,
+                HERE / "transact.c",
+                system / "crc32c.c",
+            ],
+            check=True,
+        )
         subprocess.run(["javac", "-proc:none", "-cp", libraries, "-d", folder, HERE / "Transact.java"], check=True)
         self.process = subprocess.Popen(
-            ["java", "-Xms512M", "-Xmx512M", f"-Dlog4j2.configurationFile={brokers.KAFKA_HOME}/config/tools-log4j2.yaml",
-             "-cp", f"{libraries}:{folder}", "Transact"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            [
+                "java",
+                "-Xms512M",
+                "-Xmx512M",
+                f"-Dlog4j2.configurationFile={brokers.KAFKA_HOME}/config/tools-log4j2.yaml",
+                "-cp",
+                f"{libraries}:{folder}",
+                "Transact",
+            ],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        )
         stack.callback(self.process.kill)
 
     def java(self, *words):
@@ -66,8 +92,22 @@ class Server:
     def __init__(self, name, folder, clients, stack):
         kind, settings = BROKERS[name]
         self.name, self.clients = name, clients
-        self.broker = stack.enter_context(kind(folder / name, settings, prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]))
-        martlet("topic", "create", "written", "read", "--partitions", str(PARTITIONS), "--timeout", "60", broker=self.broker, status=0, timeout=None)
+        self.broker = stack.enter_context(
+            kind(folder / name, settings, prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"])
+        )
+        martlet(
+            "topic",
+            "create",
+            "written",
+            "read",
+            "--partitions",
+            str(PARTITIONS),
+            "--timeout",
+            "60",
+            broker=self.broker,
+            status=0,
+            timeout=None,
+        )
         self.connection, self.buffer = None, bytearray(2 << 20)
         self.committed = {"read": int(clients.java("fill", self.broker.port, "read", PARTITIONS, 1600)), "written": 0}
 
@@ -90,7 +130,9 @@ class Server:
         # The response is scanned in its buffer: the codec would copy a megabyte while the time is measured.
         size, got = int.from_bytes(self.connection.exactly(4), "big"), 0
         while got < size:
-            got += self.connection.socket.recv_into(memoryview(self.buffer)[got:size]) or sys.exit(f"{self.name} hung up")
+            got += self.connection.socket.recv_into(memoryview(self.buffer)[got:size]) or sys.exit(
+                f"{self.name} hung up"
+            )
         error, _, stable, aborted = struct.unpack_from(">hqqi", self.buffer, 26)
         assert error == 0, error
         at = 52 + 16 * max(0, aborted)
@@ -111,7 +153,10 @@ class Server:
                     offset, end = self.fetch(offset, isolation)
                     fetches[isolation] += 1
                 cpu[isolation] += self.cpu_seconds() - before
-        return {"times the CPU of uncommitted": cpu[1] / cpu[0], "us of CPU a committed fetch": cpu[1] / fetches[1] * 1e6}
+        return {
+            "times the CPU of uncommitted": cpu[1] / cpu[0],
+            "us of CPU a committed fetch": cpu[1] / fetches[1] * 1e6,
+        }
 
     def warm(self, options):
         """Martlet needs no warming, but Java's client does."""
@@ -161,7 +206,9 @@ def report(found, base):
             first, *others = rounds[0]
             parts = [f"{summary([each[first] for each in rounds])} {first}"]
             if name != base and cell != "read":
-                parts.append(f"{base} times {summary([one[first] / other[first] for one, other in zip(rounds, by_broker[base])])}")
+                parts.append(
+                    f"{base} times {summary([one[first] / other[first] for one, other in zip(rounds, by_broker[base])])}"
+                )
             parts += [f"{statistics.median(each[unit] for each in rounds):.5g} {unit}" for unit in others]
             print(f"{cell:8} {client:4} {name:11} {', '.join(parts)}")
 
@@ -171,6 +218,7 @@ def some_of(known):
         if not set(text.split(",")) <= set(known):
             raise argparse.ArgumentTypeError(f"there are {','.join(known)}")
         return text.split(",")
+
     return names
 
 
@@ -181,9 +229,13 @@ def main():
     parser.add_argument("--warm", type=float, default=80, help="seconds of load for Kafka before the first round")
     parser.add_argument("--cells", type=some_of(CELLS), default=CELLS)
     parser.add_argument("--clients", type=some_of(["java", "lean"]), default="java,lean")
-    parser.add_argument("--brokers", type=some_of(BROKERS), default="martlet,synced,kafka", help="compared with the last")
+    parser.add_argument(
+        "--brokers", type=some_of(BROKERS), default="martlet,synced,kafka", help="compared with the last"
+    )
     parser.add_argument("--binary", default=str(RELEASE_BINARY))
-    parser.add_argument("--kafka", default=brokers.KAFKA_HOME, required=not brokers.KAFKA_HOME, help="by default KAFKA_HOME")
+    parser.add_argument(
+        "--kafka", default=brokers.KAFKA_HOME, required=not brokers.KAFKA_HOME, help="by default KAFKA_HOME"
+    )
     options = parser.parse_args()
     use_martlet(options.binary)
     brokers.KAFKA_HOME = options.kafka

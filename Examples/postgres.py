@@ -1,4 +1,5 @@
 """A PostgreSQL server that belongs to one example, and has nothing to do with the machine's own."""
+
 import os
 import shutil
 import signal
@@ -25,8 +26,18 @@ def start_postgres(example, name, *settings):
     folder = link.resolve()
     settings = ("listen_addresses=", f"unix_socket_directories={folder}", "port=5432", *settings)
     example.start(
-        name, "env", "--chdir", folder, PROGRAMS / "postgres", "-D", folder, *(f"--{setting}" for setting in settings),
-        quiet=True, user=USER, stop_signal=signal.SIGINT)  # After SIGTERM it would wait for every open psql.
+        name,
+        "env",
+        "--chdir",
+        folder,
+        PROGRAMS / "postgres",
+        "-D",
+        folder,
+        *(f"--{setting}" for setting in settings),
+        quiet=True,
+        user=USER,
+        stop_signal=signal.SIGINT,
+    )  # After SIGTERM it would wait for every open psql.
     address = f"host={folder} port=5432 user=postgres dbname=postgres"
     while subprocess.run([PROGRAMS / "pg_isready", "--quiet", "--dbname", address]).returncode:
         if example.parts[-1].starts > 3:
@@ -47,9 +58,21 @@ def create_cluster():
         if USER:
             shutil.chown(folder, USER, USER)
         done = subprocess.run(
-            [PROGRAMS / "initdb", "--username=postgres", "--auth=trust", "--locale=C.UTF-8", "--wal-segsize=1",
-             "--no-sync", folder],
-            cwd=folder, user=USER, group=USER, capture_output=True, text=True)
+            [
+                PROGRAMS / "initdb",
+                "--username=postgres",
+                "--auth=trust",
+                "--locale=C.UTF-8",
+                "--wal-segsize=1",
+                "--no-sync",
+                folder,
+            ],
+            cwd=folder,
+            user=USER,
+            group=USER,
+            capture_output=True,
+            text=True,
+        )
         if done.returncode:
             sys.exit(done.stderr)
     except BaseException:

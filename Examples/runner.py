@@ -2,6 +2,7 @@
 
 In production that is the work of systemd or Kubernetes. Each example's run.py says which parts it has.
 """
+
 import fcntl
 import json
 import os
@@ -50,9 +51,17 @@ class Part(threading.Thread):
                 return False
             # The program holds the lock too, so that no second run begins before it has ended.
             self.process = subprocess.Popen(
-                self.command, cwd=self.example.folder, env=self.example.environment, start_new_session=True,
+                self.command,
+                cwd=self.example.folder,
+                env=self.example.environment,
+                start_new_session=True,
                 pass_fds=[self.example.lock.fileno()],
-                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                text=True,
+                errors="replace",
+            )
             self.starts += 1
             draft = self.example.data / f"{self.name}.pid.new"
             draft.write_text(f"{self.process.pid}\n")
@@ -140,18 +149,38 @@ class Example:
         self.variables["BOOTSTRAP"] = self.variables["MARTLET_BOOTSTRAP"] = address = f"127.0.0.1:{port}"
         options = [f"--set={setting}" for setting in ("group.initial.rebalance.delay.ms=0", *settings)]
         self.start(
-            "broker", MARTLET, "server", "--listen", address, "--data", self.data / "broker", *options, port=port, quiet=True)
+            "broker",
+            MARTLET,
+            "server",
+            "--listen",
+            address,
+            "--data",
+            self.data / "broker",
+            *options,
+            port=port,
+            quiet=True,
+        )
 
     def martlet(self, *arguments, **options):
         """Runs a command of Martlet against the broker."""
-        subprocess.run([MARTLET, *arguments], cwd=self.folder, env=self.environment, check=True, stdout=subprocess.DEVNULL, **options)
+        subprocess.run(
+            [MARTLET, *arguments],
+            cwd=self.folder,
+            env=self.environment,
+            check=True,
+            stdout=subprocess.DEVNULL,
+            **options,
+        )
 
     def serve(self, advice):
         """Says that everything runs and what to try, and waits for Ctrl-C."""
         lines = [f"export {name}={shlex.quote(value)}" for name, value in self.variables.items()]
         lines += [f'export PATH={shlex.quote(self.path)}:"$PATH"', f"cd {shlex.quote(str(self.folder))}"]
         (self.data / "env").write_text("\n".join(lines) + "\n")
-        print(f"\nThe example is running; Ctrl-C stops it. {advice}\nIn a second terminal: source {self.data}/env\n", flush=True)
+        print(
+            f"\nThe example is running; Ctrl-C stops it. {advice}\nIn a second terminal: source {self.data}/env\n",
+            flush=True,
+        )
         while True:
             signal.pause()
 

@@ -3,6 +3,7 @@
 
 They come from the vectors and data directories that the tests have, and from the properties files of KAFKA_HOME if that is set.
 """
+
 import hashlib
 import json
 import os
@@ -123,7 +124,7 @@ def metadata(seeds, files):
             inside = at + 32
             while inside + 4 <= end:
                 size = struct.unpack_from(">I", journal, inside)[0]
-                records += part(journal[inside + 4:inside + 4 + size])
+                records += part(journal[inside + 4 : inside + 4 + size])
                 inside += 4 + size
             at = end
         seeds.add("metadata", records[:8000])
@@ -134,15 +135,22 @@ def metadata(seeds, files):
 def logins(seeds):
     key = "A" * 43 + "="
     for mechanism, *steps in (
-            (0, "u\0u\0p"), (1, "n,,n=u=2C,r=x,tokenauth=true", f"c=biws,r=xAAAA,p={key}"), (2, "n,a=u,n=u,r=x"),
-            (1, "r=AAAAx,s=AAAA,i=4096", f"v={key}"), (3, "n,,\1auth=Bearer eyJhbGciOiJSUzI1NiJ9.e30.AA\1\1", "\1")):
+        (0, "u\0u\0p"),
+        (1, "n,,n=u=2C,r=x,tokenauth=true", f"c=biws,r=xAAAA,p={key}"),
+        (2, "n,a=u,n=u,r=x"),
+        (1, "r=AAAAx,s=AAAA,i=4096", f"v={key}"),
+        (3, "n,,\1auth=Bearer eyJhbGciOiJSUzI1NiJ9.e30.AA\1\1", "\1"),
+    ):
         seeds.add("sasl", bytes([mechanism]) + b"".join(part(step.encode()) for step in steps))
     rsa = {"kty": "RSA", "n": "_" * 342, "e": "AQAB", "use": "sig"}
     point = {"x": "axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY", "y": "T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"}
     claims = {"sub": "u", "aud": ["a"], "exp": 1e9, "nbf": 0, "iat": -1, "realm": {"roles": ["r"]}}
     for algorithm, public, size in (
-            ("RS256", rsa, 256), ("PS512", rsa, 256), ("ES256", {"kty": "EC", "crv": "P-256"} | point, 64),
-            ("EdDSA", {"kty": "OKP", "crv": "Ed25519"} | point, 64)):
+        ("RS256", rsa, 256),
+        ("PS512", rsa, 256),
+        ("ES256", {"kty": "EC", "crv": "P-256"} | point, 64),
+        ("EdDSA", {"kty": "OKP", "crv": "Ed25519"} | point, 64),
+    ):
         texts = ({"keys": [public | {"kid": "k"}]}, {"alg": algorithm, "kid": "k"}, claims)
         seeds.add("jwt", b"".join(part(json.dumps(text).encode()) for text in texts) + part(b"\1" * size))
     seeds.add("jaas", rb"""a.B required /* c */ d=e f="\"\101\n" g='h'; // i""")
@@ -178,13 +186,16 @@ def properties(seeds, files):
 
 def write_ahead_logs(seeds):
     """Two writes and a release, with each kind of fault in the frame between them."""
+
     def write(end, position):
         return b"\1" + bytes(20) + struct.pack(">qqii", end, 0, position, 70) + bytes([end]) * 70
 
     release = b"\2" + bytes(20) + struct.pack(">q", 1)
     for choices in (0, 1, 2, 4, 8, 16, 32):
         frames = [(0, write(1, 100)), (choices, release), (0, write(2, 170))]
-        seeds.add("wal", b"".join(bytes([how, number, 0]) + part(entries) for number, (how, entries) in enumerate(frames)))
+        seeds.add(
+            "wal", b"".join(bytes([how, number, 0]) + part(entries) for number, (how, entries) in enumerate(frames))
+        )
 
 
 def main():

@@ -1,4 +1,5 @@
 """The fixtures and hooks of all Python tests."""
+
 import os
 import shutil
 import subprocess
@@ -33,7 +34,9 @@ def pytest_collection_modifyitems(items):
 def shares_servers(item):
     """Whether the test uses a fixture of its whole file. One worker runs all such tests of a file, and starts the servers once."""
     fixtures = item._fixtureinfo.name2fixturedefs
-    return any(definitions[-1].scope == "module" for name, definitions in fixtures.items() if name != "port_reservations")
+    return any(
+        definitions[-1].scope == "module" for name, definitions in fixtures.items() if name != "port_reservations"
+    )
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -93,8 +96,21 @@ def java_classes(tmp_path_factory):
         pytest.skip("there is no javac")
     place = tmp_path_factory.mktemp("java")
     done = subprocess.run(
-        [compiler, "-J-XX:TieredStopAtLevel=1", "-proc:none", "-Xlint:all,-classfile,-path", "-Werror", "-cp", f"{home}/libs/*",
-         "-d", place, *JAVA_SOURCES.glob("*.java")], capture_output=True, text=True)
+        [
+            compiler,
+            "-J-XX:TieredStopAtLevel=1",
+            "-proc:none",
+            "-Xlint:all,-classfile,-path",
+            "-Werror",
+            "-cp",
+            f"{home}/libs/*",
+            "-d",
+            place,
+            *JAVA_SOURCES.glob("*.java"),
+        ],
+        capture_output=True,
+        text=True,
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     return place
 
@@ -108,7 +124,10 @@ def small_disk(tmp_path):
         place = tmp_path / f"disk{len(mounted)}"
         place.mkdir()
         done = subprocess.run(
-            ["mount", "-t", "tmpfs", "-o", f"size={megabytes}m", "martlet-test", str(place)], capture_output=True, text=True)
+            ["mount", "-t", "tmpfs", "-o", f"size={megabytes}m", "martlet-test", str(place)],
+            capture_output=True,
+            text=True,
+        )
         if done.returncode != 0:
             pytest.skip(f"cannot mount here: {done.stderr.strip()}")
         mounted.append(place)

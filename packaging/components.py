@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """What a release contains of other projects, according to the packages of this machine, which has to be the one that built it.
 
-    components.py licenses program|wheel    prints their licences
-    components.py sbom VERSION BASE.tar     prints the bill of materials, as CycloneDX
-    components.py outdated SBOM             fails if Debian has updated a library in the program or in the wheel
+components.py licenses program|wheel    prints their licences
+components.py sbom VERSION BASE.tar     prints the bill of materials, as CycloneDX
+components.py outdated SBOM             fails if Debian has updated a library in the program or in the wheel
 """
+
 import email
 import json
 import re
@@ -37,19 +38,25 @@ def owners(files):
 
 def in_program():
     linked = re.findall(r'":(lib\w+\.a)"', (ROOT / "Package.swift").read_text())
-    embedded = [file for source in ROOT.glob("Sources/**/*.c") for file in re.findall(r'#embed "(/usr/.+)"', source.read_text())]
+    embedded = [
+        file for source in ROOT.glob("Sources/**/*.c") for file in re.findall(r'#embed "(/usr/.+)"', source.read_text())
+    ]
     return owners([*map(library, linked), *embedded])
 
 
 def in_wheel():
     server = library("libmicrohttpd.so.12")
-    return owners([server, *(file for file in re.findall(r"=> (\S+)", output("ldd", server)) if "/libc.so" not in file)])
+    return owners(
+        [server, *(file for file in re.findall(r"=> (\S+)", output("ldd", server)) if "/libc.so" not in file)]
+    )
 
 
 def toolchain():
     """Swift's version and directory."""
     facts = json.loads(output("swift", "-print-target-info"))
-    return re.search(r"Swift version (\S+)", facts["compilerVersion"])[1], Path(facts["paths"]["runtimeResourcePath"]).parents[1]
+    return re.search(r"Swift version (\S+)", facts["compilerVersion"])[1], Path(
+        facts["paths"]["runtimeResourcePath"]
+    ).parents[1]
 
 
 def licenses(artifact):
@@ -78,18 +85,42 @@ def sbom(version, base):
     with tarfile.open(base) as archive:
         in_image = records(archive.extractfile("./var/lib/dpkg/status").read().decode())
     swift, _ = toolchain()
-    runtime = {"type": "library", "name": "swift-runtime", "version": swift, "purl": f"pkg:github/swiftlang/swift@swift-{swift}-RELEASE"}
-    martlet = {"type": "application", "name": "martlet", "version": version, "licenses": [{"license": {"id": "Apache-2.0"}}]}
-    print(json.dumps({
-        "bomFormat": "CycloneDX", "specVersion": "1.6", "metadata": {"component": martlet}, "components": [
-            {"type": "application", "name": "program", "components": [runtime, *map(component, in_program())]},
-            {"type": "library", "name": "wheel", "components": [*map(component, in_wheel())]},
-            {"type": "container", "name": "image", "components": [*map(component, in_image)]}]}, indent=1))
+    runtime = {
+        "type": "library",
+        "name": "swift-runtime",
+        "version": swift,
+        "purl": f"pkg:github/swiftlang/swift@swift-{swift}-RELEASE",
+    }
+    martlet = {
+        "type": "application",
+        "name": "martlet",
+        "version": version,
+        "licenses": [{"license": {"id": "Apache-2.0"}}],
+    }
+    print(
+        json.dumps(
+            {
+                "bomFormat": "CycloneDX",
+                "specVersion": "1.6",
+                "metadata": {"component": martlet},
+                "components": [
+                    {"type": "application", "name": "program", "components": [runtime, *map(component, in_program())]},
+                    {"type": "library", "name": "wheel", "components": [*map(component, in_wheel())]},
+                    {"type": "container", "name": "image", "components": [*map(component, in_image)]},
+                ],
+            },
+            indent=1,
+        )
+    )
 
 
 def outdated(path):
     parts = {part["name"]: part["components"] for part in json.loads(Path(path).read_text())["components"]}
-    released = {each["name"]: each["version"] for each in parts["program"] + parts["wheel"] if each["purl"].startswith("pkg:deb/")}
+    released = {
+        each["name"]: each["version"]
+        for each in parts["program"] + parts["wheel"]
+        if each["purl"].startswith("pkg:deb/")
+    }
     updates = []
     for package in records(output("apt-cache", "show", "--no-all-versions", *released)):
         name, current = package["Package"], package["Version"]

@@ -1,4 +1,5 @@
 """How events get into the topic and out of it: in Avro, with the id of their schema in front."""
+
 import os
 from concurrent.futures import Future
 from pathlib import Path
@@ -33,8 +34,12 @@ def send(producer, event):
     value = serialize(event, SerializationContext(TOPIC, MessageField.VALUE))
     # The key keeps a visitor's events in one partition, and so in order.
     producer.produce(
-        TOPIC, key=event["visitor"], value=value, timestamp=event["time"],
-        on_delivery=lambda error, _: stored.set_exception(KafkaException(error)) if error else stored.set_result(None))
+        TOPIC,
+        key=event["visitor"],
+        value=value,
+        timestamp=event["time"],
+        on_delivery=lambda error, _: stored.set_exception(KafkaException(error)) if error else stored.set_result(None),
+    )
     return stored
 
 

@@ -1,4 +1,5 @@
 """What the shop sells, with prices in dollars."""
+
 DEPARTMENTS = {
     "coffee": {"beans": 14, "grinder": 59, "kettle": 45},
     "camping": {"tent": 189, "lantern": 29, "compass": 19},

@@ -1,4 +1,5 @@
 """The first reader: copies events into SQLite as they come, and serves today's numbers."""
+
 import os
 import sqlite3
 import threading
@@ -64,7 +65,8 @@ def today():
 def follow(database):
     # With an instance id, a new process takes the place of a killed one at once.
     consumer = activity.new_consumer(
-        {"group.id": "report", "group.instance.id": "report", "auto.commit.interval.ms": 1000})
+        {"group.id": "report", "group.instance.id": "report", "auto.commit.interval.ms": 1000}
+    )
     consumer.subscribe([activity.TOPIC])
     while True:
         messages = consumer.consume(1000, timeout=0.2)

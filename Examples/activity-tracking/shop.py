@@ -1,4 +1,5 @@
 """Serves the shop's pages, and writes the events that they send to the topic."""
+
 import json
 import os
 import threading

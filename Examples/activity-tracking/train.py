@@ -1,4 +1,5 @@
 """The second reader: reads the whole topic, and learns which products interest the same visitors."""
+
 import json
 import math
 import os
@@ -33,7 +34,9 @@ def most_similar(product, visitors):
     own = visitors[product]
     scores = {
         other: len(own & theirs) / math.sqrt(len(own) * len(theirs))
-        for other, theirs in visitors.items() if other != product and own & theirs}
+        for other, theirs in visitors.items()
+        if other != product and own & theirs
+    }
     return sorted(scores, key=lambda other: (-scores[other], other))[:2]
 
 

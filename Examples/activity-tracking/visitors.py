@@ -1,4 +1,5 @@
 """Simulated visitors: those of the last three days at the first start, then one after another as time passes."""
+
 import random
 import time
 import uuid

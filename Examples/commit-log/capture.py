@@ -1,4 +1,5 @@
 """Writes the rows of the shop's database to the topic, and then every change, in the order of the commits."""
+
 import os
 import sys
 from contextlib import closing, suppress
@@ -26,8 +27,12 @@ def query(connection, statement, *arguments):
 
 def read_table(connection, oid, table):
     """Yields each row with the types of its columns. Values are text, as pgoutput sends them."""
-    columns = query(connection, """SELECT attname, format_type(atttypid, atttypmod), atttypid FROM pg_attribute
-        WHERE attrelid = %s AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum""", oid)
+    columns = query(
+        connection,
+        """SELECT attname, format_type(atttypid, atttypmod), atttypid FROM pg_attribute
+        WHERE attrelid = %s AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum""",
+        oid,
+    )
     names, type_names, type_oids = zip(*columns)
     with connection.cursor("rows") as cursor:
         extensions.register_type(extensions.new_type(type_oids, "TEXT", lambda text, _: text), cursor)
@@ -66,8 +71,12 @@ class Capture:
             [(_, _, snapshot, _)] = query(replication, f"CREATE_REPLICATION_SLOT {draft} TEMPORARY LOGICAL pgoutput")
             reader.set_session(isolation_level="REPEATABLE READ", readonly=True)
             reader.cursor().execute("SET TRANSACTION SNAPSHOT %s", [snapshot])
-            for oid, table in query(reader, """SELECT quote_ident(tablename)::regclass::oid, tablename
-                    FROM pg_publication_tables WHERE pubname = %s ORDER BY tablename""", PUBLICATION):
+            for oid, table in query(
+                reader,
+                """SELECT quote_ident(tablename)::regclass::oid, tablename
+                    FROM pg_publication_tables WHERE pubname = %s ORDER BY tablename""",
+                PUBLICATION,
+            ):
                 for row, types in read_table(reader, oid, table):
                     self.writer.put(table, row, types)
                     stale.discard((table, row["id"]))
@@ -91,9 +100,13 @@ class Capture:
         match message.read(1):
             case b"R":  # Relation: it comes before a table's first change.
                 oid, table, columns = message.relation()
-                self.tables[oid] = table, {
-                    name: query(self.database, "SELECT format_type(%s, %s)", *type)[0][0]
-                    for name, type in columns.items()}
+                self.tables[oid] = (
+                    table,
+                    {
+                        name: query(self.database, "SELECT format_type(%s, %s)", *type)[0][0]
+                        for name, type in columns.items()
+                    },
+                )
             case b"I" | b"U" | b"D":  # Insert, Update, Delete
                 table, types = self.tables[message.integer(4)]
                 old, new = message.old_and_new_row(types)

@@ -1,4 +1,5 @@
 """Reads version 1 of https://www.postgresql.org/docs/15/protocol-logicalrep-message-formats.html."""
+
 import io
 
 

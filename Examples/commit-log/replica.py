@@ -1,4 +1,5 @@
 """Keeps the same rows in a second database. It knows the tables only from the topic."""
+
 import os
 import sys
 
@@ -9,8 +10,11 @@ import topic
 
 
 def column_types(cursor, table):
-    cursor.execute("""SELECT attname, format_type(atttypid, atttypmod) FROM pg_attribute
-        WHERE attrelid = to_regclass(quote_ident(%s)) AND attnum > 0 AND NOT attisdropped""", [table])
+    cursor.execute(
+        """SELECT attname, format_type(atttypid, atttypmod) FROM pg_attribute
+        WHERE attrelid = to_regclass(quote_ident(%s)) AND attnum > 0 AND NOT attisdropped""",
+        [table],
+    )
     return dict(cursor)
 
 

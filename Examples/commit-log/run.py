@@ -1,4 +1,5 @@
 """Starts the shop's database, the capture of its changes, and two followers."""
+
 import subprocess
 
 from postgres import start_postgres
@@ -9,8 +10,14 @@ WEEK_MS = 7 * 24 * 3600 * 1000
 with Example(__file__) as example:
     example.start_broker()
     example.martlet(
-        "topic", "create", "shop.changes", "--if-not-exists", "--partitions=1",
-        "--config=cleanup.policy=compact", f"--config=delete.retention.ms={WEEK_MS}")
+        "topic",
+        "create",
+        "shop.changes",
+        "--if-not-exists",
+        "--partitions=1",
+        "--config=cleanup.policy=compact",
+        f"--config=delete.retention.ms={WEEK_MS}",
+    )
     shop = start_postgres(example, "shop-db", "wal_level=logical", "max_slot_wal_keep_size=32MB")
     subprocess.run(["psql", shop, "-Xq", "--set=ON_ERROR_STOP=1", "--file", example.folder / "shop.sql"], check=True)
     example.variables |= {"SHOP": shop, "REPLICA": start_postgres(example, "replica-db")}

@@ -1,4 +1,5 @@
 """The topic of changes. A key is TABLE/ID. A value is {"row": …, "types": …}, or null if the row was deleted."""
+
 import json
 import os
 from collections import namedtuple
@@ -14,8 +15,13 @@ Change = namedtuple("Change", "offset table id row types", defaults=(None, None)
 
 def read(offset, until_end=False):
     """Yields lists of the changes from `offset` on. The caller keeps its own offset, so no group is joined."""
-    settings = {"group.id": "unused", "enable.auto.commit": False, "auto.offset.reset": "error",
-                "enable.partition.eof": until_end, "fetch.wait.max.ms": 100}
+    settings = {
+        "group.id": "unused",
+        "enable.auto.commit": False,
+        "auto.offset.reset": "error",
+        "enable.partition.eof": until_end,
+        "fetch.wait.max.ms": 100,
+    }
     with closing(Consumer(CLIENT | settings)) as consumer:
         consumer.assign([TopicPartition(TOPIC, 0, offset)])
         while True:
@@ -42,9 +48,15 @@ def raise_if_refused(error, _record):
 class Writer:
     def __init__(self):
         # Records are sent until the broker has them, in order. After a refused one, no later one is stored.
-        self.producer = Producer(CLIENT | {
-            "enable.idempotence": True, "enable.gapless.guarantee": True, "message.timeout.ms": 0,
-            "on_delivery": raise_if_refused})
+        self.producer = Producer(
+            CLIENT
+            | {
+                "enable.idempotence": True,
+                "enable.gapless.guarantee": True,
+                "message.timeout.ms": 0,
+                "on_delivery": raise_if_refused,
+            }
+        )
 
     def put(self, table, row, types):
         self.send(f"{table}/{row['id']}", json.dumps({"row": row, "types": types}, ensure_ascii=False))

@@ -1,4 +1,5 @@
 """Keeps the number and the sum of each customer's orders in SQLite, without ever adding all of them up."""
+
 import os
 import sqlite3
 
@@ -17,8 +18,11 @@ database.executescript("""
 
 
 def add(customer, orders, cents):
-    database.execute("""INSERT INTO totals VALUES (?, ?, ?) ON CONFLICT DO UPDATE
-        SET orders = orders + excluded.orders, cents = cents + excluded.cents""", (customer, orders, cents))
+    database.execute(
+        """INSERT INTO totals VALUES (?, ?, ?) ON CONFLICT DO UPDATE
+        SET orders = orders + excluded.orders, cents = cents + excluded.cents""",
+        (customer, orders, cents),
+    )
 
 
 def apply(table, id, row):

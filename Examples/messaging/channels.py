@@ -1,4 +1,5 @@
 """Formats a message and delivers it, by e-mail or as a webhook."""
+
 import json
 import os
 import smtplib

@@ -2,6 +2,7 @@
 
 While the file $DATA/outage exists they refuse messages. While $DATA/stall exists they take them but do not respond.
 """
+
 import asyncio
 import email.policy
 import json

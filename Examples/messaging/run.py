@@ -1,4 +1,5 @@
 """Starts the broker, the receivers and three senders."""
+
 from runner import Example
 
 with Example(__file__) as example:
@@ -7,10 +8,17 @@ with Example(__file__) as example:
     example.martlet(*create, "notifications")
     example.martlet(*create, "dlq.notifications", "--config=errors.deadletterqueue.group.enable=true")
     example.martlet(
-        "config", "set", "--group=senders", "share.auto.offset.reset=earliest", "share.delivery.count.limit=4",
+        "config",
+        "set",
+        "--group=senders",
+        "share.auto.offset.reset=earliest",
+        "share.delivery.count.limit=4",
         # Short enough to watch. A real outage calls for minutes.
-        "martlet.share.retry.backoff.ms=1000", "martlet.share.retry.backoff.max.ms=4000",
-        "errors.deadletterqueue.topic.name=dlq.notifications", "errors.deadletterqueue.copy.record.enable=true")
+        "martlet.share.retry.backoff.ms=1000",
+        "martlet.share.retry.backoff.max.ms=4000",
+        "errors.deadletterqueue.topic.name=dlq.notifications",
+        "errors.deadletterqueue.copy.record.enable=true",
+    )
     example.port("SMTP_PORT")
     example.start("receivers", "python", "receivers.py", port=example.port("WEBHOOK_PORT"))
     for number in (1, 2, 3):

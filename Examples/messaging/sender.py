@@ -1,4 +1,5 @@
 """Delivers what services ask for. Any number of senders may run: the broker hands each request to one at a time."""
+
 import json
 import os
 import signal
@@ -9,8 +10,12 @@ from confluent_kafka import AcknowledgeType, KafkaException, ShareConsumer
 import channels
 
 SETTINGS = {
-    "bootstrap.servers": os.environ["BOOTSTRAP"], "group.id": "senders", "share.acknowledgement.mode": "explicit",
-    "max.poll.records": 1, "reconnect.backoff.max.ms": 1000, "log_level": 2,
+    "bootstrap.servers": os.environ["BOOTSTRAP"],
+    "group.id": "senders",
+    "share.acknowledgement.mode": "explicit",
+    "max.poll.records": 1,
+    "reconnect.backoff.max.ms": 1000,
+    "log_level": 2,
 }
 
 

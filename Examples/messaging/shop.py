@@ -1,4 +1,5 @@
 """A service that takes an order. It asks for two notifications and knows nothing of their delivery."""
+
 import argparse
 import json
 import os

@@ -1,4 +1,5 @@
 """Writes the topic `logs` to the chosen store."""
+
 import json
 
 from confluent_kafka import Consumer, KafkaException
@@ -23,12 +24,18 @@ def parse(record):
 
 with chosen_store() as store:
     store.create()
-    consumer = Consumer(CLIENT | {
-        # Each store has a group of its own, so a new store begins with the oldest line.
-        "group.id": f"logs-to-{store.name}", "auto.offset.reset": "earliest",
-        # After a kill, the new process takes the old one's place at once.
-        "group.instance.id": "indexer",
-        "enable.auto.offset.store": False, "auto.commit.interval.ms": 500})
+    consumer = Consumer(
+        CLIENT
+        | {
+            # Each store has a group of its own, so a new store begins with the oldest line.
+            "group.id": f"logs-to-{store.name}",
+            "auto.offset.reset": "earliest",
+            # After a kill, the new process takes the old one's place at once.
+            "group.instance.id": "indexer",
+            "enable.auto.offset.store": False,
+            "auto.commit.interval.ms": 500,
+        }
+    )
     consumer.subscribe(["logs"])
     print(f"writing logs to {store.name}")
     while True:

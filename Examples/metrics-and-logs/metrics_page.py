@@ -1,4 +1,5 @@
 """Serves the newest report of every service in the topic `metrics`, as one page for Prometheus."""
+
 import os
 import time
 

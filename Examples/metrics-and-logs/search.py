@@ -1,4 +1,5 @@
 """Prints the newest log lines that have all of the words."""
+
 import argparse
 import time
 

@@ -1,4 +1,5 @@
 """A tiny web service that sends its logs and metrics to the broker. It knows nothing of who reads them."""
+
 import json
 import logging
 import os

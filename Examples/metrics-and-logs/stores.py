@@ -3,6 +3,7 @@
 `add` returns when the lines are on disk, and keeps one line for each id.
 `search` gives the newest lines whose message has all of the words.
 """
+
 import json
 import os
 import sqlite3
@@ -41,9 +42,12 @@ class Postgres:
         execute_values(self.cursor, "INSERT INTO logs VALUES %s ON CONFLICT DO NOTHING", lines, page_size=len(lines))
 
     def search(self, words, limit):
-        self.cursor.execute(r"""SELECT id, time_ms, service, level, message FROM logs
+        self.cursor.execute(
+            r"""SELECT id, time_ms, service, level, message FROM logs
             WHERE words @@ plainto_tsquery('simple', regexp_replace(%s, '\W', ' ', 'g'))
-            ORDER BY time_ms DESC LIMIT %s""", (" ".join(words), limit))
+            ORDER BY time_ms DESC LIMIT %s""",
+            (" ".join(words), limit),
+        )
         return [Line(*row) for row in self.cursor]
 
 
@@ -68,8 +72,11 @@ class SQLite:
 
     def search(self, words, limit):
         query = " ".join('"' + word.replace('"', '""') + '"' for word in words)
-        rows = self.database.execute("""SELECT id, time_ms, service, level, message FROM logs
-            WHERE number IN (SELECT rowid FROM words(?)) ORDER BY time_ms DESC LIMIT ?""", (query, limit))
+        rows = self.database.execute(
+            """SELECT id, time_ms, service, level, message FROM logs
+            WHERE number IN (SELECT rowid FROM words(?)) ORDER BY time_ms DESC LIMIT ?""",
+            (query, limit),
+        )
         return [Line(*row) for row in rows]
 
 

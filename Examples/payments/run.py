@@ -1,4 +1,5 @@
 """Builds the application, and starts a broker with TLS, logins and ACLs, and two workers."""
+
 import secrets
 import subprocess
 
@@ -10,15 +11,31 @@ with Example(__file__) as example:
     subprocess.run(["swift", "build", "--package-path", example.folder, "--scratch-path", BUILD], check=True)
     example.path += f":{BUILD}/debug"
 
-    port, inner_port, security = example.port("BROKER_PORT"), example.port("INNER_PORT"), example.data / "broker/security"
+    port, inner_port, security = (
+        example.port("BROKER_PORT"),
+        example.port("INNER_PORT"),
+        example.data / "broker/security",
+    )
     if not security.exists():
         example.martlet("secure", "--data", security.parent, "--broker=127.0.0.1")
     listeners = f"CLIENTS://127.0.0.1:{port},BROKERS://127.0.0.1:{inner_port}"
     example.start(
-        "broker", MARTLET, "server", "--config", security / "broker-127.0.0.1/server.properties", f"--set=listeners={listeners}",
-        f"--set=advertised.listeners={listeners}", "--set=group.initial.rebalance.delay.ms=0", port=port, quiet=True)
+        "broker",
+        MARTLET,
+        "server",
+        "--config",
+        security / "broker-127.0.0.1/server.properties",
+        f"--set=listeners={listeners}",
+        f"--set=advertised.listeners={listeners}",
+        "--set=group.initial.rebalance.delay.ms=0",
+        port=port,
+        quiet=True,
+    )
 
-    admin, password = ("--command-config", security / "client.properties", f"--bootstrap=127.0.0.1:{port}"), secrets.token_hex()
+    admin, password = (
+        ("--command-config", security / "client.properties", f"--bootstrap=127.0.0.1:{port}"),
+        secrets.token_hex(),
+    )
     create = ("topic", "create", "--if-not-exists", "--partitions=4", *admin)
     example.martlet(*create, "--config=retention.ms=-1", "payments", "payments.invalid")
     example.martlet(*create, "--config=cleanup.policy=compact", "--config=segment.ms=10000", "payments.balances")

@@ -1,4 +1,5 @@
 """Computes all totals from the stored log, into batch.json. With --nightly, does so again at every midnight (UTC)."""
+
 import json
 import os
 import sqlite3
@@ -23,7 +24,7 @@ def run():
     with closing(sqlite3.connect("")) as database:
         database.execute("CREATE TABLE sales (shop, log_offset, time, cents, words)")
         read = database.executemany("INSERT INTO sales VALUES (?, ?, ?, ?, ?)", rows()).rowcount
-        totals = [json.loads(total) for total, in database.execute(QUERY, {"window": WINDOW_MS, "grace": GRACE_MS})]
+        totals = [json.loads(total) for (total,) in database.execute(QUERY, {"window": WINDOW_MS, "grace": GRACE_MS})]
     # A run that is killed leaves the result of the run before it.
     draft = DATA / f"batch.json.{os.getpid()}"
     draft.write_text(json.dumps(totals))

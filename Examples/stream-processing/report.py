@@ -1,4 +1,5 @@
 """Prints the last hours of all shops together: what the stream says now, and what the batch said when it last ran."""
+
 import json
 import time
 from collections import Counter, defaultdict

@@ -1,4 +1,5 @@
 """Starts the parts of this example: make example-stream-processing"""
+
 from runner import Example
 
 with Example(__file__) as example:

@@ -1,4 +1,5 @@
 """What the stream and the batch agree on. A sale's key is its shop, and its timestamp is when it was made."""
+
 import json
 import os
 import re
@@ -19,7 +20,7 @@ def parse(value):
         cents, words = sale["cents"], re.findall(r"\w+", sale["item"].lower())
     except (ValueError, TypeError, KeyError, AttributeError):
         return None
-    return {"cents": cents, "words": words} if type(cents) is int and -2**31 <= cents < 2**31 else None
+    return {"cents": cents, "words": words} if type(cents) is int and -(2**31) <= cents < 2**31 else None
 
 
 def stored(topic):

@@ -1,4 +1,5 @@
 """Counts sales, cents and words for each shop and hour, and writes the new total after every sale."""
+
 from collections import Counter
 
 from quixstreams import Application
@@ -37,10 +38,17 @@ def too_late(sale, shop, *_):
 
 
 app = Application(
-    BOOTSTRAP, consumer_group="stream", auto_offset_reset="earliest", state_dir=DATA / "state", commit_interval=2,
+    BOOTSTRAP,
+    consumer_group="stream",
+    auto_offset_reset="earliest",
+    state_dir=DATA / "state",
+    commit_interval=2,
     # A static member has its partitions back at once after a crash. A second instance needs another id and state_dir.
-    consumer_extra_config={"group.instance.id": "stream-1", "log_level": 2}, producer_extra_config={"log_level": 2},
-    on_consumer_error=skip_unreadable, loglevel="WARNING")
+    consumer_extra_config={"group.instance.id": "stream-1", "log_level": 2},
+    producer_extra_config={"log_level": 2},
+    on_consumer_error=skip_unreadable,
+    loglevel="WARNING",
+)
 (
     app.dataframe(app.topic("sales", key_deserializer="str", value_deserializer="str"))
     .apply(parse)

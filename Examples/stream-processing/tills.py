@@ -1,4 +1,5 @@
 """Three cafés that make up sales. One sale in thirty comes late, as from a till that was offline."""
+
 import json
 import random
 import time
@@ -11,8 +12,15 @@ SHOPS = ["airport", "harbour", "station"]
 MENU = {"espresso": 250, "double espresso": 340, "latte": 390, "iced latte": 420, "green tea": 300, "iced tea": 350}
 
 # All sales of a shop must be in one partition. murmur2 chooses the same one as Java and `martlet produce` do.
-producer = Producer({"bootstrap.servers": BOOTSTRAP, "enable.idempotence": True, "partitioner": "murmur2_random",
-                     "delivery.timeout.ms": 0, "log_level": 2})
+producer = Producer(
+    {
+        "bootstrap.servers": BOOTSTRAP,
+        "enable.idempotence": True,
+        "partitioner": "murmur2_random",
+        "delivery.timeout.ms": 0,
+        "log_level": 2,
+    }
+)
 
 
 def check(error, _record):
@@ -22,8 +30,13 @@ def check(error, _record):
 
 def sell(minutes_ago):
     item = random.choice(list(MENU))
-    producer.produce("sales", key=random.choice(SHOPS), value=json.dumps({"item": item, "cents": MENU[item]}),
-                     timestamp=int((time.time() - 60 * minutes_ago) * 1000), on_delivery=check)
+    producer.produce(
+        "sales",
+        key=random.choice(SHOPS),
+        value=json.dumps({"item": item, "cents": MENU[item]}),
+        timestamp=int((time.time() - 60 * minutes_ago) * 1000),
+        on_delivery=check,
+    )
 
 
 # The first start makes up the past five hours, so that there are final windows to look at.

@@ -1,4 +1,5 @@
 """Runs the scenarios against a broker, and compares its responses with those of Apache Kafka."""
+
 import argparse
 import sys
 from fnmatch import fnmatch
@@ -70,7 +71,9 @@ def main():
     # Without the definitions this ends the run, before any broker is waited for.
     schema.codec()
     accepted = list(compatibility.differences(options.accept.read_text())) if options.accept else []
-    outcomes = runner.run_all(options.broker, selected, options.jobs, options.timeout, trace=print if options.trace else None)
+    outcomes = runner.run_all(
+        options.broker, selected, options.jobs, options.timeout, trace=print if options.trace else None
+    )
     if options.record:
         for outcome in outcomes.values():
             recordings.store(outcome)
@@ -83,7 +86,7 @@ def main():
         problems = list(problems_of(outcome, expected.get(name), accepted, options.exact_messages))
         if problems:
             failed += 1
-            print(f"FAILED {name}", *problems[:options.limit], sep="\n    ")
+            print(f"FAILED {name}", *problems[: options.limit], sep="\n    ")
         if len(problems) > options.limit:
             print(f"    and {len(problems) - options.limit} more")
     print(f"{len(selected) - failed} passed, {failed} failed")

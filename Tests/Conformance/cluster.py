@@ -1,4 +1,5 @@
 """Raw requests to each of three brokers, Martlet's or Apache Kafka's, with the responses in a form that can be compared."""
+
 import contextlib
 import itertools
 import types
@@ -10,11 +11,19 @@ from testkit.reserved_ports import reserve_ports
 from testkit.waiting import wait_for_value
 
 SETTINGS = {
-    "num.partitions": 1, "default.replication.factor": 1, "min.insync.replicas": 1, "auto.create.topics.enable": "false",
-    "auto.leader.rebalance.enable": "false", "group.initial.rebalance.delay.ms": 0, "log.retention.ms": -1,
+    "num.partitions": 1,
+    "default.replication.factor": 1,
+    "min.insync.replicas": 1,
+    "auto.create.topics.enable": "false",
+    "auto.leader.rebalance.enable": "false",
+    "group.initial.rebalance.delay.ms": 0,
+    "log.retention.ms": -1,
     "log.roll.ms": 1 << 50,
-    "offsets.topic.num.partitions": 2, "offsets.topic.replication.factor": 2, "transaction.state.log.num.partitions": 2,
-    "transaction.state.log.replication.factor": 2, "transaction.state.log.min.isr": 1,
+    "offsets.topic.num.partitions": 2,
+    "offsets.topic.replication.factor": 2,
+    "transaction.state.log.num.partitions": 2,
+    "transaction.state.log.replication.factor": 2,
+    "transaction.state.log.min.isr": 1,
 }
 # Each cluster chooses these by itself.
 NOT_COMPARED = ("ControllerId",)
@@ -31,16 +40,29 @@ class KafkaNode(brokers.Broker):
     ready_within = 240
 
     def __init__(self, directory, node, port, controller_port):
-        super().__init__(directory, prefix=[
-            "env", "KAFKA_HEAP_OPTS=-Xmx320m", "KAFKA_OPTS=-XX:TieredStopAtLevel=1", f"KAFKA_LOG4J={directory}/log4j2.yaml"])
+        super().__init__(
+            directory,
+            prefix=[
+                "env",
+                "KAFKA_HEAP_OPTS=-Xmx320m",
+                "KAFKA_OPTS=-XX:TieredStopAtLevel=1",
+                f"KAFKA_LOG4J={directory}/log4j2.yaml",
+            ],
+        )
         self.port = port
         listener, controller = f"PLAINTEXT://{self.address}", f"127.0.0.1:{controller_port}"
         self.settings = SETTINGS | {
-            "node.id": node, "process.roles": "broker,controller" if node == 1 else "broker",
-            "listeners": f"{listener},CONTROLLER://{controller}" if node == 1 else listener, "advertised.listeners": listener,
-            "controller.listener.names": "CONTROLLER", "controller.quorum.voters": f"1@{controller}",
-            "log.dirs": ",".join(log_directories(self)), "log.cleaner.dedupe.buffer.size": 2 << 20,
-            "broker.session.timeout.ms": 60_000, "initial.broker.registration.timeout.ms": self.ready_within * 1000}
+            "node.id": node,
+            "process.roles": "broker,controller" if node == 1 else "broker",
+            "listeners": f"{listener},CONTROLLER://{controller}" if node == 1 else listener,
+            "advertised.listeners": listener,
+            "controller.listener.names": "CONTROLLER",
+            "controller.quorum.voters": f"1@{controller}",
+            "log.dirs": ",".join(log_directories(self)),
+            "log.cleaner.dedupe.buffer.size": 2 << 20,
+            "broker.session.timeout.ms": 60_000,
+            "initial.broker.registration.timeout.ms": self.ready_within * 1000,
+        }
 
     def command(self):
         properties = self.directory / "server.properties"
@@ -103,7 +125,9 @@ class Session:
         """Sends a request to each running broker, or to those of `at`."""
         for node in at or self.running:
             response = self.with_node_ids(self.call(node, api, version, fields))
-            self.note(f"{api} v{version} at {node}, {label}", self.normaliser.response(api, version, response, NOT_COMPARED))
+            self.note(
+                f"{api} v{version} at {node}, {label}", self.normaliser.response(api, version, response, NOT_COMPARED)
+            )
 
     def note(self, step, value):
         assert step not in self.steps, step
@@ -116,7 +140,9 @@ class Session:
         if not isinstance(value, dict):
             return value
         nodes = {broker.port: node for node, broker in self.brokers.items()}
-        return {key: nodes.get(each, each) if key == "Port" else self.with_node_ids(each) for key, each in value.items()}
+        return {
+            key: nodes.get(each, each) if key == "Port" else self.with_node_ids(each) for key, each in value.items()
+        }
 
     # Preparations
 
@@ -132,15 +158,26 @@ class Session:
         """Waits until all running brokers have applied the changes so far. Kafka shows a change before it has applied it."""
         resource = {"ResourceType": 2, "ResourceName": "barrier"}
         for value in map(str, itertools.islice(self.changes, 2)):
-            self.call(1, "IncrementalAlterConfigs", 1, {"Resources": [resource | {"Configs": [{"Name": "segment.ms", "Value": value}]}]})
+            self.call(
+                1,
+                "IncrementalAlterConfigs",
+                1,
+                {"Resources": [resource | {"Configs": [{"Name": "segment.ms", "Value": value}]}]},
+            )
             for node in self.running:
                 self.wait(
-                    node, "DescribeConfigs", 4, {"Resources": [resource | {"ConfigurationKeys": ["segment.ms"]}]},
-                    lambda response: [each["Value"] for each in response["Results"][0]["Configs"]] == [value])
+                    node,
+                    "DescribeConfigs",
+                    4,
+                    {"Resources": [resource | {"ConfigurationKeys": ["segment.ms"]}]},
+                    lambda response: [each["Value"] for each in response["Results"][0]["Configs"]] == [value],
+                )
 
     def create(self, topic, *partitions):
         """Each further argument has the replicas of one partition."""
-        row = self.call(1, "CreateTopics", 7, {"TimeoutMs": 30_000, "Topics": [assigned(topic, *partitions)]})["Topics"][0]
+        row = self.call(1, "CreateTopics", 7, {"TimeoutMs": 30_000, "Topics": [assigned(topic, *partitions)]})[
+            "Topics"
+        ][0]
         assert row["ErrorCode"] == 0, row
         self.topic_ids[topic] = row["TopicId"]
         self.normaliser.refs.bind("uuid", row["TopicId"], topic)
@@ -148,14 +185,30 @@ class Session:
 
     def partition(self, topic, is_done=bool, partition=0):
         """The partition in the metadata of broker 1, once it is as expected."""
+
         def row(response):
-            return next((each for each in response["Topics"][0]["Partitions"] if each["PartitionIndex"] == partition), None)
-        return row(self.wait(1, "Metadata", 12, {"Topics": [{"Name": topic}]}, lambda response: row(response) and is_done(row(response))))
+            return next(
+                (each for each in response["Topics"][0]["Partitions"] if each["PartitionIndex"] == partition), None
+            )
+
+        return row(
+            self.wait(
+                1,
+                "Metadata",
+                12,
+                {"Topics": [{"Name": topic}]},
+                lambda response: row(response) and is_done(row(response)),
+            )
+        )
 
     def move(self, topic, replicas, partition=0):
         """Returns when the partition has these replicas, and the first of them leads."""
         self.call(1, "AlterPartitionReassignments", 0, reassignment(topic, replicas, partition))
-        self.partition(topic, lambda row: row["ReplicaNodes"] == replicas and sorted(row["IsrNodes"]) == sorted(replicas), partition)
+        self.partition(
+            topic,
+            lambda row: row["ReplicaNodes"] == replicas and sorted(row["IsrNodes"]) == sorted(replicas),
+            partition,
+        )
         self.call(1, "ElectLeaders", 2, election(topic, partitions=[partition]))
         self.partition(topic, lambda row: row["LeaderId"] == replicas[0], partition)
         self.settle()
@@ -168,43 +221,89 @@ class Session:
 
     def produce_request(self, topic, producer=None, transactional_id=None, partition=0, sequence=0):
         """Two records in one batch."""
-        options = producer and {"producer_id": producer["ProducerId"], "producer_epoch": producer["ProducerEpoch"], "sequence": sequence}
+        options = producer and {
+            "producer_id": producer["ProducerId"],
+            "producer_epoch": producer["ProducerEpoch"],
+            "sequence": sequence,
+        }
         batch = records.batch(["a", "b"], transactional=bool(transactional_id), **options or {})
-        return {"TransactionalId": transactional_id, "Acks": -1, "TimeoutMs": 30_000, "TopicData": [
-            {"Name": topic, "TopicId": self.topic_ids[topic], "PartitionData": [{"Index": partition, "Records": batch}]}]}
+        return {
+            "TransactionalId": transactional_id,
+            "Acks": -1,
+            "TimeoutMs": 30_000,
+            "TopicData": [
+                {
+                    "Name": topic,
+                    "TopicId": self.topic_ids[topic],
+                    "PartitionData": [{"Index": partition, "Records": batch}],
+                }
+            ],
+        }
 
     def produce(self, topic, *arguments, node=1, **options):
         self.wait(
-            node, "Produce", 12, self.produce_request(topic, *arguments, **options),
-            lambda response: response["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0)
+            node,
+            "Produce",
+            12,
+            self.produce_request(topic, *arguments, **options),
+            lambda response: response["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0,
+        )
 
     def fetch_request(self, topic, replica=-1, isolation=0, **partition):
-        return {"ReplicaId": replica, "IsolationLevel": isolation, "MaxBytes": 1 << 20, "SessionEpoch": -1, "Topics": [{
-            "Topic": topic, "TopicId": self.topic_ids[topic], "Partitions": [{"PartitionMaxBytes": 1 << 20, **partition}]}]}
+        return {
+            "ReplicaId": replica,
+            "IsolationLevel": isolation,
+            "MaxBytes": 1 << 20,
+            "SessionEpoch": -1,
+            "Topics": [
+                {
+                    "Topic": topic,
+                    "TopicId": self.topic_ids[topic],
+                    "Partitions": [{"PartitionMaxBytes": 1 << 20, **partition}],
+                }
+            ],
+        }
 
     def await_high_watermark(self, topic, offset, nodes):
         for node in nodes:
             self.wait(
-                node, "Fetch", 12, self.fetch_request(topic, FetchOffset=offset),
-                lambda response: response["Responses"][0]["Partitions"][0]["HighWatermark"] == offset)
+                node,
+                "Fetch",
+                12,
+                self.fetch_request(topic, FetchOffset=offset),
+                lambda response: response["Responses"][0]["Partitions"][0]["HighWatermark"] == offset,
+            )
 
     def stop(self, node):
         self.brokers[node].stop(within=120)
         self.running.remove(node)
         for other in self.running:
-            self.wait(other, "Metadata", 12, {"Topics": []}, lambda response: len(response["Brokers"]) == len(self.running))
+            self.wait(
+                other, "Metadata", 12, {"Topics": []}, lambda response: len(response["Brokers"]) == len(self.running)
+            )
         self.settle()
 
 
 def assigned(topic, *partitions):
     """A topic of CreateTopics."""
-    return {"Name": topic, "NumPartitions": -1, "ReplicationFactor": -1, "Assignments": [
-        {"PartitionIndex": index, "BrokerIds": replicas} for index, replicas in enumerate(partitions)]}
+    return {
+        "Name": topic,
+        "NumPartitions": -1,
+        "ReplicationFactor": -1,
+        "Assignments": [{"PartitionIndex": index, "BrokerIds": replicas} for index, replicas in enumerate(partitions)],
+    }
 
 
 def reassignment(topic, replicas, partition=0):
-    return {"TimeoutMs": 30_000, "Topics": [{"Name": topic, "Partitions": [{"PartitionIndex": partition, "Replicas": replicas}]}]}
+    return {
+        "TimeoutMs": 30_000,
+        "Topics": [{"Name": topic, "Partitions": [{"PartitionIndex": partition, "Replicas": replicas}]}],
+    }
 
 
 def election(topic, kind=0, partitions=(0,)):
-    return {"ElectionType": kind, "TimeoutMs": 30_000, "TopicPartitions": [{"Topic": topic, "Partitions": list(partitions)}]}
+    return {
+        "ElectionType": kind,
+        "TimeoutMs": 30_000,
+        "TopicPartitions": [{"Topic": topic, "Partitions": list(partitions)}],
+    }

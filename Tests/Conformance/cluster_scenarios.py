@@ -3,6 +3,7 @@
 Unless a scenario says otherwise, broker 1 leads a partition, broker 2 follows, and broker 3 does not have it. That is also true of the
 partition with GROUP and TRANSACTION. In the later scenarios broker 3 is stopped.
 """
+
 from Conformance.cluster import assigned, election, log_directories, name_in_partition, reassignment
 
 SCENARIOS = []
@@ -37,14 +38,26 @@ def prepare(session):
     aborted = name_in_partition("aborted", 0)
     producer = session.producer(aborted)
     session.produce("t", producer, aborted)
-    session.wait(1, "EndTxn", 5, {"TransactionalId": aborted, **producer, "Committed": False}, lambda response: response["ErrorCode"] == 0)
+    session.wait(
+        1,
+        "EndTxn",
+        5,
+        {"TransactionalId": aborted, **producer, "Committed": False},
+        lambda response: response["ErrorCode"] == 0,
+    )
     session.await_high_watermark("t", END - 2, [1])
     session.open_transaction = session.producer(TRANSACTION)
     session.produce("t", session.open_transaction, TRANSACTION)
     session.await_high_watermark("t", END, [1, 2])
     session.producer(TRANSACTION_OF_3, node=3)
     for node, group in (1, GROUP), (3, GROUP_OF_3):
-        session.wait(node, "OffsetCommit", 8, commit(group), lambda response: response["Topics"][0]["Partitions"][0]["ErrorCode"] == 0)
+        session.wait(
+            node,
+            "OffsetCommit",
+            8,
+            commit(group),
+            lambda response: response["Topics"][0]["Partitions"][0]["ErrorCode"] == 0,
+        )
 
 
 def commit(group, topic="t"):
@@ -52,8 +65,12 @@ def commit(group, topic="t"):
 
 
 def list_offsets_request(topic, timestamp=-1, replica=CONSUMER, isolation=0, epoch=-1):
-    return {"ReplicaId": replica, "IsolationLevel": isolation, **TIMEOUT, "Topics": [
-        {"Name": topic, "Partitions": [{"Timestamp": timestamp, "CurrentLeaderEpoch": epoch}]}]}
+    return {
+        "ReplicaId": replica,
+        "IsolationLevel": isolation,
+        **TIMEOUT,
+        "Topics": [{"Name": topic, "Partitions": [{"Timestamp": timestamp, "CurrentLeaderEpoch": epoch}]}],
+    }
 
 
 def epoch_request(topic, replica=CONSUMER, **partition):
@@ -79,10 +96,15 @@ def epochs(session, topic):
 
 def directories_with(session, node, topic, is_done=bool):
     """The numbers of the broker's log directories that have the topic, each with whether the topic is still on its way there."""
+
     def places(response):
         return sorted(
             [log_directories(session.brokers[node]).index(directory["LogDir"]), partition["IsFutureKey"]]
-            for directory in response["Results"] for each in directory["Topics"] for partition in each["Partitions"])
+            for directory in response["Results"]
+            for each in directory["Topics"]
+            for partition in each["Partitions"]
+        )
+
     request = {"Topics": [{"Topic": topic, "Partitions": [0]}]}
     return places(session.wait(node, "DescribeLogDirs", 4, request, lambda response: is_done(places(response))))
 
@@ -91,7 +113,9 @@ def directories_with(session, node, topic, is_done=bool):
 def metadata(session):
     for version in 0, 1, 5, 7, 12, 13:
         session.compare("one topic", "Metadata", version, {"Topics": [{"Name": "t"}]})
-    session.compare("one topic", "DescribeTopicPartitions", 0, {"Topics": [{"Name": "t"}], "ResponsePartitionLimit": 10})
+    session.compare(
+        "one topic", "DescribeTopicPartitions", 0, {"Topics": [{"Name": "t"}], "ResponsePartitionLimit": 10}
+    )
     for version in 0, 1, 2:
         session.compare("brokers", "DescribeCluster", version, {})
 
@@ -122,36 +146,59 @@ def fetch(session):
     session.compare("from a rack", "Fetch", 16, session.fetch_request("t", FetchOffset=END) | {"RackId": "r"})
     for label, epoch in epochs(session, "t").items():
         for version in 10, 12, 16:
-            session.compare(label, "Fetch", version, session.fetch_request("t", FetchOffset=END, CurrentLeaderEpoch=epoch))
+            session.compare(
+                label, "Fetch", version, session.fetch_request("t", FetchOffset=END, CurrentLeaderEpoch=epoch)
+            )
 
 
 @scenario
 def fetch_of_replicas(session):
     for replica in DEBUGGING, FUTURE, 1, 2, 3, 99:
         for version in 10, 12:
-            session.compare(f"replica {replica}", "Fetch", version, session.fetch_request("t", replica, FetchOffset=END))
+            session.compare(
+                f"replica {replica}", "Fetch", version, session.fetch_request("t", replica, FetchOffset=END)
+            )
         for label, epoch in epochs(session, "t").items():
             request = session.fetch_request("t", FetchOffset=END, CurrentLeaderEpoch=epoch)
-            session.compare(f"replica {replica}, {label}", "Fetch", 16, request | {"ReplicaState": {"ReplicaId": replica}})
+            session.compare(
+                f"replica {replica}, {label}", "Fetch", 16, request | {"ReplicaState": {"ReplicaId": replica}}
+            )
 
 
 @scenario
 def share_fetch(session):
     for version in 1, 2:
-        request = {"GroupId": "workers", "Topics": [{"TopicId": session.topic_ids["t"], "Partitions": [{"PartitionIndex": 0}]}]}
-        session.compare("not the leader", "ShareFetch", version, request | {"MemberId": f"v{version}", "MaxRecords": 1, "BatchSize": 1}, at=[2, 3])
-        session.compare("without a session", "ShareAcknowledge", version, request | {"MemberId": "nobody", "ShareSessionEpoch": 1})
+        request = {
+            "GroupId": "workers",
+            "Topics": [{"TopicId": session.topic_ids["t"], "Partitions": [{"PartitionIndex": 0}]}],
+        }
+        session.compare(
+            "not the leader",
+            "ShareFetch",
+            version,
+            request | {"MemberId": f"v{version}", "MaxRecords": 1, "BatchSize": 1},
+            at=[2, 3],
+        )
+        session.compare(
+            "without a session", "ShareAcknowledge", version, request | {"MemberId": "nobody", "ShareSessionEpoch": 1}
+        )
 
 
 @scenario
 def list_offsets(session):
     for replica in CONSUMER, DEBUGGING, FUTURE, 2:
         for timestamp in -1, -2, -3, -4, -5, -6, 0:
-            session.compare(f"replica {replica}, time {timestamp}", "ListOffsets", 11, list_offsets_request("t", timestamp, replica))
+            session.compare(
+                f"replica {replica}, time {timestamp}", "ListOffsets", 11, list_offsets_request("t", timestamp, replica)
+            )
         session.compare(f"replica {replica}", "ListOffsets", 1, list_offsets_request("t", replica=replica))
-        session.compare(f"replica {replica}, committed", "ListOffsets", 5, list_offsets_request("t", replica=replica, isolation=1))
+        session.compare(
+            f"replica {replica}, committed", "ListOffsets", 5, list_offsets_request("t", replica=replica, isolation=1)
+        )
         for label, epoch in epochs(session, "t").items():
-            session.compare(f"replica {replica}, {label}", "ListOffsets", 5, list_offsets_request("t", replica=replica, epoch=epoch))
+            session.compare(
+                f"replica {replica}, {label}", "ListOffsets", 5, list_offsets_request("t", replica=replica, epoch=epoch)
+            )
 
 
 @scenario
@@ -160,7 +207,12 @@ def offset_for_leader_epoch(session):
     session.compare("no such partition", "OffsetForLeaderEpoch", 4, epoch_request("t", Partition=5))
     for replica in CONSUMER, DEBUGGING, 2:
         for label, epoch in epochs(session, "t").items():
-            session.compare(f"replica {replica}, {label}", "OffsetForLeaderEpoch", 4, epoch_request("t", replica, CurrentLeaderEpoch=epoch))
+            session.compare(
+                f"replica {replica}, {label}",
+                "OffsetForLeaderEpoch",
+                4,
+                epoch_request("t", replica, CurrentLeaderEpoch=epoch),
+            )
 
 
 @scenario
@@ -188,11 +240,17 @@ def log_directories_of_replicas(session):
     session.compare("one partition", "DescribeLogDirs", 4, {"Topics": [{"Topic": "moved", "Partitions": [0]}]})
     for node in session.running:
         paths = log_directories(session.brokers[node])
-        session.compare("no such directory", "AlterReplicaLogDirs", 2, directory_request("/no/such", "moved"), at=[node])
+        session.compare(
+            "no such directory", "AlterReplicaLogDirs", 2, directory_request("/no/such", "moved"), at=[node]
+        )
         session.compare("no such topic", "AlterReplicaLogDirs", 2, directory_request(paths[0], "absent"), at=[node])
-        session.compare("no such partition", "AlterReplicaLogDirs", 2, directory_request(paths[0], "moved", [5]), at=[node])
+        session.compare(
+            "no such partition", "AlterReplicaLogDirs", 2, directory_request(paths[0], "moved", [5]), at=[node]
+        )
         for number, path in enumerate(paths):
-            session.compare(f"to directory {number}", "AlterReplicaLogDirs", 2, directory_request(path, "moved"), at=[node])
+            session.compare(
+                f"to directory {number}", "AlterReplicaLogDirs", 2, directory_request(path, "moved"), at=[node]
+            )
             if node != 3:
                 directories_with(session, node, "moved", lambda places: places == [[number, False]])
 
@@ -214,8 +272,17 @@ def ask_coordinators(session, group, transaction, at):
     producer = {"TransactionalId": transaction, **session.open_transaction}
     topics = [{"Name": "t", "Partitions": [0]}]
     requests = [
-        ("JoinGroup", (0, 5, 9), member | {
-            "SessionTimeoutMs": 10_000, "RebalanceTimeoutMs": 10_000, "ProtocolType": "other", "Protocols": [{"Name": "p"}]}),
+        (
+            "JoinGroup",
+            (0, 5, 9),
+            member
+            | {
+                "SessionTimeoutMs": 10_000,
+                "RebalanceTimeoutMs": 10_000,
+                "ProtocolType": "other",
+                "Protocols": [{"Name": "p"}],
+            },
+        ),
         ("SyncGroup", (0, 5), member),
         ("Heartbeat", (0, 4), member),
         ("LeaveGroup", (0,), member),
@@ -226,18 +293,30 @@ def ask_coordinators(session, group, transaction, at):
         ("OffsetDelete", (0,), {"GroupId": group, "Topics": [{"Name": "t", "Partitions": [{"PartitionIndex": 0}]}]}),
         ("DescribeGroups", (0, 5, 6), {"Groups": [group]}),
         ("DeleteGroups", (0, 2), {"GroupsNames": [group]}),
-        ("ConsumerGroupHeartbeat", (1,), member | {"RebalanceTimeoutMs": 10_000, "SubscribedTopicNames": ["t"], "TopicPartitions": []}),
+        (
+            "ConsumerGroupHeartbeat",
+            (1,),
+            member | {"RebalanceTimeoutMs": 10_000, "SubscribedTopicNames": ["t"], "TopicPartitions": []},
+        ),
         ("ConsumerGroupDescribe", (1,), {"GroupIds": [group]}),
         ("ShareGroupHeartbeat", (1,), member | {"SubscribedTopicNames": ["t"]}),
         ("ShareGroupDescribe", (1,), {"GroupIds": [group]}),
         ("DescribeShareGroupOffsets", (0, 1), {"Groups": [{"GroupId": group, "Topics": None}]}),
-        ("AlterShareGroupOffsets", (0,), {"GroupId": group, "Topics": [{"TopicName": "t", "Partitions": [{"PartitionIndex": 0}]}]}),
+        (
+            "AlterShareGroupOffsets",
+            (0,),
+            {"GroupId": group, "Topics": [{"TopicName": "t", "Partitions": [{"PartitionIndex": 0}]}]},
+        ),
         ("DeleteShareGroupOffsets", (0,), {"GroupId": group, "Topics": [{"TopicName": "t"}]}),
         ("StreamsGroupHeartbeat", (0,), member | {"MemberEpoch": 1}),
         ("StreamsGroupDescribe", (0,), {"GroupIds": [group]}),
         ("TxnOffsetCommit", (0, 3, 5), commit(group) | producer),
         ("InitProducerId", (0, 5), {"TransactionalId": transaction, "TransactionTimeoutMs": 10_000}),
-        ("AddPartitionsToTxn", (0, 3), {f"V3AndBelow{key}": value for key, value in (producer | {"Topics": topics}).items()}),
+        (
+            "AddPartitionsToTxn",
+            (0, 3),
+            {f"V3AndBelow{key}": value for key, value in (producer | {"Topics": topics}).items()},
+        ),
         ("AddPartitionsToTxn", (5,), {"Transactions": [producer | {"VerifyOnly": True, "Topics": topics}]}),
         ("AddOffsetsToTxn", (0, 4), producer | {"GroupId": group}),
         ("EndTxn", (0, 4, 5), producer),
@@ -258,8 +337,15 @@ def ask_coordinators(session, group, transaction, at):
 def coordinators(session):
     ask_coordinators(session, GROUP, TRANSACTION, at=[2, 3])
     session.compare("of two coordinators", "DescribeGroups", 6, {"Groups": [GROUP, GROUP_OF_3]})
-    session.compare("of two coordinators", "OffsetFetch", 9, {"Groups": [{"GroupId": each, "Topics": None} for each in (GROUP, GROUP_OF_3)]})
-    session.compare("of two coordinators", "DescribeTransactions", 0, {"TransactionalIds": [TRANSACTION, TRANSACTION_OF_3]})
+    session.compare(
+        "of two coordinators",
+        "OffsetFetch",
+        9,
+        {"Groups": [{"GroupId": each, "Topics": None} for each in (GROUP, GROUP_OF_3)]},
+    )
+    session.compare(
+        "of two coordinators", "DescribeTransactions", 0, {"TransactionalIds": [TRANSACTION, TRANSACTION_OF_3]}
+    )
 
 
 def ask_about_settings(session, broker, at):
@@ -268,9 +354,13 @@ def ask_about_settings(session, broker, at):
     label = f"broker {broker}"
     session.compare(label, "DescribeConfigs", 4, {"Resources": [resource | {"ConfigurationKeys": ["node.id"]}]}, at)
     for api, version in ("AlterConfigs", 2), ("IncrementalAlterConfigs", 1):
-        session.compare(label, api, version, {"ValidateOnly": True, "Resources": [resource | {"Configs": [setting]}]}, at)
+        session.compare(
+            label, api, version, {"ValidateOnly": True, "Resources": [resource | {"Configs": [setting]}]}, at
+        )
     loggers = resource | {"ResourceType": 8}
-    session.compare(f"loggers of {label}", "DescribeConfigs", 4, {"Resources": [loggers | {"ConfigurationKeys": ["none"]}]}, at)
+    session.compare(
+        f"loggers of {label}", "DescribeConfigs", 4, {"Resources": [loggers | {"ConfigurationKeys": ["none"]}]}, at
+    )
     session.compare(f"loggers of {label}", "IncrementalAlterConfigs", 1, {"Resources": [loggers]}, at)
 
 
@@ -285,16 +375,44 @@ def settings_of_brokers(session):
 def assignments(session):
     for label, replicas in {"an unknown broker": [1, 99], "a broker twice": [2, 2], "all brokers": [3, 2, 1]}.items():
         session.compare(
-            label, "CreateTopics", 4, {"ValidateOnly": True, **TIMEOUT, "Topics": [assigned("new", replicas)]}, at=[2])
-        session.compare(label, "CreatePartitions", 3, {"ValidateOnly": True, **TIMEOUT, "Topics": [
-            {"Name": "t", "Count": 2, "Assignments": [{"BrokerIds": replicas}]}]}, at=[2])
+            label, "CreateTopics", 4, {"ValidateOnly": True, **TIMEOUT, "Topics": [assigned("new", replicas)]}, at=[2]
+        )
+        session.compare(
+            label,
+            "CreatePartitions",
+            3,
+            {
+                "ValidateOnly": True,
+                **TIMEOUT,
+                "Topics": [{"Name": "t", "Count": 2, "Assignments": [{"BrokerIds": replicas}]}],
+            },
+            at=[2],
+        )
     for factor in 3, 4:
-        session.compare(f"{factor} replicas", "CreateTopics", 4, {"ValidateOnly": True, **TIMEOUT, "Topics": [
-            {"Name": "new", "NumPartitions": 1, "ReplicationFactor": factor}]})
-    session.compare("unequal partitions", "CreateTopics", 4, {"ValidateOnly": True, **TIMEOUT, "Topics": [assigned("new", [1, 2], [3])]})
+        session.compare(
+            f"{factor} replicas",
+            "CreateTopics",
+            4,
+            {
+                "ValidateOnly": True,
+                **TIMEOUT,
+                "Topics": [{"Name": "new", "NumPartitions": 1, "ReplicationFactor": factor}],
+            },
+        )
+    session.compare(
+        "unequal partitions",
+        "CreateTopics",
+        4,
+        {"ValidateOnly": True, **TIMEOUT, "Topics": [assigned("new", [1, 2], [3])]},
+    )
     session.create("elected", [1, 2])
     session.compare("another order", "AlterPartitionReassignments", 0, reassignment("elected", [2, 1]), at=[3])
-    session.compare("another factor", "AlterPartitionReassignments", 1, reassignment("elected", [1]) | {"AllowReplicationFactorChange": False})
+    session.compare(
+        "another factor",
+        "AlterPartitionReassignments",
+        1,
+        reassignment("elected", [1]) | {"AllowReplicationFactorChange": False},
+    )
     session.compare("unclean", "ElectLeaders", 2, election("elected", kind=1))
     session.compare("preferred", "ElectLeaders", 2, election("elected"), at=[3])
     session.compare("preferred again", "ElectLeaders", 2, election("elected"))
@@ -333,30 +451,54 @@ def repeated_names(session):
     compare("FindCoordinator", 4, {"CoordinatorKeys": [group]}, "CoordinatorKeys")
     compare("OffsetCommit", 8, commit(group, "twice"), "Topics", "Partitions")
     compare("OffsetFetch", 7, {"GroupId": group, "Topics": indexes}, "Topics", "PartitionIndexes")
-    compare("OffsetFetch", 8, {"Groups": [{"GroupId": group, "Topics": indexes}]}, "Groups", "Topics", "PartitionIndexes")
+    compare(
+        "OffsetFetch", 8, {"Groups": [{"GroupId": group, "Topics": indexes}]}, "Groups", "Topics", "PartitionIndexes"
+    )
     compare("DescribeGroups", 5, {"Groups": [group]}, "Groups")
     compare("ConsumerGroupDescribe", 1, {"GroupIds": [group]}, "GroupIds")
     compare("LeaveGroup", 5, {"GroupId": group, "Members": [{"MemberId": "nobody"}]}, "Members")
-    compare("OffsetDelete", 0, {"GroupId": group, "Topics": [{"Name": "twice", "Partitions": [{}]}]}, "Topics", "Partitions")
+    compare(
+        "OffsetDelete", 0, {"GroupId": group, "Topics": [{"Name": "twice", "Partitions": [{}]}]}, "Topics", "Partitions"
+    )
     compare("DeleteGroups", 2, {"GroupsNames": [group]}, "GroupsNames", at=(1, 2))
     compare("DescribeTransactions", 0, {"TransactionalIds": [transaction]}, "TransactionalIds")
     old = {f"V3AndBelow{key}": value for key, value in (producer | {"Topics": topics}).items()}
     compare("AddPartitionsToTxn", 3, old, "V3AndBelowTopics", "Partitions")
-    compare("AddPartitionsToTxn", 5, {"Transactions": [producer | {"Topics": topics}]}, "Transactions", "Topics", "Partitions")
+    compare(
+        "AddPartitionsToTxn",
+        5,
+        {"Transactions": [producer | {"Topics": topics}]},
+        "Transactions",
+        "Topics",
+        "Partitions",
+    )
     compare("TxnOffsetCommit", 5, commit(group, "twice") | producer, "Topics", "Partitions")
     compare("WriteTxnMarkers", 1, marker_request("twice", session.producer()), "Markers")
     resource = {"ResourceType": 2, "ResourceName": "twice"}
-    compare("DescribeConfigs", 4, {"Resources": [resource | {"ConfigurationKeys": ["segment.ms"]}]}, "Resources", "ConfigurationKeys")
+    compare(
+        "DescribeConfigs",
+        4,
+        {"Resources": [resource | {"ConfigurationKeys": ["segment.ms"]}]},
+        "Resources",
+        "ConfigurationKeys",
+    )
     change = resource | {"Configs": [{"Name": "segment.ms", "Value": "9000000"}]}
     compare("IncrementalAlterConfigs", 1, {"Resources": [change]}, "Resources", "Configs")
     compare("ListConfigResources", 1, {"ResourceTypes": [4]}, "ResourceTypes")
     compare("ListTransactions", 2, {"StateFilters": ["Unheard"]}, "StateFilters")
     compare("DescribeUserScramCredentials", 0, {"Users": [{"Name": "nobody"}]}, "Users")
     compare("AlterUserScramCredentials", 0, {"Deletions": [{"Name": "nobody", "Mechanism": 1}]}, "Deletions")
-    quota = {"Entity": [{"EntityType": "client-id", "EntityName": "twice"}], "Ops": [{"Key": "producer_byte_rate", "Value": 1e9}]}
+    quota = {
+        "Entity": [{"EntityType": "client-id", "EntityName": "twice"}],
+        "Ops": [{"Key": "producer_byte_rate", "Value": 1e9}],
+    }
     compare("AlterClientQuotas", 1, {"ValidateOnly": True, "Entries": [quota]}, "Entries", "Ops")
-    compare("CreateTopics", 4, {"ValidateOnly": True, **TIMEOUT, "Topics": [assigned("new", [1])]}, "Topics", "Assignments")
-    compare("CreatePartitions", 3, {**TIMEOUT, "Topics": [{"Name": "twice", "Count": 2, "Assignments": None}]}, "Topics")
+    compare(
+        "CreateTopics", 4, {"ValidateOnly": True, **TIMEOUT, "Topics": [assigned("new", [1])]}, "Topics", "Assignments"
+    )
+    compare(
+        "CreatePartitions", 3, {**TIMEOUT, "Topics": [{"Name": "twice", "Count": 2, "Assignments": None}]}, "Topics"
+    )
     compare("DeleteTopics", 5, {**TIMEOUT, "TopicNames": ["twice"]}, "TopicNames")
     compare("DeleteTopics", 6, {**TIMEOUT, "Topics": [{"Name": None, "TopicId": session.topic_ids["twice"]}]}, "Topics")
 
@@ -372,7 +514,9 @@ def stopped_broker(session):
     for topic in "taken-over", "followed", "offline":
         for version in 0, 1, 5, 12:
             session.compare(topic, "Metadata", version, {"Topics": [{"Name": topic}]})
-        session.compare(topic, "DescribeTopicPartitions", 0, {"Topics": [{"Name": topic}], "ResponsePartitionLimit": 10})
+        session.compare(
+            topic, "DescribeTopicPartitions", 0, {"Topics": [{"Name": topic}], "ResponsePartitionLimit": 10}
+        )
         for version in 9, 13:
             session.compare(topic, "Produce", version, session.produce_request(topic))
         for version in 10, 16:
@@ -410,11 +554,21 @@ def assignments_to_a_stopped_broker(session):
     for topic, replicas in {"first-stopped": [3, 1], "all-stopped": [3]}.items():
         session.compare(topic, "CreateTopics", 4, {**TIMEOUT, "Topics": [assigned(topic, replicas)]}, at=[2])
         describe(topic, topic)
-    session.compare("three replicas", "CreateTopics", 4, {"ValidateOnly": True, **TIMEOUT, "Topics": [
-        {"Name": "new", "NumPartitions": 1, "ReplicationFactor": 3}]}, at=[2])
+    session.compare(
+        "three replicas",
+        "CreateTopics",
+        4,
+        {"ValidateOnly": True, **TIMEOUT, "Topics": [{"Name": "new", "NumPartitions": 1, "ReplicationFactor": 3}]},
+        at=[2],
+    )
     for topic, replicas in {"followed": [3, 2], "offline": [3]}.items():
-        session.compare(topic, "CreatePartitions", 3, {**TIMEOUT, "Topics": [
-            {"Name": topic, "Count": 2, "Assignments": [{"BrokerIds": replicas}]}]}, at=[2])
+        session.compare(
+            topic,
+            "CreatePartitions",
+            3,
+            {**TIMEOUT, "Topics": [{"Name": topic, "Count": 2, "Assignments": [{"BrokerIds": replicas}]}]},
+            at=[2],
+        )
         describe(f"more partitions of {topic}", topic)
     session.create("waiting", [1, 2])
     listing = {**TIMEOUT, "Topics": [{"Name": "waiting", "PartitionIndexes": [0]}]}
@@ -423,7 +577,9 @@ def assignments_to_a_stopped_broker(session):
         describe(label, "waiting")
         session.compare(label, "ListPartitionReassignments", 0, listing)
         for path in ("Topics",), ("Topics", "PartitionIndexes"):
-            session.compare(f"{label}, {path[-1]} twice", "ListPartitionReassignments", 0, twice(listing, *path), at=[2])
+            session.compare(
+                f"{label}, {path[-1]} twice", "ListPartitionReassignments", 0, twice(listing, *path), at=[2]
+            )
     session.compare("away from it", "AlterPartitionReassignments", 0, reassignment("taken-over", [1]), at=[2])
     describe("away from it", "taken-over")
     session.compare("on the stopped broker", "DeleteTopics", 5, {**TIMEOUT, "TopicNames": ["offline"]}, at=[2])

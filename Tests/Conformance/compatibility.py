@@ -1,4 +1,5 @@
 """Writes docs/COMPATIBILITY.md from the lists of differences that the conformance suite accepts."""
+
 from itertools import groupby
 from pathlib import Path
 

@@ -1,4 +1,5 @@
 """The outcomes of the scenarios on Apache Kafka, one JSON file for each in the folder `golden`."""
+
 import json
 import re
 from pathlib import Path

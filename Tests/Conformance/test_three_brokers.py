@@ -3,6 +3,7 @@ without it, and while a broker is stopped. The responses are the same, except as
 
 With REFERENCE=1 Kafka is compared with a second Kafka, which shows that the responses do not depend on chance.
 """
+
 import re
 
 import pytest
@@ -16,8 +17,20 @@ from testkit.selection import need
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(900)]
 # They name no partition, broker, group or transaction. DescribeQuorum is about Kafka's controllers.
 NOT_ASKED = {
-    "ApiVersions", "SaslHandshake", "SaslAuthenticate", "DescribeAcls", "CreateAcls", "DeleteAcls", "CreateDelegationToken",
-    "RenewDelegationToken", "ExpireDelegationToken", "DescribeDelegationToken", "DescribeClientQuotas", "UpdateFeatures", "DescribeQuorum"}
+    "ApiVersions",
+    "SaslHandshake",
+    "SaslAuthenticate",
+    "DescribeAcls",
+    "CreateAcls",
+    "DeleteAcls",
+    "CreateDelegationToken",
+    "RenewDelegationToken",
+    "ExpireDelegationToken",
+    "DescribeDelegationToken",
+    "DescribeClientQuotas",
+    "UpdateFeatures",
+    "DescribeQuorum",
+}
 
 
 def play_all(cluster, directory):
@@ -44,7 +57,9 @@ def martlet(tmp_path_factory):
 
 def differences(expected, found):
     """For each: the step with the path in its response, and both values."""
-    outcomes = ({"steps": [{"step": step, "result": result} for step, result in steps.items()]} for steps in (expected, found))
+    outcomes = (
+        {"steps": [{"step": step, "result": result} for step, result in steps.items()]} for steps in (expected, found)
+    )
     for path, ours, theirs in ((path, got, wanted) for path, wanted, got in compare.compare(*outcomes)):
         yield path, f"{compare.show(ours, path)}, Kafka's {compare.show(theirs, path)}"
 

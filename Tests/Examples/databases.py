@@ -1,4 +1,5 @@
 """What the tests of the examples with a PostgreSQL share."""
+
 import shutil
 import threading
 from concurrent.futures import ThreadPoolExecutor

@@ -1,4 +1,5 @@
 """An example as its reader runs it: `make example-NAME` in one terminal, commands in a second one."""
+
 import os
 import signal
 import subprocess
@@ -19,10 +20,20 @@ class Running:
     def __enter__(self):
         with open(self.terminal, "w") as terminal:
             self.make = subprocess.Popen(
-                ["make", "--assume-old=build", f"example-{self.name}"], cwd=ROOT, env=self.environment,
-                stdin=subprocess.DEVNULL, stdout=terminal, stderr=subprocess.STDOUT, start_new_session=True)
+                ["make", "--assume-old=build", f"example-{self.name}"],
+                cwd=ROOT,
+                env=self.environment,
+                stdin=subprocess.DEVNULL,
+                stdout=terminal,
+                stderr=subprocess.STDOUT,
+                start_new_session=True,
+            )
         try:
-            wait_until(lambda: "The example is running" in self.output() or self.make.poll() is not None, seconds=600, what="the start")
+            wait_until(
+                lambda: "The example is running" in self.output() or self.make.poll() is not None,
+                seconds=600,
+                what="the start",
+            )
             assert self.make.poll() is None, "the example has ended"
         except BaseException:
             self.__exit__()
@@ -40,7 +51,9 @@ class Running:
 
     def shell(self, script):
         """What commands print in the second terminal. All of them have to succeed."""
-        return run_script(f"source {self.data}/env\n{script}", timeout=180, env=self.environment, stdin=subprocess.DEVNULL).stdout
+        return run_script(
+            f"source {self.data}/env\n{script}", timeout=180, env=self.environment, stdin=subprocess.DEVNULL
+        ).stdout
 
     def variable(self, name):
         return self.shell(f'printf %s "${name}"')
@@ -54,8 +67,14 @@ class Running:
 
     def kill(self, *parts):
         """kill -9; returns when the parts have been started again."""
-        before = {part: wait_until(lambda: self.try_to_kill(part), seconds=120, what=f"a running {part}") for part in parts}
-        wait_until(lambda: all(self.pid(part) != pid for part, pid in before.items()), seconds=120, what=f"a new start of {parts}")
+        before = {
+            part: wait_until(lambda: self.try_to_kill(part), seconds=120, what=f"a running {part}") for part in parts
+        }
+        wait_until(
+            lambda: all(self.pid(part) != pid for part, pid in before.items()),
+            seconds=120,
+            what=f"a new start of {parts}",
+        )
 
     def try_to_kill(self, part):
         try:

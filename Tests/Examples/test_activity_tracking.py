@@ -1,4 +1,5 @@
 """Examples/activity-tracking: the commands of its page work, and each event counts once whatever is killed."""
+
 import http.client
 import json
 import os
@@ -33,7 +34,8 @@ class Shop(Running):
         with closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
             try:
                 connection.request(
-                    "POST" if body else "GET", path, body and json.dumps(body), {"Content-Type": "application/json"})
+                    "POST" if body else "GET", path, body and json.dumps(body), {"Content-Type": "application/json"}
+                )
                 response = connection.getresponse()
                 return response.status, response.read().decode()
             except (OSError, http.client.HTTPException):
@@ -41,7 +43,9 @@ class Shop(Running):
 
     def track(self, event):
         """Sends an event until it is confirmed, as the pages do."""
-        wait_until(lambda: self.request("shop", "/events", event)[0] == 204, seconds=120, what=f"the confirmation of {event}")
+        wait_until(
+            lambda: self.request("shop", "/events", event)[0] == 204, seconds=120, what=f"the confirmation of {event}"
+        )
 
     def report(self):
         today = json.loads(wait_until(lambda: self.request("report", "/today")[1], seconds=120, what="the report"))
@@ -56,7 +60,11 @@ class Shop(Running):
     def settled_report(self):
         """Pauses the visitors, and waits until the report says exactly what the topic holds."""
         (self.data / "pause").touch()
-        return wait_until(lambda: (report := self.report()) == expected_report(self.events()) and report, seconds=120, what="an exact report")
+        return wait_until(
+            lambda: (report := self.report()) == expected_report(self.events()) and report,
+            seconds=120,
+            what="an exact report",
+        )
 
     def offsets(self):
         """The report's committed offsets, and the ends of the partitions."""
@@ -77,9 +85,12 @@ def expected_report(events):
         current[visitor].append(event)
     steps = [bool, lambda e: e["product"], lambda e: e["action"] in ("add", "buy"), lambda e: e["action"] == "buy"]
     return {
-        "events": len(today), "visitors": len(current), "sessions": len(sessions),
+        "events": len(today),
+        "visitors": len(current),
+        "sessions": len(sessions),
         "pages": Counter(event["page"] for event in today if event["action"] == "view"),
-        "funnel": [sum(any(map(step, session)) for session in sessions) for step in steps]}
+        "funnel": [sum(any(map(step, session)) for session in sessions) for step in steps],
+    }
 
 
 def view(page, number):
@@ -110,7 +121,9 @@ def test_the_page(shop):
 
     before, events = shop.settled_report(), shop.events()
     assert min(event["time"] for event in events) < MIDNIGHT - 2 * 24 * 60 * MINUTE
-    offsets = wait_until(lambda: (pair := shop.offsets())[0] == pair[1] and pair, seconds=120, what="the report's commit")
+    offsets = wait_until(
+        lambda: (pair := shop.offsets())[0] == pair[1] and pair, seconds=120, what="the report's commit"
+    )
     assert "Nothing is known yet" in shop.request("shop", "/products/tent")[1]
     campers = {event["visitor"] for event in events if event["page"] == "/products/tent"}
     assert f"tent: {len(campers)} visitors" in shop.shell(train)
@@ -149,9 +162,12 @@ def click_until(shop, done):
 
 def test_each_event_counts_once_whatever_is_killed(tmp_path):
     with new_shop(tmp_path) as shop, ThreadPoolExecutor() as pool:
+
         def await_progress():
             goal = shop.report()["pages"].get("/sale", 0) + 10
-            wait_until(lambda: shop.report()["pages"].get("/sale", 0) >= goal, seconds=120, what="more clicks in the report")
+            wait_until(
+                lambda: shop.report()["pages"].get("/sale", 0) >= goal, seconds=120, what="more clicks in the report"
+            )
 
         done = threading.Event()
         clicks = pool.submit(click_until, shop, done)

@@ -1,4 +1,5 @@
 """Examples/commit-log: whatever is changed or killed, both followers end up with what the shop's database has."""
+
 import json
 import os
 import signal
@@ -47,10 +48,15 @@ class CommitLog(Running):
         # This change is confirmed only after all earlier ones, and only while the broker runs.
         position = self.sql("UPDATE customers SET name = name WHERE id = 2; SELECT pg_current_wal_flush_lsn()").strip()
         self.wait_for(
-            f"SELECT active AND confirmed_flush_lsn >= '{position}' FROM pg_replication_slots WHERE NOT temporary")
+            f"SELECT active AND confirmed_flush_lsn >= '{position}' FROM pg_replication_slots WHERE NOT temporary"
+        )
         end = self.records(-1)[0][0] + 1
         progress = "SELECT next_offset FROM progress"
-        wait_until(lambda: self.attempt(progress, "REPLICA").stdout == self.view(progress) == f"{end}\n", seconds=120, what="followers")
+        wait_until(
+            lambda: self.attempt(progress, "REPLICA").stdout == self.view(progress) == f"{end}\n",
+            seconds=120,
+            what="followers",
+        )
         assert self.attempt(ROWS, "REPLICA").stdout == self.sql(ROWS)
         assert self.view() == self.sql(TOTALS)
         return end
@@ -97,7 +103,11 @@ def follow_the_page(example):
     assert example.view() == "Ann|1|1201\nBob|2|4802\n"
     example.shell(cut_off)
     example.check_followers()
-    wait_until(lambda: "copied 4 rows, and deleted 1" in example.output().partition("cut off")[2], seconds=120, what="a new copy")
+    wait_until(
+        lambda: "copied 4 rows, and deleted 1" in example.output().partition("cut off")[2],
+        seconds=120,
+        what="a new copy",
+    )
     assert example.view() == "Ann|1|1201\nBob|1|301\n"
     assert "orders/3" in example.shell(inspect)
 
@@ -110,8 +120,17 @@ def changes_come_in_order(example):
         UPDATE orders SET id = 6 WHERE id = 5;
         BEGIN; INSERT INTO orders VALUES (7, 1, 3); TRUNCATE orders; INSERT INTO orders VALUES (4, 1, 4); COMMIT""")
     assert [(key, row and row["cents"]) for key, row in changes] == [
-        ("orders/5", "1"), ("orders/5", "2"), ("orders/5", None), ("orders/6", "2"), ("orders/7", "3"),
-        ("orders/10", None), ("orders/4", None), ("orders/6", None), ("orders/7", None), ("orders/4", "4")]
+        ("orders/5", "1"),
+        ("orders/5", "2"),
+        ("orders/5", None),
+        ("orders/6", "2"),
+        ("orders/7", "3"),
+        ("orders/10", None),
+        ("orders/4", None),
+        ("orders/6", None),
+        ("orders/7", None),
+        ("orders/4", "4"),
+    ]
 
 
 def large_values_stay(example):

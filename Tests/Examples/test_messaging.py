@@ -1,4 +1,5 @@
 """Examples/messaging: follows the page, kills each part, and counts what arrives."""
+
 import json
 import os
 import re
@@ -29,13 +30,22 @@ class Messaging(Running):
 
     def dead(self):
         """The number of attempts of each dead letter."""
-        letters = map(json.loads, self.shell("martlet consume dlq.notifications --from beginning --until-end --json").splitlines())
+        letters = map(
+            json.loads, self.shell("martlet consume dlq.notifications --from beginning --until-end --json").splitlines()
+        )
         return {
             letter["key"]: int(header["value"])
-            for letter in letters for header in letter["headers"] if header["key"] == "__dlq.errors.delivery.count"}
+            for letter in letters
+            for header in letter["headers"]
+            if header["key"] == "__dlq.errors.delivery.count"
+        }
 
     def await_empty_queue(self):
-        wait_until(lambda: json.loads(self.shell("martlet group describe senders --json"))["lag"] == 0, seconds=120, what="an empty queue")
+        wait_until(
+            lambda: json.loads(self.shell("martlet group describe senders --json"))["lag"] == 0,
+            seconds=120,
+            what="an empty queue",
+        )
 
     def inbox(self):
         return (self.data / "inbox").read_text().splitlines()
@@ -69,7 +79,9 @@ def test_the_page(example):
     example.shell(order)
     wait_until(lambda: len(example.inbox()) == 2, seconds=120, what="the first order")
     assert sorted(example.inbox()) == [
-        "<receipt-1@shop.example> to ann@example.org: Thank you for order 1", "pack-1 to /warehouse: Pack order 1"]
+        "<receipt-1@shop.example> to ann@example.org: Thank you for order 1",
+        "pack-1 to /warehouse: Pack order 1",
+    ]
 
     example.shell(outage)
     assert example.dead() == {"receipt-2": 4, "pack-2": 4}
@@ -84,8 +96,12 @@ def test_the_page(example):
 @pytest.mark.nightly
 def test_wrong_requests_are_dead_without_retries(example):
     wrong = {
-        "no-json": "{", "no-object": "[]", "no-value": None, "no-template": request(template="none"),
-        "two-lines": request(f"{MAIL}\nBcc: eve@example.org"), "not-found": request(example.url("/nowhere")),
+        "no-json": "{",
+        "no-object": "[]",
+        "no-value": None,
+        "no-template": request(template="none"),
+        "two-lines": request(f"{MAIL}\nBcc: eve@example.org"),
+        "not-found": request(example.url("/nowhere")),
     }
     example.call(wrong | {"closed": request("http://127.0.0.1:1/"), "right": request()})
     wait_until(lambda: "closed" in example.dead(), seconds=120, what="the last attempt")

@@ -1,4 +1,5 @@
 """Examples/metrics-and-logs: each line is found once, in the old store and in the new one, whatever is killed."""
+
 import os
 import re
 from pathlib import Path
@@ -138,14 +139,20 @@ def kill_all_but_the_producers(example):
     count = len(before + lines) // 2 + 1
     example.expect_in_prometheus(f"{NOT_FOUND} == {count}")
     example.expect_in_prometheus(f"resets({NOT_FOUND}[1h]) == 0")
-    wait_until(lambda: re.search(rf'(?s)\(2 from sqlite\).*"404"}} => {count} ', example.shell(look)), seconds=120, what="the page")
+    wait_until(
+        lambda: re.search(rf'(?s)\(2 from sqlite\).*"404"}} => {count} ', example.shell(look)),
+        seconds=120,
+        what="the page",
+    )
     return lines
 
 
 def the_broker_shows_the_lag(example):
     patterns = [
         r"logs +0 +\d+ +\d+ +[1-9]\d* +[1-9][\d.]* s",
-        r'lag\{consumergroup="logs-to-sqlite".*\} [1-9]', r'lag_seconds\{consumergroup="logs-to-sqlite".*\} [1-9]']
+        r'lag\{consumergroup="logs-to-sqlite".*\} [1-9]',
+        r'lag_seconds\{consumergroup="logs-to-sqlite".*\} [1-9]',
+    ]
 
     def is_shown():
         shown = example.shell(example.page_commands()[-1])

@@ -1,4 +1,5 @@
 """Examples/payments: kills each part under load, and computes the balances independently."""
+
 import json
 import os
 import signal
@@ -14,14 +15,17 @@ pytestmark = [pytest.mark.nightly, pytest.mark.timeout(1200)]
 
 def records(example, topic):
     lines = example.shell(
-        f'martlet consume {topic} --from beginning --until-end --json --isolation read_committed --command-config "$CLIENT_PROPERTIES"')
+        f'martlet consume {topic} --from beginning --until-end --json --isolation read_committed --command-config "$CLIENT_PROPERTIES"'
+    )
     return [json.loads(line) for line in lines.splitlines()]
 
 
 def test_balances_are_right_after_kills(tmp_path):
     with Running("payments", tmp_path) as example:
         assert [example.shell(block) for block in example.page_commands()] == [
-            "ann: 300 cents, 2 accepted, 1 declined\n", "21 balances match 10003 payments\n"]
+            "ann: 300 cents, 2 accepted, 1 declined\n",
+            "21 balances match 10003 payments\n",
+        ]
         example.shell('martlet produce payments --key ann --command-config "$CLIENT_PROPERTIES" <<< nonsense')
 
         load = int(example.shell('payments load 600000 &> "$DATA/load.log" & echo $!'))
@@ -36,7 +40,11 @@ def test_balances_are_right_after_kills(tmp_path):
             os.kill(sleeper, signal.SIGCONT)
         finally:
             os.kill(load, signal.SIGKILL)
-        wait_until(lambda: example.shell("payments balances") == example.shell("payments balances"), seconds=120, what="the last payments")
+        wait_until(
+            lambda: example.shell("payments balances") == example.shell("payments balances"),
+            seconds=120,
+            what="the last payments",
+        )
 
         expected = defaultdict(lambda: {"cents": 0, "accepted": 0, "declined": 0})
         for record in records(example, "payments"):
@@ -45,5 +53,7 @@ def test_balances_are_right_after_kills(tmp_path):
                 is_covered = account["cents"] + cents >= 0
                 account["accepted" if is_covered else "declined"] += 1
                 account["cents"] += cents * is_covered
-        assert {record["key"]: json.loads(record["value"]) for record in records(example, "payments.balances")} == expected
+        assert {
+            record["key"]: json.loads(record["value"]) for record in records(example, "payments.balances")
+        } == expected
         assert [record["value"] for record in records(example, "payments.invalid")] == ["nonsense"]

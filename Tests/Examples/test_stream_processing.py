@@ -1,4 +1,5 @@
 """Stream and batch give exactly the same totals, with late sales and whichever part is killed."""
+
 import json
 import os
 import signal
@@ -16,7 +17,13 @@ from testkit.waiting import wait_until
 pytestmark = [pytest.mark.nightly, pytest.mark.xdist_group("group-stream-processing")]
 HOUR = 3_600_000
 NOT_SALES = [
-    "junk", "[]", None, {"item": 1, "cents": 1}, {"item": "tea", "cents": "1"}, {"item": "tea", "cents": 2**70}]
+    "junk",
+    "[]",
+    None,
+    {"item": 1, "cents": 1},
+    {"item": "tea", "cents": "1"},
+    {"item": "tea", "cents": 2**70},
+]
 
 
 @pytest.fixture(scope="module")
@@ -42,6 +49,7 @@ def newest(totals):
 
 def agreed(example, topic):
     """Waits until the topic has the totals of a new run of the batch, and returns them. The tills pause meanwhile."""
+
     def same():
         batch = newest(json.loads(example.shell("python batch.py > /dev/null; cat $DATA/batch.json")))
         return batch == newest(read(example, topic)) and batch
@@ -55,6 +63,7 @@ def agreed(example, topic):
 
 def sell_over_a_crash(example, topic, shop, crash):
     """Checks a shop's totals against known ones. Returns whether the crash made the stream repeat any of them."""
+
     def written():
         return [total for total in read(example, topic) if total["shop"] == shop]
 
@@ -64,18 +73,35 @@ def sell_over_a_crash(example, topic, shop, crash):
     opening = (int(time.time()) * 1000 // HOUR - 10) * HOUR
     example.shell("echo café | iconv -f utf-8 -t latin1 | martlet produce sales --key latin-1")
     send(example, None, [sale(0, "no shop", 1)])
-    send(example, shop, [(opening + 9 * HOUR, value) for value in NOT_SALES] + [
-        sale(0, "Tea, tea", 1), sale(HOUR, "café", 2), sale(3 * HOUR - 1, "", 4), sale(HOUR - 1, "late tea", 8),
-        sale(3 * HOUR, "closing", 16), sale(HOUR - 1, "too late", 32)])
+    send(
+        example,
+        shop,
+        [(opening + 9 * HOUR, value) for value in NOT_SALES]
+        + [
+            sale(0, "Tea, tea", 1),
+            sale(HOUR, "café", 2),
+            sale(3 * HOUR - 1, "", 4),
+            sale(HOUR - 1, "late tea", 8),
+            sale(3 * HOUR, "closing", 16),
+            sale(HOUR - 1, "too late", 32),
+        ],
+    )
     wait_until(lambda: len(written()) >= 5, seconds=120, what="the totals before the crash")
     crash()
     send(example, shop, [sale(0, "still too late", 64), sale(HOUR, "late café", 128)])
-    wait_until(lambda: any({"late", "café"} <= set(total["words"]) for total in written()), seconds=120, what="the correction")
-    found = {(start - opening) // HOUR: (total["sales"], total["cents"], total["words"])
-             for (_, start), total in newest(written()).items()}
+    wait_until(
+        lambda: any({"late", "café"} <= set(total["words"]) for total in written()), seconds=120, what="the correction"
+    )
+    found = {
+        (start - opening) // HOUR: (total["sales"], total["cents"], total["words"])
+        for (_, start), total in newest(written()).items()
+    }
     assert found == {
-        0: (2, 9, {"tea": 3, "late": 1}), 1: (2, 130, {"café": 2, "late": 1}),
-        2: (1, 4, {}), 3: (1, 16, {"closing": 1})}
+        0: (2, 9, {"tea": 3, "late": 1}),
+        1: (2, 130, {"café": 2, "late": 1}),
+        2: (1, 4, {}),
+        3: (1, 16, {"closing": 1}),
+    }
     agreed(example, topic)
     return len(written()) > 6
 
@@ -95,7 +121,11 @@ def test_the_commands_of_the_page(example):
     assert "final" in hours[0] and hours[0].endswith("same") and all("open" in hour for hour in hours[-3:])
     assert "of which 1 came too late" in cakes
     assert sum(total["words"].get("wedding", 0) for total in totals.values()) == 1
-    wait_until(lambda: "airport: a sale of 90000 cents is not counted" in example.output(), seconds=120, what="the cake's report")
+    wait_until(
+        lambda: "airport: a sale of 90000 cents is not counted" in example.output(),
+        seconds=120,
+        what="the cake's report",
+    )
     assert "VmRSS" in broker
 
 
@@ -121,7 +151,9 @@ def kafka_streams(example, classes):
     path = f"{os.environ['KAFKA_HOME']}/libs/*:{classes}"
     source = ROOT / "Examples/stream-processing/Totals.java"
     subprocess.run(
-        ["javac", "-proc:none", "-Xlint:all,-classfile,-path", "-Werror", "-cp", path, "-d", classes, source], check=True)
+        ["javac", "-proc:none", "-Xlint:all,-classfile,-path", "-Werror", "-cp", path, "-d", classes, source],
+        check=True,
+    )
     environment = os.environ | {name: example.variable(name) for name in ("BOOTSTRAP", "DATA")}
     command = ["setpriv", "--pdeathsig", "KILL", "java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", path, "Totals"]
     process = subprocess.Popen(command, env=environment)

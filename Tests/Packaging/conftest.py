@@ -1,4 +1,5 @@
 """These tests use what `make dist image ENGINE=podman` has made. MARTLET_IMAGE names another image."""
+
 import os
 import shutil
 import subprocess
@@ -58,5 +59,7 @@ def pytest_runtest_makereport(item):
     report = yield
     if report.failed:
         for container in getattr(item, "containers", []):
-            report.sections.append((f"log of {container.name}", subprocess.getoutput(f"podman logs --tail=40 {container.name}")))
+            report.sections.append(
+                (f"log of {container.name}", subprocess.getoutput(f"podman logs --tail=40 {container.name}"))
+            )
     return report

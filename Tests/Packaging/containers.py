@@ -1,4 +1,5 @@
 """Containers of podman, in networks of their own. The tests reach a container at its `address`, other containers by its host name."""
+
 import json
 import os
 import subprocess
@@ -14,7 +15,9 @@ os.environ["CONTAINERS_CONF"] = str(Path(__file__).with_name("containers.conf"))
 
 def run(*command, status=0, **options):
     """Standard output and error of a command, which has to end with the status."""
-    done = subprocess.run(list(map(str, command)), text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=180, **options)
+    done = subprocess.run(
+        list(map(str, command)), text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=180, **options
+    )
     assert done.returncode == status, f"{command} ended with {done.returncode}:\n{done.stdout}"
     return done.stdout.strip()
 
@@ -36,7 +39,7 @@ class Container:
 
     @property
     def address(self):
-        network, = self.inspect()["NetworkSettings"]["Networks"].values()
+        (network,) = self.inspect()["NetworkSettings"]["Networks"].values()
         return network["IPAddress"]
 
     def log(self):
@@ -76,9 +79,22 @@ class Network:
         container = Container(unique_name())
         self.containers.append(container)
         podman(
-            "run", "--detach", "--pull=never", "--name", container.name, "--network", self.name, "--hostname", hostname,
-            "--network-alias", hostname, *(f"--env={name}={value}" for name, value in (environment or {}).items()),
-            *options, image or self.image, *command)
+            "run",
+            "--detach",
+            "--pull=never",
+            "--name",
+            container.name,
+            "--network",
+            self.name,
+            "--hostname",
+            hostname,
+            "--network-alias",
+            hostname,
+            *(f"--env={name}={value}" for name, value in (environment or {}).items()),
+            *options,
+            image or self.image,
+            *command,
+        )
         return container
 
     def volume(self):

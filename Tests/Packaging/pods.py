@@ -1,4 +1,5 @@
 """Runs a pod of a rendered StatefulSet as a container, with the command, environment, mounts and probes that a kubelet would use."""
+
 import json
 import os
 import re
@@ -16,24 +17,40 @@ class Pod:
         self.host = f"{self.name}.{stateful_set['spec']['serviceName']}.default.svc"
         self.network, self.directory, self.sources = network, directory / self.name, sources
         self.spec = stateful_set["spec"]["template"]["spec"]
-        self.definition, = self.spec["containers"]
+        (self.definition,) = self.spec["containers"]
         self.fields = {
-            "metadata.name": self.name, "status.hostIP": NODE_ADDRESS, "metadata.labels['topology.kubernetes.io/zone']": f"zone-{ordinal}"}
+            "metadata.name": self.name,
+            "status.hostIP": NODE_ADDRESS,
+            "metadata.labels['topology.kubernetes.io/zone']": f"zone-{ordinal}",
+        }
 
     def start(self):
         environment = {variable["name"]: self.value(variable) for variable in self.definition["env"]}
-        command = [re.sub(r"\$\((\w+)\)", lambda match: environment[match[1]], word) for word in self.definition["command"]]
+        command = [
+            re.sub(r"\$\((\w+)\)", lambda match: environment[match[1]], word) for word in self.definition["command"]
+        ]
         security = self.spec["securityContext"]
         self.container = self.network.start(
-            f"--entrypoint={json.dumps(command)}", f"--network-alias={self.host}", "--no-healthcheck", "--image-volume=ignore",
-            f"--user={security['runAsUser']}", f"--group-add={security['fsGroup']}", "--cap-drop=ALL", "--read-only", "--read-only-tmpfs=false",
-            *map(self.mount, self.definition["volumeMounts"]), hostname=self.name, environment=environment, image=self.definition["image"])
+            f"--entrypoint={json.dumps(command)}",
+            f"--network-alias={self.host}",
+            "--no-healthcheck",
+            "--image-volume=ignore",
+            f"--user={security['runAsUser']}",
+            f"--group-add={security['fsGroup']}",
+            "--cap-drop=ALL",
+            "--read-only",
+            "--read-only-tmpfs=false",
+            *map(self.mount, self.definition["volumeMounts"]),
+            hostname=self.name,
+            environment=environment,
+            image=self.definition["image"],
+        )
         self.address = self.container.address
 
     def value(self, variable):
         if "value" in variable:
             return variable["value"]
-        (kind, source), = variable["valueFrom"].items()
+        ((kind, source),) = variable["valueFrom"].items()
         return self.fields[source["fieldPath"]] if kind == "fieldRef" else self.sources[source["name"]][source["key"]]
 
     def mount(self, mount):
@@ -51,7 +68,12 @@ class Pod:
 
     def passes(self, probe):
         url = "{scheme}://{0}:{port}{path}".format(self.address, **self.definition[probe]["httpGet"])
-        return subprocess.run(["curl", "--fail", "--insecure", "--noproxy", "*", "--max-time", "30", url], capture_output=True).returncode == 0
+        return (
+            subprocess.run(
+                ["curl", "--fail", "--insecure", "--noproxy", "*", "--max-time", "30", url], capture_output=True
+            ).returncode
+            == 0
+        )
 
     def martlet(self, words, **options):
         return self.container.exec("martlet", *words.split(), **options)

@@ -1,4 +1,5 @@
 """The files of deploy/compose, run by Docker Compose on podman."""
+
 import itertools
 import os
 import subprocess
@@ -22,7 +23,9 @@ BROKERS = ["broker-1", "broker-2", "broker-3"]
 class Project:
     def __init__(self, environment):
         self.name = unique_name()
-        self.ports = {f"{name}_PORT": str(reserve_port()) for name in ["BROKER_1", "BROKER_2", "BROKER_3", "CONSOLE", "REGISTRY"]}
+        self.ports = {
+            f"{name}_PORT": str(reserve_port()) for name in ["BROKER_1", "BROKER_2", "BROKER_3", "CONSOLE", "REGISTRY"]
+        }
         self.ports["BROKER_PORT"] = self.ports["BROKER_1_PORT"]
         self.address = f"127.0.0.1:{self.ports['BROKER_PORT']}"
         self.environment = os.environ | environment | self.ports
@@ -37,7 +40,12 @@ class Project:
         """As `up --wait`, for which podman would need systemd's timers."""
         self.compose("up", "--detach", "--no-recreate", *services)
         for service in services:
-            wait_until(lambda: subprocess.run(["podman", "healthcheck", "run", self[service].name], capture_output=True).returncode == 0)
+            wait_until(
+                lambda: (
+                    subprocess.run(["podman", "healthcheck", "run", self[service].name], capture_output=True).returncode
+                    == 0
+                )
+            )
 
     def check_ports(self):
         for port, path in [("CONSOLE_PORT", "api/v1/topics"), ("REGISTRY_PORT", "subjects")]:
@@ -49,7 +57,14 @@ class Project:
 @pytest.fixture
 def project(file, image, etcd_image, docker_host):
     need_program("docker-compose")
-    project = Project({"COMPOSE_FILE": f"{ROOT}/deploy/compose/{file}", "DOCKER_HOST": docker_host, "IMAGE": image, "ETCD_IMAGE": etcd_image})
+    project = Project(
+        {
+            "COMPOSE_FILE": f"{ROOT}/deploy/compose/{file}",
+            "DOCKER_HOST": docker_host,
+            "IMAGE": image,
+            "ETCD_IMAGE": etcd_image,
+        }
+    )
     yield project
     try:
         print(project.compose("logs", "--tail=20"))

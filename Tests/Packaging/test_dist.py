@@ -1,4 +1,5 @@
 """The files of `make dist`."""
+
 import json
 import os
 import re
@@ -42,7 +43,7 @@ def test_a_refusal_is_told(capfd):
 
 
 def artifact(pattern):
-    path, = DIST.glob(pattern)
+    (path,) = DIST.glob(pattern)
     return path
 
 
@@ -57,7 +58,7 @@ def test_every_file_has_a_checksum_and_the_programs_version():
 
 def test_the_symbols_are_apart_and_fit_the_program(tmp_path):
     shutil.unpack_archive(artifact(f"*-{os.uname().machine}.tar.gz"), tmp_path)
-    program, = tmp_path.glob("*/bin/martlet")
+    (program,) = tmp_path.glob("*/bin/martlet")
     assert run(program, "--version") == run(RELEASE_BINARY, "--version")
     assert "no symbols" in run("nm", program)
     assert "OpenSSL" in (program.parents[1] / "share/doc/martlet/THIRD-PARTY-LICENSES").read_text()
@@ -71,19 +72,31 @@ def test_the_sbom_is_valid_and_shows_an_update_of_openssl(tmp_path):
     assert JsonStrictValidator(SchemaVersion.V1_6).validate_str(text) is None
     sbom = json.loads(text)
     parts = {part["name"]: {each["name"]: each for each in part["components"]} for part in sbom["components"]}
-    assert {"swift-runtime", "libssl-dev", "libzstd-dev", "libprotobuf-dev", "libjs-chart.js"} <= parts["program"].keys()
+    assert {"swift-runtime", "libssl-dev", "libzstd-dev", "libprotobuf-dev", "libjs-chart.js"} <= parts[
+        "program"
+    ].keys()
     assert "libgnutls30" in parts["wheel"] and "libc6" in parts["image"]
     for each in [*parts["program"].values(), *parts["wheel"].values()]:
         each["version"] = "3.0.0-1" if each["name"] == "libssl-dev" else "9:9"
     (tmp_path / "old.json").write_text(json.dumps(sbom))
-    update, = run(ROOT / "packaging/components.py", "outdated", tmp_path / "old.json", status=1).splitlines()
+    (update,) = run(ROOT / "packaging/components.py", "outdated", tmp_path / "old.json", status=1).splitlines()
     assert update.startswith("libssl-dev: the release has 3.0.0-1")
 
 
 def test_the_wheel_needs_no_library_beyond_the_c_and_cpp_runtimes(network, tmp_path):
     """In the image, with this machine's Python, and without the libraries that the wheel has to bring or to do without."""
     python, site = Path(sys.executable).resolve(), tmp_path / "site"
-    run(sys.executable, "-m", "pip", "install", "-q", "--target", site, artifact("*.whl"), f"pytest=={pytest.__version__}")
+    run(
+        sys.executable,
+        "-m",
+        "pip",
+        "install",
+        "-q",
+        "--target",
+        site,
+        artifact("*.whl"),
+        f"pytest=={pytest.__version__}",
+    )
     (site / "test_orders.py").write_text(USERS_TEST)
     borrowed = [python, Path(os.__file__).parent, *re.findall(r"=> (\S*lib(?:expat|python)\S*)", run("ldd", python))]
     script = f"""
@@ -91,7 +104,12 @@ def test_the_wheel_needs_no_library_beyond_the_c_and_cpp_runtimes(network, tmp_p
         mkdir /data; TMPDIR=/data {python} -m pytest /site/test_orders.py
         until rmdir /data; do sleep 0.1; done"""
     container = network.start(
-        "--user=0", f"--volume={site}:/site", f"--volume={python}:{sys.executable}:ro", *(f"--volume={path}:{path}:ro" for path in borrowed),
-        environment={"PYTHONPATH": "/site"}, command=["sh", "-ec", script])
+        "--user=0",
+        f"--volume={site}:/site",
+        f"--volume={python}:{sys.executable}:ro",
+        *(f"--volume={path}:{path}:ro" for path in borrowed),
+        environment={"PYTHONPATH": "/site"},
+        command=["sh", "-ec", script],
+    )
     assert container.wait() == 0
     assert "6 passed" in container.log()

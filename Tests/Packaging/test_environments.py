@@ -1,4 +1,5 @@
 """The broker's service of public compose files, with only the image changed. The files that they mount are generated."""
+
 import json
 import re
 import shlex
@@ -14,7 +15,11 @@ pytestmark = pytest.mark.nightly
 SERVICES = json.loads(Path(__file__).with_name("compose-environments.json").read_text())
 # By commit: the reason, and the variables without which the broker starts.
 REFUSED = {
-    "603f394a26cb": ("protects nothing without authorizer.class.name", ["KAFKA_CFG_SUPER_USERS", "KAFKA_CFG_ALLOW_EVERYONE_IF_NO_ACL_FOUND"])}
+    "603f394a26cb": (
+        "protects nothing without authorizer.class.name",
+        ["KAFKA_CFG_SUPER_USERS", "KAFKA_CFG_ALLOW_EVERYONE_IF_NO_ACL_FOUND"],
+    )
+}
 JAAS = b"""KafkaServer {
     org.apache.kafka.common.security.plain.PlainLoginModule required
     username="adminplain" password="password" user_adminplain="password";
@@ -28,11 +33,16 @@ def setting(service, name):
 
 def mounts(service, network, authority):
     keys = authority.issue("CN=broker").pkcs12("password").read_bytes()
-    trust = pkcs12.serialize_java_truststore([pkcs12.PKCS12Certificate(authority.certificate, b"root")], encryption("password"))
+    trust = pkcs12.serialize_java_truststore(
+        [pkcs12.PKCS12Certificate(authority.certificate, b"root")], encryption("password")
+    )
     files = {
-        setting(service, "SSL_KEYSTORE_FILENAME") or "kafka.keystore.jks": keys, "broker_jaas.conf": JAAS,
-        setting(service, "SSL_TRUSTSTORE_FILENAME") or "kafka.truststore.jks": trust, "kafka_jaas.conf": JAAS,
-        **{file: b"password\n" for name, file in service["environment"].items() if name.endswith("_CREDENTIALS")}}
+        setting(service, "SSL_KEYSTORE_FILENAME") or "kafka.keystore.jks": keys,
+        "broker_jaas.conf": JAAS,
+        setting(service, "SSL_TRUSTSTORE_FILENAME") or "kafka.truststore.jks": trust,
+        "kafka_jaas.conf": JAAS,
+        **{file: b"password\n" for name, file in service["environment"].items() if name.endswith("_CREDENTIALS")},
+    }
     secrets = authority.directory / "secrets"
     secrets.mkdir()
     for name, content in files.items():
@@ -45,22 +55,35 @@ def clients(service, authority):
     """The port of each advertised listener, with a client's settings."""
     protocols = dict(re.findall(r"([\w-]+):(\w+)", setting(service, "LISTENER_SECURITY_PROTOCOL_MAP")))
     own = authority.issue("CN=client").file
-    for name, port in re.findall(r"([\w-]+)://[^:]*:(\d+)", setting(service, "ADVERTISED_LISTENERS")) or [("PLAINTEXT", 9092)]:
+    for name, port in re.findall(r"([\w-]+)://[^:]*:(\d+)", setting(service, "ADVERTISED_LISTENERS")) or [
+        ("PLAINTEXT", 9092)
+    ]:
         settings = {"security.protocol": (protocol := protocols.get(name, name))}
         if "SSL" in protocol:
             settings |= {
-                "ssl.ca.location": authority.chain_file, "ssl.certificate.location": own, "ssl.key.location": own,
-                "ssl.endpoint.identification.algorithm": "none"}
+                "ssl.ca.location": authority.chain_file,
+                "ssl.certificate.location": own,
+                "ssl.key.location": own,
+                "ssl.endpoint.identification.algorithm": "none",
+            }
         if "SASL" in protocol:
             settings |= {"sasl.mechanism": "PLAIN", "sasl.username": "adminplain", "sasl.password": "password"}
             if users := setting(service, "CLIENT_USERS"):
-                yield port, settings | {
-                    "sasl.mechanism": "SCRAM-SHA-256", "sasl.username": users.split(",")[0],
-                    "sasl.password": setting(service, "CLIENT_PASSWORDS").split(",")[0]}
+                yield (
+                    port,
+                    settings
+                    | {
+                        "sasl.mechanism": "SCRAM-SHA-256",
+                        "sasl.username": users.split(",")[0],
+                        "sasl.password": setting(service, "CLIENT_PASSWORDS").split(",")[0],
+                    },
+                )
         yield port, settings
 
 
-@pytest.mark.parametrize("service", SERVICES, ids=[f"{each['source'].split(':')[0]}-{each['commit']}" for each in SERVICES])
+@pytest.mark.parametrize(
+    "service", SERVICES, ids=[f"{each['source'].split(':')[0]}-{each['commit']}" for each in SERVICES]
+)
 def test_every_listener_carries_a_record(service, network, tmp_path):
     authority = Identity(tmp_path)
     options = ["--add-host=host.docker.internal:127.0.0.1", *mounts(service, network, authority)]

@@ -1,4 +1,5 @@
 """What docs/CONTAINERS.md promises of the image."""
+
 import http.client
 import json
 import shlex
@@ -13,8 +14,12 @@ pytestmark = pytest.mark.nightly
 LOCKED_DOWN = ["--read-only", "--read-only-tmpfs=false", "--cap-drop=all", "--security-opt=no-new-privileges"]
 HEALTHCHECK = "/usr/libexec/martlet/healthcheck"
 WITH_LOGIN = {
-    "KAFKA_CFG_LISTENERS": "SASL_PLAINTEXT://:9092", "KAFKA_CFG_INTER_BROKER_LISTENER_NAME": "SASL_PLAINTEXT",
-    "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL": "PLAIN", "KAFKA_CLIENT_USERS": "ann", "KAFKA_CLIENT_PASSWORDS": "not-for-the-log"}
+    "KAFKA_CFG_LISTENERS": "SASL_PLAINTEXT://:9092",
+    "KAFKA_CFG_INTER_BROKER_LISTENER_NAME": "SASL_PLAINTEXT",
+    "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL": "PLAIN",
+    "KAFKA_CLIENT_USERS": "ann",
+    "KAFKA_CLIENT_PASSWORDS": "not-for-the-log",
+}
 
 
 def get(container, port, path):
@@ -34,9 +39,16 @@ def test_it_needs_no_variable_and_no_privilege(network):
     assert broker.stop() == 0
 
 
-@pytest.mark.parametrize("user, target", [
-    ("1000:1000", "/var/lib/kafka/data"), ("1000670000:0", "/var/lib/kafka/data"), ("1001", "/bitnami"), ("1001", "/bitnami/kafka"),
-    ("appuser", "/tmp/kraft-combined-logs")])
+@pytest.mark.parametrize(
+    "user, target",
+    [
+        ("1000:1000", "/var/lib/kafka/data"),
+        ("1000670000:0", "/var/lib/kafka/data"),
+        ("1001", "/bitnami"),
+        ("1001", "/bitnami/kafka"),
+        ("appuser", "/tmp/kraft-combined-logs"),
+    ],
+)
 def test_records_outlive_the_container_in_its_volume(network, user, target):
     options = [*LOCKED_DOWN, f"--user={user}", f"--volume={network.volume()}:{target}"]
     first = network.start(*options).await_log()
@@ -74,8 +86,14 @@ def test_bitnamis_init_scripts_are_not_passed_over(network, tmp_path):
 
 def test_settings_come_from_limits_variables_and_arguments(network):
     environment = {
-        "KAFKA_NUM_PARTITIONS": 2, "MARTLET_NUM_PARTITIONS": 3, "KAFKA_HEAP_OPTS": "-Xmx1g", "KAFKA_LOG_FLUSH_INTERVAL_MESSAGES": 1000}
-    broker = network.start("--memory=256m", "--cpus=1", environment=environment, command=["--set", "broker.rack=north"]).await_log()
+        "KAFKA_NUM_PARTITIONS": 2,
+        "MARTLET_NUM_PARTITIONS": 3,
+        "KAFKA_HEAP_OPTS": "-Xmx1g",
+        "KAFKA_LOG_FLUSH_INTERVAL_MESSAGES": 1000,
+    }
+    broker = network.start(
+        "--memory=256m", "--cpus=1", environment=environment, command=["--set", "broker.rack=north"]
+    ).await_log()
     expected = {"queued.max.request.bytes": str(64 << 20), "num.partitions": "3", "broker.rack": "north"}
     shown = map(json.loads, broker.exec("martlet", "config", "get", "--broker=1", "--json", *expected).splitlines())
     assert {each["name"]: each["value"] for each in shown} == expected
@@ -98,16 +116,25 @@ def test_the_console_is_closed_where_clients_log_in(network):
         with pytest.raises(ConnectionRefusedError):
             get(broker, port, "/")
     broker.exec(HEALTHCHECK)
-    broker.exec("tee", "client.properties", input=(
-        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="
-        'org.apache.kafka.common.security.plain.PlainLoginModule required username="ann" password="not-for-the-log";\n'))
+    broker.exec(
+        "tee",
+        "client.properties",
+        input=(
+            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="
+            'org.apache.kafka.common.security.plain.PlainLoginModule required username="ann" password="not-for-the-log";\n'
+        ),
+    )
     broker.exec("kafka-topics", "--bootstrap-server", "kafka:9092", "--list", "--command-config", "client.properties")
     assert "not-for-the-log" not in broker.log()
 
 
 @pytest.mark.parametrize("listener", ["", "https://[::1]:7000"])
 def test_the_health_check_follows_the_http_listener(network, tmp_path, listener):
-    environment = {"MARTLET_HTTP_LISTENERS": listener, "KAFKA_SSL_KEYSTORE_TYPE": "PEM", "KAFKA_SSL_KEYSTORE_LOCATION": "/key.pem"}
+    environment = {
+        "MARTLET_HTTP_LISTENERS": listener,
+        "KAFKA_SSL_KEYSTORE_TYPE": "PEM",
+        "KAFKA_SSL_KEYSTORE_LOCATION": "/key.pem",
+    }
     key = Identity(tmp_path).issue("CN=broker", "elsewhere").file
     broker = network.start(f"--volume={key}:/key.pem", environment=environment).await_log()
     broker.exec(HEALTHCHECK)
@@ -124,7 +151,9 @@ def test_an_init_container_manages_topics_with_kafkas_commands(network):
     def call(command, status=0):
         return client.exec(*shlex.split(command), "--bootstrap-server=PLAINTEXT://kafka:9092", status=status)
 
-    call("/opt/kafka/bin/kafka-topics.sh --create --topic a --partitions 2 --replication-factor 1 --config=cleanup.policy=compact")
+    call(
+        "/opt/kafka/bin/kafka-topics.sh --create --topic a --partitions 2 --replication-factor 1 --config=cleanup.policy=compact"
+    )
     call("/opt/bitnami/kafka/bin/kafka-topics.sh --create --topic a --if-not-exists")
     call("kafka-topics.sh --create --topic a", status=1)
     call("kafka-topics --alter --topic a --partitions 3")
@@ -134,5 +163,9 @@ def test_an_init_container_manages_topics_with_kafkas_commands(network):
     call("kafka-topics --delete --topic a")
     call("kafka-topics --describe --topic a", status=1)
     assert "kafka:9092" in call("kafka-broker-api-versions")
-    for command in ["kafka-topics --describe --unavailable-partitions", "kafka-topics --list --delete", "kafka-acls.sh --list"]:
+    for command in [
+        "kafka-topics --describe --unavailable-partitions",
+        "kafka-topics --list --delete",
+        "kafka-acls.sh --list",
+    ]:
         assert "is not supported" in call(command, status=2)

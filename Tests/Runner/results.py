@@ -1,4 +1,5 @@
 """The result of each test, read from the reports of Swift Testing and pytest."""
+
 import enum
 import json
 import re
@@ -80,7 +81,9 @@ class SwiftEvents:
             if test in self.functions:
                 self.issues.setdefault(test, []).append(reason)
             else:
-                self.results.append(Result(short_name(test) or "a thread outside of the tests", Outcome.FAILED, 0, reason))
+                self.results.append(
+                    Result(short_name(test) or "a thread outside of the tests", Outcome.FAILED, 0, reason)
+                )
         elif test not in self.functions:
             return
         elif kind == "testStarted":
@@ -88,7 +91,9 @@ class SwiftEvents:
         elif kind == "testEnded":
             issues = self.issues.pop(test, [])
             outcome = Outcome.FAILED if issues else Outcome.PASSED
-            self.results.append(Result(short_name(test), outcome, now - self.started.pop(test, now), "\n".join(issues[:10])))
+            self.results.append(
+                Result(short_name(test), outcome, now - self.started.pop(test, now), "\n".join(issues[:10]))
+            )
         elif kind == "testSkipped":
             reason = match[1] if (match := re.search(r'skipped: "(.*)"', text)) else "no reason is given"
             if reason != OTHER_TIER:

@@ -6,6 +6,7 @@
 It shows progress, goes on after a failed test, and ends with the skipped tests, a table of the parts, and the line
 `N passed, N failed, N skipped`. The logs and each test's duration are left in .build/test-results/TIER.
 """
+
 import argparse
 import contextlib
 import dataclasses
@@ -34,7 +35,9 @@ def main():
     options = parser.parse_intermixed_args()
     tier = tiers.TIERS[options.tier]
     if unknown := set(options.parts) - {part.name for part in tier.parts}:
-        sys.exit(f"make {tier.target} has no part {min(unknown)}; its parts are: {' '.join(part.name for part in tier.parts)}")
+        sys.exit(
+            f"make {tier.target} has no part {min(unknown)}; its parts are: {' '.join(part.name for part in tier.parts)}"
+        )
     seed = os.environ["MARTLET_SEED"] = os.environ.get("MARTLET_SEED") or str(tier.seed())
     if not re.fullmatch(r"[0-9]{1,9}", seed):
         sys.exit(f"MARTLET_SEED is {seed}; it has to be a number of at most 9 digits")
@@ -128,13 +131,19 @@ def refuse_needless_skip(result):
     """A test must not skip for want of a variable that is set: it is in a tier that hides the variable."""
     match = re.fullmatch(r"(\w+) is not set", result.reason)
     if result.outcome == Outcome.SKIPPED and match and os.environ.get(match[1]):
-        return dataclasses.replace(result, outcome=Outcome.FAILED, reason=f"needs {match[1]}: mark it as gate or nightly")
+        return dataclasses.replace(
+            result, outcome=Outcome.FAILED, reason=f"needs {match[1]}: mark it as gate or nightly"
+        )
     return result
 
 
 def write_durations(path, finished):
-    rows = sorted(((result, part) for part, results, _ in finished for result in results), key=lambda row: -row[0].seconds)
-    path.write_text("".join(f"{result.seconds:.2f}\t{result.outcome}\t{part}\t{result.name}\n" for result, part in rows))
+    rows = sorted(
+        ((result, part) for part, results, _ in finished for result in results), key=lambda row: -row[0].seconds
+    )
+    path.write_text(
+        "".join(f"{result.seconds:.2f}\t{result.outcome}\t{part}\t{result.name}\n" for result, part in rows)
+    )
 
 
 def report(tier, finished):

@@ -1,4 +1,5 @@
 """The processes that a tier runs. Each writes to a log of its own, and is judged by its exit status and its report."""
+
 import contextlib
 import os
 import re
@@ -44,8 +45,14 @@ class Command:
         with open(self.log, "w") as log:
             # A shell reports a missing program as any other failure.
             self.process = subprocess.Popen(
-                ["sh", "-c", 'exec "$@"', "sh", *self.command, *self.report_options()], cwd=ROOT, env=environment,
-                stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, process_group=0)
+                ["sh", "-c", 'exec "$@"', "sh", *self.command, *self.report_options()],
+                cwd=ROOT,
+                env=environment,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=subprocess.STDOUT,
+                process_group=0,
+            )
 
     @property
     def seconds(self):
@@ -79,13 +86,18 @@ class Command:
         elif status != 0 and (problem or not count(results, Outcome.FAILED)):
             problem = f"ended with status {status}. {problem}"
         if problem:
-            return [*results, Result(self.name, Outcome.FAILED, self.seconds, f"{self.line} {problem}\n{self.diagnosis()}")]
+            return [
+                *results,
+                Result(self.name, Outcome.FAILED, self.seconds, f"{self.line} {problem}\n{self.diagnosis()}"),
+            ]
         return results or [Result(self.name, Outcome.PASSED, self.seconds)]
 
     @property
     def line(self):
         """The command as one would type it."""
-        return shlex.join([*(f"{name}={value}" for name, value in self.variables.items() if value is not None), *self.command])
+        return shlex.join(
+            [*(f"{name}={value}" for name, value in self.variables.items() if value is not None), *self.command]
+        )
 
     def output(self, lines):
         return "\n".join(self.log.read_text(errors="replace").splitlines()[-lines:])
@@ -115,7 +127,16 @@ class SwiftTests(Command):
 
     def __init__(self, name, program, pattern, expected, **variables):
         super().__init__(
-            name, program, "--testing-library", "swift-testing", "--no-parallel", "--filter", pattern, timeout=1800, **variables)
+            name,
+            program,
+            "--testing-library",
+            "swift-testing",
+            "--no-parallel",
+            "--filter",
+            pattern,
+            timeout=1800,
+            **variables,
+        )
         self.expected = expected
 
     @property
@@ -135,7 +156,10 @@ class SwiftTests(Command):
         if not events.has_ended:
             return events.results, f"These tests have not ended: {', '.join(events.unfinished[:20]) or 'none'}."
         found = len(events.functions)
-        return events.results, "" if found == self.expected else f"The filter has selected {found} tests instead of {self.expected}."
+        return (
+            events.results,
+            "" if found == self.expected else f"The filter has selected {found} tests instead of {self.expected}.",
+        )
 
 
 class Pytest(Command):
@@ -143,8 +167,18 @@ class Pytest(Command):
 
     def __init__(self, name, paths, markers, workers=PROCESSORS, **variables):
         super().__init__(
-            name, ".venv/bin/python", "-m", "pytest", "-n", workers, "-m", markers, *paths,
-            *shlex.split(os.environ.get("PYTEST_FLAGS", "")), **variables)
+            name,
+            ".venv/bin/python",
+            "-m",
+            "pytest",
+            "-n",
+            workers,
+            "-m",
+            markers,
+            *paths,
+            *shlex.split(os.environ.get("PYTEST_FLAGS", "")),
+            **variables,
+        )
 
     @property
     def report(self):
@@ -160,7 +194,9 @@ class Pytest(Command):
         return f"{done[-1][0]} of {done[-1][1]} tests, {failed} failed" if done else "no test has ended yet"
 
     def failure_details(self):
-        details = re.search(r"^=+ (ERRORS|FAILURES) =+$.*?(?=^-+ generated xml file)", self.log.read_text(errors="replace"), re.M | re.S)
+        details = re.search(
+            r"^=+ (ERRORS|FAILURES) =+$.*?(?=^-+ generated xml file)", self.log.read_text(errors="replace"), re.M | re.S
+        )
         return details[0] if details else ""
 
     def read_report(self):

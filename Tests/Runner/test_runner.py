@@ -1,4 +1,5 @@
 """The runner reports every way in which a step can fail."""
+
 import dataclasses
 import json
 import subprocess
@@ -40,7 +41,8 @@ def python_tests(folder, text, **variables):
 
 def test_a_tier_goes_on_after_a_failure_and_says_how_to_repeat_it(run_parts):
     status, lines = run_parts(
-        shell("bad", "echo the cause; exit 3"), shell("absent", "echo no such tool; exit 77"), shell("good", "true"))
+        shell("bad", "echo the cause; exit 3"), shell("absent", "echo no such tool; exit 77"), shell("good", "true")
+    )
     assert (status, lines[-1]) == (1, "1 passed, 1 failed, 1 skipped")
     assert {"    the cause", "SKIPPED: no such tool", "    again: MARTLET_SEED=7 make nightly PARTS=bad"} <= set(lines)
 
@@ -58,26 +60,38 @@ def test_nothing_runs_after_a_failed_precondition(run_parts):
 
 def test_a_step_that_hangs_or_is_missing_fails(run_parts):
     status, lines = run_parts(
-        shell("hanging", "sleep 600", timeout=0), Part("missing", lambda: [Command("missing", "/nowhere")]),
-        Part("unlisted", lambda: tiers.listed_by("/nowhere")))
+        shell("hanging", "sleep 600", timeout=0),
+        Part("missing", lambda: [Command("missing", "/nowhere")]),
+        Part("unlisted", lambda: tiers.listed_by("/nowhere")),
+    )
     assert (status, lines[-1]) == (1, "0 passed, 3 failed, 0 skipped")
 
 
 def test_the_results_of_pytest_are_counted_and_a_needless_skip_fails(run_parts, tmp_path, monkeypatch):
     monkeypatch.setenv("HIDDEN_HOME", "/here")
-    status, lines = run_parts(python_tests(tmp_path, """
+    status, lines = run_parts(
+        python_tests(
+            tmp_path,
+            """
 def test_good(): pass
 def test_bad(): print("what the broker logged"); assert False
 def test_absent(): pytest.skip("ABSENT_HOME is not set")
 def test_hidden(): "HIDDEN_HOME" in os.environ or pytest.skip("HIDDEN_HOME is not set")
-""", HIDDEN_HOME=None))
+""",
+            HIDDEN_HOME=None,
+        )
+    )
     assert (status, lines[-1]) == (1, "1 passed, 2 failed, 1 skipped")
     assert {"what the broker logged", "SKIPPED: ABSENT_HOME is not set"} <= set(lines)
 
 
 def test_a_background_part_runs_beside_the_later_ones_and_its_failure_counts(run_parts, tmp_path):
-    waiting = shell("waiting", f"until [ -e {tmp_path}/later ]; do sleep 0.05; done; echo has waited; exit 1", timeout=60)
-    status, lines = run_parts(dataclasses.replace(waiting, is_background=True), shell("later", f"touch {tmp_path}/later"))
+    waiting = shell(
+        "waiting", f"until [ -e {tmp_path}/later ]; do sleep 0.05; done; echo has waited; exit 1", timeout=60
+    )
+    status, lines = run_parts(
+        dataclasses.replace(waiting, is_background=True), shell("later", f"touch {tmp_path}/later")
+    )
     assert (status, lines[-1]) == (1, "1 passed, 1 failed, 0 skipped") and "    has waited" in lines
 
 
@@ -88,30 +102,53 @@ def test_a_selection_without_tests_fails(run_parts, tmp_path):
 
 def swift_stream(*events):
     """Each event is (kind, test, text); they are a second apart."""
-    records = [{"kind": "test", "payload": {"kind": "function", "id": test}} for test in {test for _, test, _ in events if test}]
+    records = [
+        {"kind": "test", "payload": {"kind": "function", "id": test}}
+        for test in {test for _, test, _ in events if test}
+    ]
     for second, (kind, test, text) in enumerate(events):
-        payload = {"kind": kind, "instant": {"absolute": second}, "messages": [{"text": text}], "issue": {"isKnown": False}}
+        payload = {
+            "kind": kind,
+            "instant": {"absolute": second},
+            "messages": [{"text": text}],
+            "issue": {"isKnown": False},
+        }
         records.append({"kind": "event", "payload": payload | ({"testID": test} if test else {})})
     return "".join(json.dumps(record) + "\n" for record in records)
 
 
 def test_the_events_of_swift_testing_are_read(tmp_path):
-    (tmp_path / "events").write_text(swift_stream(
-        ("testStarted", "A/good()/A.swift:1:2", ""), ("testStarted", "bad", ""), ("issueRecorded", "bad", "1 is not 2"),
-        ("testEnded", "A/good()/A.swift:1:2", ""), ("testEnded", "bad", ""),
-        ("testSkipped", "absent", 'Test absent() skipped: "KAFKA_HOME is not set"'),
-        ("testSkipped", "long", 'Test long() skipped: "nightly tier"'), ("issueRecorded", "", "on a thread")) + '{"kind": "ev')
+    (tmp_path / "events").write_text(
+        swift_stream(
+            ("testStarted", "A/good()/A.swift:1:2", ""),
+            ("testStarted", "bad", ""),
+            ("issueRecorded", "bad", "1 is not 2"),
+            ("testEnded", "A/good()/A.swift:1:2", ""),
+            ("testEnded", "bad", ""),
+            ("testSkipped", "absent", 'Test absent() skipped: "KAFKA_HOME is not set"'),
+            ("testSkipped", "long", 'Test long() skipped: "nightly tier"'),
+            ("issueRecorded", "", "on a thread"),
+        )
+        + '{"kind": "ev'
+    )
     good, bad, absent, stray = SwiftEvents(tmp_path / "events").results
     assert (good.name, good.outcome, good.seconds) == ("A/good()", Outcome.PASSED, 3)
     assert bad.outcome == stray.outcome == Outcome.FAILED and "1 is not 2" in bad.reason
     assert (absent.outcome, absent.reason) == (Outcome.SKIPPED, "KAFKA_HOME is not set")
 
 
-@pytest.mark.parametrize("last, status, expected", [
-    pytest.param("testStarted", 0, 2, id="ends early"), pytest.param("runEnded", 66, 2, id="a sanitizer objects"),
-    pytest.param("runEnded", 0, 3, id="a test is left out")])
+@pytest.mark.parametrize(
+    "last, status, expected",
+    [
+        pytest.param("testStarted", 0, 2, id="ends early"),
+        pytest.param("runEnded", 66, 2, id="a sanitizer objects"),
+        pytest.param("runEnded", 0, 3, id="a test is left out"),
+    ],
+)
 def test_swift_tests_fail_as_a_whole_although_no_test_has(run_parts, tmp_path, last, status, expected):
-    (tmp_path / "events").write_text(swift_stream(("testStarted", "good", ""), ("testEnded", "good", ""), (last, "other", "")))
+    (tmp_path / "events").write_text(
+        swift_stream(("testStarted", "good", ""), ("testEnded", "good", ""), (last, "other", ""))
+    )
     program = tmp_path / "martletPackageTests.xctest"
     program.write_text(f'#!/bin/bash\ncp {tmp_path}/events "${{@: -1}}"\nexit {status}\n')
     program.chmod(0o755)
@@ -122,11 +159,18 @@ def test_swift_tests_fail_as_a_whole_although_no_test_has(run_parts, tmp_path, l
 def test_only_the_builds_of_the_chosen_parts_are_made():
     build, _ = tiers.TIERS["nightly"].plan(["planted"], skips_build=False)
     assert [step.name for step in build.steps()] == ["build-simulators"]
-    assert [part.name for part in tiers.TIERS["quick"].plan([], skips_build=False)] == ["lint", "build", "swift", "acceptance"]
+    assert [part.name for part in tiers.TIERS["quick"].plan([], skips_build=False)] == [
+        "lint",
+        "build",
+        "swift",
+        "acceptance",
+    ]
 
 
 def test_swift_tests_are_divided_by_target_or_by_suite(monkeypatch):
-    monkeypatch.setattr(tiers, "listed_by", lambda *_: ["A.One/x()", "B.Damage/x()", "B.Two/x()", "B.Two/Inner/y()", "B.free()"])
+    monkeypatch.setattr(
+        tiers, "listed_by", lambda *_: ["A.One/x()", "B.Damage/x()", "B.Two/x()", "B.Two/Inner/y()", "B.free()"]
+    )
 
     def patterns(**options):
         return [step.command[-1] for step in tiers.swift_tests("swift", "build", **options)]
@@ -138,10 +182,17 @@ def test_swift_tests_are_divided_by_target_or_by_suite(monkeypatch):
 
 def test_each_file_of_acceptance_tests_is_in_one_nightly_part():
     parts = [part for part in tiers.TIERS["nightly"].parts if part.name in ("acceptance", *tiers.ACCEPTANCE_FILES)]
-    files = [Path(word).name for part in parts for step in part.steps() for word in step.command if word.endswith(".py")]
-    assert sorted(files) == sorted(path.name for folder in ("Acceptance", "Conformance") for path in (ROOT / "Tests" / folder).rglob("test_*.py"))
+    files = [
+        Path(word).name for part in parts for step in part.steps() for word in step.command if word.endswith(".py")
+    ]
+    assert sorted(files) == sorted(
+        path.name for folder in ("Acceptance", "Conformance") for path in (ROOT / "Tests" / folder).rglob("test_*.py")
+    )
 
 
 def test_an_unknown_part_is_refused_with_the_known_ones():
     done = subprocess.run([sys.executable, run.__file__, "nightly", "kils"], text=True, capture_output=True, timeout=60)
-    assert done.returncode == 1 and "make nightly has no part kils; its parts are: containers acceptance kills " in done.stderr
+    assert (
+        done.returncode == 1
+        and "make nightly has no part kils; its parts are: containers acceptance kills " in done.stderr
+    )

@@ -3,6 +3,7 @@
 Parts run one after the other, so tests with real processes and timeouts never compete with a build. Within a part, as many
 processes run at a time as keep the processors busy without a queue. Only `mixed`, which mostly waits, runs beside the parts after it.
 """
+
 import os
 import random
 import re
@@ -21,10 +22,13 @@ SOME_WAITING, MUCH_WAITING = PROCESSORS * 3 // 2, PROCESSORS * 2
 # Patterns of Swift suites: those of the part `damage`; those whose models the part `simulations` runs with far more seeds, in an
 # optimized build; and those that are long and have one thread.
 DAMAGE = "Damage|TornTailTests"
-LONG_SIMULATIONS = r"^BrokerTests\.(Cluster|Combined|Transaction)ModelTests|\.(Log|Compaction)ModelTests|EtcdLogRunTests"
+LONG_SIMULATIONS = (
+    r"^BrokerTests\.(Cluster|Combined|Transaction)ModelTests|\.(Log|Compaction)ModelTests|EtcdLogRunTests"
+)
 SINGLE_THREADED = (
     r"ModelTests|DamageTests|CrashTests|ProducerLossTests|LogCommandTests|"
-    r"^(AvroSchemas|Controller|EtcdStore|Fuzz|GroupCoordinator|JSONSchemas|KafkaMessages|LogStorage|Metadata|Records|Tidy)Tests\.")
+    r"^(AvroSchemas|Controller|EtcdStore|Fuzz|GroupCoordinator|JSONSchemas|KafkaMessages|LogStorage|Metadata|Records|Tidy)Tests\."
+)
 ADDRESS_SANITIZER = {"ASAN_OPTIONS": "detect_leaks=0"}
 ACCEPTANCE_FOLDERS = ["Tests/Acceptance", "Tests/Conformance"]
 # The nightly acceptance tests by part. The part `acceptance` has those of all other files.
@@ -75,7 +79,8 @@ class Tier:
             # The longest builds start first, so that no processor is idle at the end.
             targets.sort(key=lambda target: target not in ("build", "build-simulators"))
             build = Part(
-                BUILD, lambda: map(make, targets), width=PROCESSORS, is_precondition=not self.goes_on_after_failed_build)
+                BUILD, lambda: map(make, targets), width=PROCESSORS, is_precondition=not self.goes_on_after_failed_build
+            )
             parts.insert(next(index for index, part in enumerate(parts) if part.builds), build)
         return parts
 
@@ -94,7 +99,9 @@ def listed_by(*command):
 def swift_tests(name, build, only="", without=None, by_suite=False, **variables):
     """A step for each test target, or each suite, the largest first. A crash then ends only the tests of one."""
     program = f"{build}/martletPackageTests.xctest"
-    suites = Counter(test.split("/")[0] for test in listed_by(program, "--testing-library", "swift-testing", "--list-tests"))
+    suites = Counter(
+        test.split("/")[0] for test in listed_by(program, "--testing-library", "swift-testing", "--list-tests")
+    )
     groups = {}
     for suite in suites:
         if re.search(only, suite) and not (without and re.search(without, suite)):
@@ -114,13 +121,23 @@ def quick_swift():
 def quick_acceptance():
     # Without these variables the tier is the same on every machine.
     yield Pytest(
-        "acceptance", [*ACCEPTANCE_FOLDERS, "Tests/Examples", "Tests/Runner"], "not gate and not nightly", MUCH_WAITING,
-        KAFKA_HOME=None, SERVERS_HOME=None)
+        "acceptance",
+        [*ACCEPTANCE_FOLDERS, "Tests/Examples", "Tests/Runner"],
+        "not gate and not nightly",
+        MUCH_WAITING,
+        KAFKA_HOME=None,
+        SERVERS_HOME=None,
+    )
 
 
 def nightly_acceptance(name):
     def files(patterns):
-        return {path.relative_to(ROOT) for pattern in patterns for folder in ACCEPTANCE_FOLDERS for path in (ROOT / folder).rglob(pattern)}
+        return {
+            path.relative_to(ROOT)
+            for pattern in patterns
+            for folder in ACCEPTANCE_FOLDERS
+            for path in (ROOT / folder).rglob(pattern)
+        }
 
     if name in ACCEPTANCE_FILES:
         own, workers = files(ACCEPTANCE_FILES[name]), PROCESSORS
@@ -129,12 +146,18 @@ def nightly_acceptance(name):
     # Clusters are killed over Debian's etcd 3.4, which `make cluster` uses. The other parts have version 3.6.
     variables = {"SERVERS_HOME": None} if name == "kills" else {}
     if name == "client":
-        return Part(name, lambda: [Pytest(name, sorted(own), "nightly", workers), make("client-docs")], ("build", "build-tests"))
+        return Part(
+            name, lambda: [Pytest(name, sorted(own), "nightly", workers), make("client-docs")], ("build", "build-tests")
+        )
     if name == "mixed":
         variables["MIXED_MINUTES"] = str(minutes := setting("MIXED_MINUTES", 30))
         variables["timeout"] = 3600 + 60 * minutes
     return Part(
-        name, lambda: [Pytest(name, sorted(own), "nightly", workers, **variables)], ("build",), is_background=name == "mixed")
+        name,
+        lambda: [Pytest(name, sorted(own), "nightly", workers, **variables)],
+        ("build",),
+        is_background=name == "mixed",
+    )
 
 
 def containers():
@@ -145,13 +168,27 @@ def containers():
 def address_sanitizer():
     # Under the sanitizer one random seed of a cluster can take ten minutes, so these have the seeds of `make test`.
     yield from swift_tests(
-        "address", ADDRESS_BUILD, only=LONG_SIMULATIONS, by_suite=True, TEST_TIER="quick", MARTLET_SEED="1", **ADDRESS_SANITIZER)
+        "address",
+        ADDRESS_BUILD,
+        only=LONG_SIMULATIONS,
+        by_suite=True,
+        TEST_TIER="quick",
+        MARTLET_SEED="1",
+        **ADDRESS_SANITIZER,
+    )
     yield from swift_tests("address", ADDRESS_BUILD, without=LONG_SIMULATIONS, **ADDRESS_SANITIZER)
 
 
 def damage():
     return swift_tests(
-        "damage", DEBUG_BUILD, only=DAMAGE, by_suite=True, MARTLET_DAMAGE="full", MARTLET_FLIPS="10000", MARTLET_STARTS="200")
+        "damage",
+        DEBUG_BUILD,
+        only=DAMAGE,
+        by_suite=True,
+        MARTLET_DAMAGE="full",
+        MARTLET_FLIPS="10000",
+        MARTLET_STARTS="200",
+    )
 
 
 def thread_sanitizer():
@@ -171,7 +208,9 @@ def planted_bugs():
 def simulations():
     seconds, first = setting("SIMULATION_SECONDS", 15), os.environ["MARTLET_SEED"]
     for model in listed_by(f"{SIMULATORS}/Simulate", "list"):
-        yield Command(f"simulate-{model}", f"{SIMULATORS}/Simulate", model, first, f"{seconds}s", timeout=600 + 2 * seconds)
+        yield Command(
+            f"simulate-{model}", f"{SIMULATORS}/Simulate", model, first, f"{seconds}s", timeout=600 + 2 * seconds
+        )
 
 
 def setting(variable, default):
@@ -179,23 +218,36 @@ def setting(variable, default):
 
 
 TIERS = {
-    "quick": Tier("test", lambda: 1, [
-        Part("lint", lambda: [make("lint")], is_precondition=True),
-        Part("swift", quick_swift, ("build-tests",), width=SOME_WAITING),
-        Part("acceptance", quick_acceptance, ("build",)),
-    ]),
-    "gate": Tier("test-gate", lambda: 1, [
-        Part("gate", lambda: [Pytest("gate", [*ACCEPTANCE_FOLDERS, "Tests/Examples"], "gate")], ("build",)),
-    ]),
-    "nightly": Tier("nightly", lambda: random.randrange(2, 1_000_000_000), goes_on_after_failed_build=True, parts=[
-        Part("containers", containers, ("build",)),
-        *map(nightly_acceptance, ["acceptance", *ACCEPTANCE_FILES]),
-        Part("examples", lambda: [Pytest("examples", ["Tests/Examples"], "nightly")], ("build",)),
-        Part("address", address_sanitizer, ("build-address",), width=SOME_WAITING),
-        Part("thread", thread_sanitizer, ("build-thread",), width=SOME_WAITING),
-        Part("damage", damage, ("build-tests",), width=PROCESSORS),
-        Part("fuzzers", fuzzers, ("build-fuzzers",)),
-        Part("planted", planted_bugs, ("build-simulators",), width=PROCESSORS),
-        Part("simulations", simulations, ("build-simulators",), width=PROCESSORS),
-    ]),
+    "quick": Tier(
+        "test",
+        lambda: 1,
+        [
+            Part("lint", lambda: [make("lint")], is_precondition=True),
+            Part("swift", quick_swift, ("build-tests",), width=SOME_WAITING),
+            Part("acceptance", quick_acceptance, ("build",)),
+        ],
+    ),
+    "gate": Tier(
+        "test-gate",
+        lambda: 1,
+        [
+            Part("gate", lambda: [Pytest("gate", [*ACCEPTANCE_FOLDERS, "Tests/Examples"], "gate")], ("build",)),
+        ],
+    ),
+    "nightly": Tier(
+        "nightly",
+        lambda: random.randrange(2, 1_000_000_000),
+        goes_on_after_failed_build=True,
+        parts=[
+            Part("containers", containers, ("build",)),
+            *map(nightly_acceptance, ["acceptance", *ACCEPTANCE_FILES]),
+            Part("examples", lambda: [Pytest("examples", ["Tests/Examples"], "nightly")], ("build",)),
+            Part("address", address_sanitizer, ("build-address",), width=SOME_WAITING),
+            Part("thread", thread_sanitizer, ("build-thread",), width=SOME_WAITING),
+            Part("damage", damage, ("build-tests",), width=PROCESSORS),
+            Part("fuzzers", fuzzers, ("build-fuzzers",)),
+            Part("planted", planted_bugs, ("build-simulators",), width=PROCESSORS),
+            Part("simulations", simulations, ("build-simulators",), width=PROCESSORS),
+        ],
+    ),
 }

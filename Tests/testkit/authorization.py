@@ -1,4 +1,5 @@
 """Users with rules, a broker that enforces them, and its responses in a form in which two brokers can be compared."""
+
 import collections
 import contextlib
 import enum
@@ -13,8 +14,11 @@ from testkit.waiting import wait_for_value
 
 Resource = enum.IntEnum("Resource", "topic group cluster transaction token user", start=2)
 Operation = enum.IntEnum(
-    "Operation", "all read write create delete alter describe cluster_action describe_configs alter_configs idempotent_write "
-    "create_tokens describe_tokens two_phase_commit", start=2)
+    "Operation",
+    "all read write create delete alter describe cluster_action describe_configs alter_configs idempotent_write "
+    "create_tokens describe_tokens two_phase_commit",
+    start=2,
+)
 ANY, MATCH, LITERAL, PREFIXED = 1, 2, 3, 4
 DENY, ALLOW = 2, 3
 CLUSTER = "kafka-cluster"
@@ -23,7 +27,12 @@ CLUSTER = "kafka-cluster"
 RULED, RULED_ABSENT, RULED_SPARE = "ruled", "ruled-absent", "ruled-spare"
 APART, APART_ABSENT, APART_SPARE = "apart", "apart-absent", "apart-spare"
 RULED_INVALID, RULED_CONSUMERS, APART_CONSUMERS = "ruled!", "ruled-consumers", "apart-consumers"
-RULED_WORKERS, APART_WORKERS, RULED_STREAMS, APART_STREAMS = "ruled-workers", "apart-workers", "ruled-streams", "apart-streams"
+RULED_WORKERS, APART_WORKERS, RULED_STREAMS, APART_STREAMS = (
+    "ruled-workers",
+    "apart-workers",
+    "ruled-streams",
+    "apart-streams",
+)
 RULED_QUEUE = "ruled-queue"
 OPERATIONS = {
     "topic": "all read write create delete alter describe describe_configs alter_configs",
@@ -44,40 +53,65 @@ def known(*key):
 def rule(resource, operation, name=None, permission=ALLOW, pattern=LITERAL, **fields):
     """A row of CreateAcls; without a name it is about all resources of the type."""
     return {
-        "resourceType": Resource[resource], "resourceName": name or (CLUSTER if resource == "cluster" else "*"),
-        "resourcePatternType": pattern, "host": "*", "operation": Operation[operation], "permissionType": permission, **fields}
+        "resourceType": Resource[resource],
+        "resourceName": name or (CLUSTER if resource == "cluster" else "*"),
+        "resourcePatternType": pattern,
+        "host": "*",
+        "operation": Operation[operation],
+        "permissionType": permission,
+        **fields,
+    }
 
 
 def rule_filter(**fields):
     return {
-        "resourceTypeFilter": ANY, "resourceNameFilter": None, "patternTypeFilter": ANY, "principalFilter": None,
-        "hostFilter": None, "operation": ANY, "permissionType": ANY, **fields}
+        "resourceTypeFilter": ANY,
+        "resourceNameFilter": None,
+        "patternTypeFilter": ANY,
+        "principalFilter": None,
+        "hostFilter": None,
+        "operation": ANY,
+        "permissionType": ANY,
+        **fields,
+    }
 
 
 def rules_of_kind(kind, resource, operation, permission, address):
     names = {
-        "cluster": [CLUSTER], "token": [known("tokenId", RULED)], "user": [f"User:{RULED}"],
+        "cluster": [CLUSTER],
+        "token": [known("tokenId", RULED)],
+        "user": [f"User:{RULED}"],
         "topic": [RULED, RULED_ABSENT, RULED_SPARE, RULED_INVALID],
         "group": [RULED, RULED_ABSENT, RULED_SPARE, RULED_CONSUMERS, RULED_WORKERS, RULED_STREAMS, RULED_QUEUE],
-        "transaction": [RULED, RULED_ABSENT, RULED_SPARE]}[resource]
+        "transaction": [RULED, RULED_ABSENT, RULED_SPARE],
+    }[resource]
     fields = {
-        "prefixed": {"pattern": PREFIXED}, "host": {"host": address}, "elsewhere": {"host": "192.0.2.1"},
+        "prefixed": {"pattern": PREFIXED},
+        "host": {"host": address},
+        "elsewhere": {"host": "192.0.2.1"},
         # Each user comes from an address of its own, which keeps this rule from the others.
-        "everybody": {"principal": "User:*", "host": address}}.get(kind, {})
+        "everybody": {"principal": "User:*", "host": address},
+    }.get(kind, {})
     names = {"prefixed": names[:1], "wildcard": [None]}.get(kind, names)
     return [rule(resource, operation, name, permission, **fields) for name in names]
 
 
-User = collections.namedtuple("User", "rules resource operation kind address", defaults=((), None, None, None, "127.0.0.1"))
+User = collections.namedtuple(
+    "User", "rules resource operation kind address", defaults=((), None, None, None, "127.0.0.1")
+)
 
 
 def make_users():
     """By name. `topic_read_allowed_host` may only read, by a rule for its host; `topic_read_denied_host` may do all but that."""
+
     def all_but(*resources):
         return [rule(each, "all") for each in OPERATIONS if each not in resources]
 
     users = {
-        "nobody": User(), "almighty": User(all_but()), "super": User([rule(each, "all", None, DENY) for each in OPERATIONS])}
+        "nobody": User(),
+        "almighty": User(all_but()),
+        "super": User([rule(each, "all", None, DENY) for each in OPERATIONS]),
+    }
     for resource, operations in OPERATIONS.items():
         # Rights on these can stand in for the one that is tried, and would hide what it does.
         others = ("cluster", "token", "user")
@@ -104,14 +138,25 @@ PASSWORD = "not-a-secret"
 SETTINGS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     # Kafka's broker and controller talk to each other without a login.
-    "super.users": "User:admin;User:super;User:ANONYMOUS", "inter.broker.listener.name": "PLAINTEXT",
-    "sasl.enabled.mechanisms": "PLAIN", "delegation.token.secret.key": "only-for-this-test-and-not-a-secret",
-    "listener.name.sasl_plaintext.plain.sasl.jaas.config":
-        PLAIN + "".join(f' user_{name}="{PASSWORD}"' for name in LOGINS) + ";",
-    "node.id": 1, "num.partitions": 1, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1,
-    "group.initial.rebalance.delay.ms": 0, "group.streams.initial.rebalance.delay.ms": 0, "share.coordinator.state.topic.num.partitions": 1,
-    **{f"group.{kind}.{key}.ms": value for kind in ("consumer", "share", "streams")
-       for key, value in {"assignment.interval": 0, "session.timeout": 900_000, "max.session.timeout": 900_000}.items()},
+    "super.users": "User:admin;User:super;User:ANONYMOUS",
+    "inter.broker.listener.name": "PLAINTEXT",
+    "sasl.enabled.mechanisms": "PLAIN",
+    "delegation.token.secret.key": "only-for-this-test-and-not-a-secret",
+    "listener.name.sasl_plaintext.plain.sasl.jaas.config": PLAIN
+    + "".join(f' user_{name}="{PASSWORD}"' for name in LOGINS)
+    + ";",
+    "node.id": 1,
+    "num.partitions": 1,
+    "offsets.topic.num.partitions": 1,
+    "transaction.state.log.num.partitions": 1,
+    "group.initial.rebalance.delay.ms": 0,
+    "group.streams.initial.rebalance.delay.ms": 0,
+    "share.coordinator.state.topic.num.partitions": 1,
+    **{
+        f"group.{kind}.{key}.ms": value
+        for kind in ("consumer", "share", "streams")
+        for key, value in {"assignment.interval": 0, "session.timeout": 900_000, "max.session.timeout": 900_000}.items()
+    },
 }
 
 
@@ -123,19 +168,33 @@ def staged(kind, directory, settings=None):
     broker = kind(directory, SETTINGS | {"listeners": listeners, "advertised.listeners": listeners} | (settings or {}))
     if kind is brokers.Kafka:
         broker.settings |= {
-            "listeners": f"{listeners},CONTROLLER://127.0.0.1:{controller}", "controller.quorum.append.linger.ms": 0,
+            "listeners": f"{listeners},CONTROLLER://127.0.0.1:{controller}",
+            "controller.quorum.append.linger.ms": 0,
             "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
-            "group.coordinator.append.linger.ms": 0, "share.coordinator.append.linger.ms": 0, "log.cleaner.dedupe.buffer.size": 2 << 20}
+            "group.coordinator.append.linger.ms": 0,
+            "share.coordinator.append.linger.ms": 0,
+            "log.cleaner.dedupe.buffer.size": 2 << 20,
+        }
         broker.port, broker.controller_port = inner, controller
         broker.write_configuration()
         # An optimizing compiler and a line for each refusal would take more time than the requests.
         logging = directory / "quiet.yaml"
-        logging.write_text(brokers.LOGGING.replace("level: INFO", "level: FATAL").replace(
-            "org.apache.kafka.common.config, level: WARN", "kafka.server.KafkaRaftServer, level: INFO"))
-        broker.prefix = ["env", f"KAFKA_LOG4J={logging}", "KAFKA_OPTS=-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC"]
+        logging.write_text(
+            brokers.LOGGING.replace("level: INFO", "level: FATAL").replace(
+                "org.apache.kafka.common.config, level: WARN", "kafka.server.KafkaRaftServer, level: INFO"
+            )
+        )
+        broker.prefix = [
+            "env",
+            f"KAFKA_LOG4J={logging}",
+            "KAFKA_OPTS=-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC",
+        ]
     else:
         # Many users send the requests of one transaction, each on its own connection.
-        broker.settings |= {"martlet.sasl.plain.without.tls": "true", "martlet.transaction.connection.fencing.enable": "false"}
+        broker.settings |= {
+            "martlet.sasl.plain.without.tls": "true",
+            "martlet.transaction.connection.fencing.enable": "false",
+        }
     with broker, contextlib.closing(Stage(broker)) as stage:
         broker.port = outer
         yield stage
@@ -150,16 +209,51 @@ class Login(hostile.Peer):
 
 # Fields in which a broker is free.
 IGNORED = {
-    "throttleTimeMs", "leaderEpoch", "groupEpoch", "assignmentEpoch", "coordinatorEpoch", "heartbeatIntervalMs",
-    "logAppendTimeMs", "lastFetchTimestamp", "lastCaughtUpTimestamp"}
+    "throttleTimeMs",
+    "leaderEpoch",
+    "groupEpoch",
+    "assignmentEpoch",
+    "coordinatorEpoch",
+    "heartbeatIntervalMs",
+    "logAppendTimeMs",
+    "lastFetchTimestamp",
+    "lastCaughtUpTimestamp",
+}
 # Fields of which only counts whether they are given away.
 TOLD_IF_NOT_NEGATIVE = {
-    "baseOffset", "producerId", "producerEpoch", "lastTimestamp", "totalBytes", "usableBytes", "partitionSize"}
+    "baseOffset",
+    "producerId",
+    "producerEpoch",
+    "lastTimestamp",
+    "totalBytes",
+    "usableBytes",
+    "partitionSize",
+}
 TOLD_IF_POSITIVE = {
-    "port", "sessionId", "memberEpoch", "transactionStartTimeMs", "issueTimestamp", "issueTimestampMs", "expiryTimestamp",
-    "expiryTimestampMs", "maxTimestamp", "maxTimestampMs"}
+    "port",
+    "sessionId",
+    "memberEpoch",
+    "transactionStartTimeMs",
+    "issueTimestamp",
+    "issueTimestampMs",
+    "expiryTimestamp",
+    "expiryTimestampMs",
+    "maxTimestamp",
+    "maxTimestampMs",
+}
 TOLD_IF_NOT_EMPTY = {
-    "records", "clusterId", "logDir", "memberId", "leader", "tokenId", "hmac", "configs", "apiKeys", "currentVoters", "nodes"}
+    "records",
+    "clusterId",
+    "logDir",
+    "memberId",
+    "leader",
+    "tokenId",
+    "hmac",
+    "configs",
+    "apiKeys",
+    "currentVoters",
+    "nodes",
+}
 
 
 def comparable(value, asked, topics, name=""):
@@ -243,20 +337,24 @@ class Stage:
 
     def until(self, condition, user, api, version, **values):
         """The first response that meets the condition."""
-        return wait_for_value(lambda: self.call(user, self.request(api, version, **values)), condition, seconds=30, interval=0.002)
+        return wait_for_value(
+            lambda: self.call(user, self.request(api, version, **values)), condition, seconds=30, interval=0.002
+        )
 
     def settle(self):
         """Kafka responds to a change before it applies it. Once a second change shows, all its parts have applied the first."""
         self.marks += 1
         principal = f"Mark:{self.marks}"
         self.arrange("CreateAcls", 3, creations=[rule("token", "describe", "mark", principal=principal)])
-        self.until(lambda response: response["resources"], "admin", "DescribeAcls", 3, **rule_filter(principalFilter=principal))
+        self.until(
+            lambda response: response["resources"], "admin", "DescribeAcls", 3, **rule_filter(principalFilter=principal)
+        )
 
     def grant(self, **rules):
         """Adds the rules of these users."""
         rows = [{"principal": f"User:{user}", **each} for user, own in rules.items() for each in own]
         for start in range(0, len(rows), 500):
-            self.arrange("CreateAcls", 3, creations=rows[start:start + 500])
+            self.arrange("CreateAcls", 3, creations=rows[start : start + 500])
         self.settle()
 
     def let_guest(self, *rules):

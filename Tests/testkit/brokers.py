@@ -1,4 +1,5 @@
 """A broker as a process of its own: Martlet's release binary or, with REFERENCE=1, Apache Kafka."""
+
 import os
 import re
 import shutil
@@ -68,8 +69,12 @@ class Broker:
         log = open(self.log, "ab", buffering=0)
         # With strace -D the broker, not the tracer, is the child that is waited for and signalled.
         self.process = subprocess.Popen(
-            [*self.prefix, *self.command()], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log,
-            env=broker_environment())
+            [*self.prefix, *self.command()],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=log,
+            env=broker_environment(),
+        )
         ready = threading.Event()
 
         def read(output):
@@ -168,13 +173,22 @@ class Kafka(Broker):
     def write_configuration(self):
         listener, controller = f"PLAINTEXT://{self.address}", f"127.0.0.1:{self.controller_port}"
         settings = {
-            "process.roles": "broker,controller", "node.id": 1, "listeners": f"{listener},CONTROLLER://{controller}",
-            "advertised.listeners": listener, "controller.listener.names": "CONTROLLER",
-            "controller.quorum.bootstrap.servers": controller, "log.dirs": self.data,
-            "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT", "num.partitions": 1,
-            "offsets.topic.replication.factor": 1, "transaction.state.log.replication.factor": 1,
-            "transaction.state.log.min.isr": 1, "share.coordinator.state.topic.replication.factor": 1,
-            "share.coordinator.state.topic.min.isr": 1, "group.initial.rebalance.delay.ms": 0, **self.settings,
+            "process.roles": "broker,controller",
+            "node.id": 1,
+            "listeners": f"{listener},CONTROLLER://{controller}",
+            "advertised.listeners": listener,
+            "controller.listener.names": "CONTROLLER",
+            "controller.quorum.bootstrap.servers": controller,
+            "log.dirs": self.data,
+            "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
+            "num.partitions": 1,
+            "offsets.topic.replication.factor": 1,
+            "transaction.state.log.replication.factor": 1,
+            "transaction.state.log.min.isr": 1,
+            "share.coordinator.state.topic.replication.factor": 1,
+            "share.coordinator.state.topic.min.isr": 1,
+            "group.initial.rebalance.delay.ms": 0,
+            **self.settings,
         }
         properties = self.directory / "server.properties"
         properties.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
@@ -199,4 +213,7 @@ def format_kafka_directory(properties, cluster=None):
     options = ["-t", cluster] if cluster else ["--standalone", "-t", uuid.uuid4().hex[:22]]
     subprocess.run(
         [f"{KAFKA_HOME}/bin/kafka-storage.sh", "format", *options, "-c", str(properties)],
-        check=True, capture_output=True, timeout=120)
+        check=True,
+        capture_output=True,
+        timeout=120,
+    )

@@ -1,4 +1,5 @@
 """Keys, certificates and revocation lists, made by other code than Martlet's."""
+
 import ipaddress
 import ssl
 import uuid
@@ -26,8 +27,13 @@ class Identity:
         self.directory, self.key = directory, key or ec.generate_private_key(ec.SECP256R1())
         subject = x509.Name.from_rfc4514_string(name)
         draft = x509.CertificateBuilder(
-            issuer.certificate.subject if issuer else subject, subject, self.key.public_key(), x509.random_serial_number(),
-            in_days(-10), in_days(days)).add_extension(x509.BasicConstraints(host is None, None), True)
+            issuer.certificate.subject if issuer else subject,
+            subject,
+            self.key.public_key(),
+            x509.random_serial_number(),
+            in_days(-10),
+            in_days(days),
+        ).add_extension(x509.BasicConstraints(host is None, None), True)
         if host:
             names = [x509.DNSName(host), x509.IPAddress(ipaddress.ip_address("127.0.0.1"))]
             draft = draft.add_extension(x509.SubjectAlternativeName(names), False)
@@ -48,12 +54,18 @@ class Identity:
         return self.key.private_bytes(Encoding.PEM, form, encryption(password))
 
     def pkcs12(self, password):
-        return self.write(pkcs12.serialize_key_and_certificates(b"own", self.key, self.certificate, self.chain[1:], encryption(password)))
+        return self.write(
+            pkcs12.serialize_key_and_certificates(
+                b"own", self.key, self.certificate, self.chain[1:], encryption(password)
+            )
+        )
 
     def revocation_list(self, *revoked):
         draft = x509.CertificateRevocationListBuilder(self.certificate.subject, in_days(-1), in_days(1))
         for each in revoked:
-            draft = draft.add_revoked_certificate(x509.RevokedCertificateBuilder(each.certificate.serial_number, in_days(-1)).build())
+            draft = draft.add_revoked_certificate(
+                x509.RevokedCertificateBuilder(each.certificate.serial_number, in_days(-1)).build()
+            )
         return draft.sign(self.key, hashes.SHA256()).public_bytes(Encoding.PEM)
 
     def client(self, identity=None, version=ssl.TLSVersion.TLSv1_3):
@@ -68,6 +80,10 @@ class Identity:
     def broker_settings(self):
         """Gives TLS to the one listener of a broker of `brokers`, whose name is PLAINTEXT."""
         return {
-            "listener.security.protocol.map": "PLAINTEXT:SSL,CONTROLLER:PLAINTEXT", "inter.broker.listener.name": "PLAINTEXT",
-            "ssl.keystore.type": "PEM", "ssl.keystore.location": self.issue("CN=broker").file,
-            "ssl.truststore.type": "PEM", "ssl.truststore.location": self.chain_file}
+            "listener.security.protocol.map": "PLAINTEXT:SSL,CONTROLLER:PLAINTEXT",
+            "inter.broker.listener.name": "PLAINTEXT",
+            "ssl.keystore.type": "PEM",
+            "ssl.keystore.location": self.issue("CN=broker").file,
+            "ssl.truststore.type": "PEM",
+            "ssl.truststore.location": self.chain_file,
+        }

@@ -1,4 +1,5 @@
 """Runs the commands of `martlet`."""
+
 import json
 import os
 import pty
@@ -42,8 +43,12 @@ class Terminal:
         self.master, slave = pty.openpty()
         termios.tcsetwinsize(slave, (24, columns))
         self.process = subprocess.Popen(
-            [BINARY, *arguments], stdin=slave if reads else subprocess.DEVNULL, stdout=output or slave, stderr=slave,
-            env={**os.environ, "TERM": "xterm"})
+            [BINARY, *arguments],
+            stdin=slave if reads else subprocess.DEVNULL,
+            stdout=output or slave,
+            stderr=slave,
+            env={**os.environ, "TERM": "xterm"},
+        )
         os.close(slave)
         self.seen = ""
 

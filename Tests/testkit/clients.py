@@ -2,6 +2,7 @@
 
 There are no consumer groups here: partitions are assigned and offsets are explicit.
 """
+
 import asyncio
 import json
 import re
@@ -80,7 +81,8 @@ class Progress:
     def wait_until(self, condition, seconds=DELIVERY_SECONDS):
         with self.changed:
             assert self.changed.wait_for(condition, seconds), (
-                f"sent {self.sent}, delivered {self.delivered}, failed {self.failed[:3]}")
+                f"sent {self.sent}, delivered {self.delivered}, failed {self.failed[:3]}"
+            )
 
     def has_space(self):
         return self.outstanding < MAXIMUM_OUTSTANDING
@@ -105,10 +107,17 @@ class Confluent(Client):
     name = "confluent-kafka"
 
     def produce(self, broker, topic, partition, codec, numbers, progress):
-        producer = Producer({
-            "bootstrap.servers": broker.address, "enable.idempotence": True, "compression.type": codec, "linger.ms": 5,
-            "message.timeout.ms": DELIVERY_SECONDS * 1000, "reconnect.backoff.max.ms": 500,
-            "queue.buffering.max.messages": MAXIMUM_OUTSTANDING})
+        producer = Producer(
+            {
+                "bootstrap.servers": broker.address,
+                "enable.idempotence": True,
+                "compression.type": codec,
+                "linger.ms": 5,
+                "message.timeout.ms": DELIVERY_SECONDS * 1000,
+                "reconnect.backoff.max.ms": 500,
+                "queue.buffering.max.messages": MAXIMUM_OUTSTANDING,
+            }
+        )
 
         def report(number):
             def delivered(error, message):
@@ -116,14 +125,21 @@ class Confluent(Client):
                     progress.did_fail(number, error)
                 else:
                     progress.did_deliver(number, message.offset())
+
             return delivered
 
         for number in numbers:
             while True:
                 try:
                     producer.produce(
-                        topic, records.value(number), records.key(number), partition, timestamp=records.timestamp(number),
-                        headers=list(records.headers(number)), on_delivery=report(number))
+                        topic,
+                        records.value(number),
+                        records.key(number),
+                        partition,
+                        timestamp=records.timestamp(number),
+                        headers=list(records.headers(number)),
+                        on_delivery=report(number),
+                    )
                     break
                 except BufferError:
                     producer.poll(0.05)
@@ -132,9 +148,14 @@ class Confluent(Client):
         assert producer.flush(DELIVERY_SECONDS) == 0
 
     def consume(self, broker, topic, partition, seconds=120):
-        consumer = Consumer({
-            "bootstrap.servers": broker.address, "group.id": "unused", "enable.auto.commit": False,
-            "enable.partition.eof": True})
+        consumer = Consumer(
+            {
+                "bootstrap.servers": broker.address,
+                "group.id": "unused",
+                "enable.auto.commit": False,
+                "enable.partition.eof": True,
+            }
+        )
         consumer.assign([TopicPartition(topic, partition, 0)])
         found, deadline = [], time.monotonic() + seconds
         try:
@@ -143,9 +164,15 @@ class Confluent(Client):
                     if message.error() and message.error().name() == "_PARTITION_EOF":
                         return found
                     assert not message.error(), message.error()
-                    found.append(Record(
-                        message.offset(), message.key(), message.value(), tuple(message.headers() or ()),
-                        message.timestamp()[1]))
+                    found.append(
+                        Record(
+                            message.offset(),
+                            message.key(),
+                            message.value(),
+                            tuple(message.headers() or ()),
+                            message.timestamp()[1],
+                        )
+                    )
         finally:
             consumer.close()
         raise TimeoutError(f"{len(found)} records after {seconds} s, and no end")
@@ -156,14 +183,23 @@ class KafkaPython(Client):
 
     def produce(self, broker, topic, partition, codec, numbers, progress):
         producer = KafkaProducer(
-            bootstrap_servers=broker.address, compression_type=None if codec == "none" else codec, linger_ms=5,
-            delivery_timeout_ms=DELIVERY_SECONDS * 1000, max_block_ms=DELIVERY_SECONDS * 1000,
-            reconnect_backoff_max_ms=500)
+            bootstrap_servers=broker.address,
+            compression_type=None if codec == "none" else codec,
+            linger_ms=5,
+            delivery_timeout_ms=DELIVERY_SECONDS * 1000,
+            max_block_ms=DELIVERY_SECONDS * 1000,
+            reconnect_backoff_max_ms=500,
+        )
         for number in numbers:
             progress.wait_until(progress.has_space)
             sent = producer.send(
-                topic, records.value(number), records.key(number), list(records.headers(number)), partition,
-                records.timestamp(number))
+                topic,
+                records.value(number),
+                records.key(number),
+                list(records.headers(number)),
+                partition,
+                records.timestamp(number),
+            )
             sent.add_callback(lambda metadata, number=number: progress.did_deliver(number, metadata.offset))
             sent.add_errback(lambda error, number=number: progress.did_fail(number, error))
             progress.did_send()
@@ -193,8 +229,13 @@ class AIOKafka(Client):
 
     async def produce_all(self, broker, topic, partition, codec, numbers, progress):
         producer = AIOKafkaProducer(
-            bootstrap_servers=broker.address, enable_idempotence=True, linger_ms=5,
-            max_batch_size=1 << 16, compression_type=None if codec == "none" else codec, request_timeout_ms=DELIVERY_SECONDS * 1000)
+            bootstrap_servers=broker.address,
+            enable_idempotence=True,
+            linger_ms=5,
+            max_batch_size=1 << 16,
+            compression_type=None if codec == "none" else codec,
+            request_timeout_ms=DELIVERY_SECONDS * 1000,
+        )
         await producer.start()
 
         def report(number):
@@ -203,13 +244,19 @@ class AIOKafka(Client):
                     progress.did_fail(number, future.exception())
                 else:
                     progress.did_deliver(number, future.result().offset)
+
             return done
 
         waiting = set()
         for number in numbers:
             sent = await producer.send(
-                topic, records.value(number), records.key(number), partition, records.timestamp(number),
-                list(records.headers(number)))
+                topic,
+                records.value(number),
+                records.key(number),
+                partition,
+                records.timestamp(number),
+                list(records.headers(number)),
+            )
             waiting.add(sent)
             sent.add_done_callback(report(number))
             progress.did_send()
@@ -253,10 +300,36 @@ class Kcat(Client):
 
     def produce(self, broker, topic, partition, codec, numbers, progress):
         kcat = subprocess.Popen(
-            ["kcat", "-P", "-E", "-vv", "-b", broker.address, "-t", topic, "-p", str(partition), "-K", "\t", "-H", "client=kcat",
-             "-z", codec, "-X", "enable.idempotence=true", "-X", f"message.timeout.ms={DELIVERY_SECONDS * 1000}",
-             "-X", "reconnect.backoff.max.ms=500", "-X", f"queue.buffering.max.messages={MAXIMUM_OUTSTANDING}"],
-            stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+            [
+                "kcat",
+                "-P",
+                "-E",
+                "-vv",
+                "-b",
+                broker.address,
+                "-t",
+                topic,
+                "-p",
+                str(partition),
+                "-K",
+                "\t",
+                "-H",
+                "client=kcat",
+                "-z",
+                codec,
+                "-X",
+                "enable.idempotence=true",
+                "-X",
+                f"message.timeout.ms={DELIVERY_SECONDS * 1000}",
+                "-X",
+                "reconnect.backoff.max.ms=500",
+                "-X",
+                f"queue.buffering.max.messages={MAXIMUM_OUTSTANDING}",
+            ],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.PIPE,
+        )
 
         # One partition and an idempotent producer: deliveries are reported in the order of the records.
         others = []
@@ -280,17 +353,41 @@ class Kcat(Client):
 
     def consume(self, broker, topic, partition, seconds=120):
         done = subprocess.run(
-            ["kcat", "-C", "-q", "-e", "-J", "-b", broker.address, "-t", topic, "-p", str(partition), "-o", "beginning",
-             "-X", "check.crcs=true"], capture_output=True, timeout=seconds)
+            [
+                "kcat",
+                "-C",
+                "-q",
+                "-e",
+                "-J",
+                "-b",
+                broker.address,
+                "-t",
+                topic,
+                "-p",
+                str(partition),
+                "-o",
+                "beginning",
+                "-X",
+                "check.crcs=true",
+            ],
+            capture_output=True,
+            timeout=seconds,
+        )
         assert done.returncode == 0, done.stderr
         # kcat passes bytes that are no text through as they are; Latin-1 keeps every byte.
         found = []
         for line in done.stdout.splitlines():
             message = json.loads(line.decode("latin-1"))
             pairs = message.get("headers", [])
-            found.append(Record(
-                message["offset"], message["key"].encode(), message["payload"].encode(),
-                tuple((name, text.encode("latin-1")) for name, text in zip(pairs[::2], pairs[1::2])), message["ts"]))
+            found.append(
+                Record(
+                    message["offset"],
+                    message["key"].encode(),
+                    message["payload"].encode(),
+                    tuple((name, text.encode("latin-1")) for name, text in zip(pairs[::2], pairs[1::2])),
+                    message["ts"],
+                )
+            )
         return found
 
 
@@ -306,8 +403,7 @@ class Writer:
         self.client, self.cluster, self.topic, self.partition = client, cluster, topic, partition
         self.progress = Progress()
         self.stopping = threading.Event()
-        self.work = Background(
-            client.produce, cluster, topic, partition, "none", self.numbers(), self.progress)
+        self.work = Background(client.produce, cluster, topic, partition, "none", self.numbers(), self.progress)
 
     def numbers(self):
         began, number = time.monotonic(), 0

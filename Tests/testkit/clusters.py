@@ -1,4 +1,5 @@
 """Three brokers over an etcd, each a process of its own."""
+
 import contextlib
 import os
 import shutil
@@ -30,9 +31,22 @@ class Etcd:
         # The value of martlet.metadata.store for a cluster of this name.
         self.store = f"etcd://{client.removeprefix('http://')}/tested"
         self.command = [
-            shutil.which("etcd", path=etcd_path()), "--data-dir", directory / "etcd", "--log-level", "error",
-            "--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
-            "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}"]
+            shutil.which("etcd", path=etcd_path()),
+            "--data-dir",
+            directory / "etcd",
+            "--log-level",
+            "error",
+            "--listen-client-urls",
+            client,
+            "--advertise-client-urls",
+            client,
+            "--listen-peer-urls",
+            peer,
+            "--initial-advertise-peer-urls",
+            peer,
+            "--initial-cluster",
+            f"default={peer}",
+        ]
         self.process = None
 
     def __enter__(self):
@@ -54,10 +68,18 @@ class Cluster:
         self.etcd = Etcd(directory, network.address if network else "127.0.0.1")
         self.machines = [network.machine() for _ in range(3)] if network else []
         self.brokers = [
-            brokers.Martlet(directory / f"broker-{node}", {
-                "node.id": node, "martlet.metadata.store": self.etcd.store, "default.replication.factor": 3,
-                "min.insync.replicas": 2, **(settings or {})})
-            for node in (1, 2, 3)]
+            brokers.Martlet(
+                directory / f"broker-{node}",
+                {
+                    "node.id": node,
+                    "martlet.metadata.store": self.etcd.store,
+                    "default.replication.factor": 3,
+                    "min.insync.replicas": 2,
+                    **(settings or {}),
+                },
+            )
+            for node in (1, 2, 3)
+        ]
         for broker in self.brokers:
             broker.port = reserve_port()
         for broker, machine in zip(self.brokers, self.machines):
@@ -142,8 +164,13 @@ class KafkaNode(brokers.Kafka):
         self.port = ports[node]
         role, listener = ("broker", "PLAINTEXT") if node else ("controller", "CONTROLLER")
         settings = settings | {
-            "process.roles": role, "node.id": node, "listeners": f"{listener}://{self.address}", "log.dirs": self.data,
-            "controller.listener.names": "CONTROLLER", "controller.quorum.voters": f"0@127.0.0.1:{ports[0]}"}
+            "process.roles": role,
+            "node.id": node,
+            "listeners": f"{listener}://{self.address}",
+            "log.dirs": self.data,
+            "controller.listener.names": "CONTROLLER",
+            "controller.quorum.voters": f"0@127.0.0.1:{ports[0]}",
+        }
         properties, logging = self.directory / "server.properties", self.directory / "log4j2.yaml"
         properties.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
         logging.write_text(brokers.LOGGING)

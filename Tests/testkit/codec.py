@@ -3,6 +3,7 @@
 A structure is a dict by field names, an array is a list, a UUID is 16 bytes, and null is None. A field that is not given
 has its default. The key `_tags` of a structure holds the tagged fields that the definition lacks, as {tag: bytes}.
 """
+
 import struct
 from dataclasses import dataclass
 
@@ -219,7 +220,7 @@ class Decoder:
         if count > self.remaining:
             raise DecodeError(f"{count} bytes are needed at {self.position}, but {self.remaining} are left")
         self.position += count
-        return self.content[self.position - count:self.position]
+        return self.content[self.position - count : self.position]
 
 
 class AnyTextDecoder(Decoder):
@@ -255,7 +256,6 @@ class Codec:
     def encode_response(self, api, version, correlation_id, values):
         tags = b"\0" if self.response_header_has_tags(api, version) else b""
         return struct.pack(">i", correlation_id) + tags + self.encode(f"{api}Response", version, values)
-
 
     def response_header_has_tags(self, api, version):
         # A client must be able to read the error of ApiVersions whichever version it has sent (KIP-511).

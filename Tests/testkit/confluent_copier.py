@@ -1,4 +1,5 @@
 """Copies the topic "input" to "output" in capitals, exactly once: confluent_copier.py BOOTSTRAP GROUP-PROTOCOL."""
+
 import itertools
 import sys
 
@@ -44,17 +45,32 @@ def copy(batch, consumer, producer):
 
 def main(bootstrap, protocol):
     common = {
-        "bootstrap.servers": bootstrap, "reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 100, "retry.backoff.ms": 20,
+        "bootstrap.servers": bootstrap,
+        "reconnect.backoff.ms": 20,
+        "reconnect.backoff.max.ms": 100,
+        "retry.backoff.ms": 20,
         "retry.backoff.max.ms": 100,
         # With "rebootstrap", the default, librdkafka 2.16 may never return from sending offsets once all brokers were away.
-        "metadata.recovery.strategy": "none"}
+        "metadata.recovery.strategy": "none",
+    }
     producer = Producer(common | {"transactional.id": "copier", "linger.ms": 1, "batch.num.messages": 50})
     retried(producer.init_transactions)
     # Left to itself, the producer asks for a new topic only after a second.
     producer.list_topics("output")
-    consumer = Consumer(common | ({"group.instance.id": "copier"} if protocol == "classic" else {}) | {
-        "group.id": "copier", "group.protocol": protocol, "enable.auto.commit": False, "auto.offset.reset": "earliest",
-        "max.partition.fetch.bytes": 1000, "queued.min.messages": 5000, "fetch.queue.backoff.ms": 10, "fetch.wait.max.ms": 50})
+    consumer = Consumer(
+        common
+        | ({"group.instance.id": "copier"} if protocol == "classic" else {})
+        | {
+            "group.id": "copier",
+            "group.protocol": protocol,
+            "enable.auto.commit": False,
+            "auto.offset.reset": "earliest",
+            "max.partition.fetch.bytes": 1000,
+            "queued.min.messages": 5000,
+            "fetch.queue.backoff.ms": 10,
+            "fetch.wait.max.ms": 50,
+        }
+    )
     batch, total = [], 0
     # The only member has all partitions or none.
     consumer.subscribe(["input"], on_revoke=lambda *_: batch.clear())

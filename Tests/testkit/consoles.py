@@ -1,4 +1,5 @@
 """Brokers that serve the console, and a browser tab on it. Playwright is imported late: only `make nightly` installs it."""
+
 import contextlib
 import copy
 import json
@@ -18,12 +19,16 @@ from testkit.waiting import wait_until
 
 PATIENCE_MS = 60_000
 SETTINGS = {
-    "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3, "group.initial.rebalance.delay.ms": 0,
-    "log.retention.ms": -1}
+    "offsets.topic.num.partitions": 3,
+    "transaction.state.log.num.partitions": 3,
+    "group.initial.rebalance.delay.ms": 0,
+    "log.retention.ms": -1,
+}
 
 
 def expect(subject):
     from playwright import sync_api
+
     sync_api.expect.set_options(timeout=PATIENCE_MS)
     return sync_api.expect(subject)
 
@@ -58,7 +63,10 @@ class Site:
     def contents(self, topic):
         """The keys, values and headers."""
         lines = self.call("consume", topic, "--from", "beginning", "--until-end", "--json").split("\n")[:-1]
-        return [{name: part for name, part in json.loads(line).items() if re.match("key|value|headers", name)} for line in lines]
+        return [
+            {name: part for name, part in json.loads(line).items() if re.match("key|value|headers", name)}
+            for line in lines
+        ]
 
     def register(self, subject, *fields):
         file = self.brokers[0].directory / "order.avsc"
@@ -80,14 +88,32 @@ def open_broker(directory, settings=None):
 def secured_cluster(directory):
     with contextlib.ExitStack() as stack:
         etcd, authority, key = stack.enter_context(clusters.Etcd(directory)), Identity(directory), sasl.Key("ES256")
-        settings = SETTINGS | AUTHORIZER | trusting(key, directory) | {
-            "martlet.metadata.store": etcd.store, "default.replication.factor": 3, "ssl.client.auth": "requested",
-            "security.inter.broker.protocol": "SSL", "sasl.enabled.mechanisms": "SCRAM-SHA-512,OAUTHBEARER"}
+        settings = (
+            SETTINGS
+            | AUTHORIZER
+            | trusting(key, directory)
+            | {
+                "martlet.metadata.store": etcd.store,
+                "default.replication.factor": 3,
+                "ssl.client.auth": "requested",
+                "security.inter.broker.protocol": "SSL",
+                "sasl.enabled.mechanisms": "SCRAM-SHA-512,OAUTHBEARER",
+            }
+        )
         first, *_ = members = [
-            stack.enter_context(Secured(
-                directory / f"broker-{node}", settings | listeners("https://") | {"node.id": node}, ["SASL_SSL", "SSL"], authority))
-            for node in (1, 2, 3)]
-        first.add_users("admin", client=first.client("SSL") | {"ssl.keystore.location": authority.issue("CN=broker").file})
+            stack.enter_context(
+                Secured(
+                    directory / f"broker-{node}",
+                    settings | listeners("https://") | {"node.id": node},
+                    ["SASL_SSL", "SSL"],
+                    authority,
+                )
+            )
+            for node in (1, 2, 3)
+        ]
+        first.add_users(
+            "admin", client=first.client("SSL") | {"ssl.keystore.location": authority.issue("CN=broker").file}
+        )
         wait_until(lambda: all(broker.run("topic", "list").returncode == 0 for broker in members))
         yield Site(members, key)
 
@@ -95,7 +121,7 @@ def secured_cluster(directory):
 @contextlib.contextmanager
 def behind_nginx(site, directory):
     """The site under the path /kafka/ of an nginx with the configuration that CONSOLE.md shows."""
-    documented, = re.findall(r"```nginx\n(.*?)```", (ROOT / "docs/CONSOLE.md").read_text(), re.DOTALL)
+    (documented,) = re.findall(r"```nginx\n(.*?)```", (ROOT / "docs/CONSOLE.md").read_text(), re.DOTALL)
     port = reserve_port()
     identity = Identity(directory).issue("CN=proxy", "localhost")
     temporary = " ".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
@@ -131,7 +157,9 @@ class Console:
         self.page = page = self.context.new_page()
         self.main, self.dialog = page.locator("main"), page.locator("dialog")
         self.rows, self.records = page.locator("main tbody tr"), page.locator(".records > .table tbody tr")
-        page.add_init_script("addEventListener('securitypolicyviolation', event => console.error(event.violatedDirective))")
+        page.add_init_script(
+            "addEventListener('securitypolicyviolation', event => console.error(event.violatedDirective))"
+        )
         page.on("pageerror", lambda error: self.faults.append(error.stack))
         page.on("console", self._note)
         page.on("request", lambda request: site.url in request.url or self.faults.append(request.url))
@@ -151,7 +179,9 @@ class Console:
 
     def open(self, *path, **state):
         self.page.evaluate("document.querySelector('h1')?.classList.add('previous')")
-        self.page.goto(f"{self.site.url}/#/{'/'.join(quote(name, safe='') for name in path)}?{urlencode(state, doseq=True)}")
+        self.page.goto(
+            f"{self.site.url}/#/{'/'.join(quote(name, safe='') for name in path)}?{urlencode(state, doseq=True)}"
+        )
         expect(self.page.locator("h1:not(.previous)")).to_be_visible()
 
     def log_in(self, user):
@@ -206,13 +236,17 @@ class Console:
         return self.page.locator(f".stats dt:text-is('{name}') + dd")
 
     def set_hidden(self, is_hidden):
-        self.page.evaluate("""value => {
+        self.page.evaluate(
+            """value => {
             Object.defineProperty(document, "hidden", { value, configurable: true });
             document.dispatchEvent(new Event("visibilitychange"));
-        }""", is_hidden)
+        }""",
+            is_hidden,
+        )
 
     def check_accessibility(self):
         from axe_playwright_python.sync_playwright import Axe
+
         found = Axe().run(self.page, options={"resultTypes": ["violations"], "preload": False}).response["violations"]
         assert not [(each["id"], each["nodes"][0]["html"], each["nodes"][0]["failureSummary"]) for each in found]
 

@@ -1,4 +1,5 @@
 """Programs that copy the topic "input" to "output" in transactions, and that are killed and started again."""
+
 import contextlib
 import re
 import signal
@@ -103,7 +104,12 @@ class Streams(Copier):
 
     def launch(self):
         return self.tools.start_class(
-            self.classes(), "StreamsCopier", self.servers.address, self.servers.directory / "state", SHORT_TIMEOUT_MILLISECONDS)
+            self.classes(),
+            "StreamsCopier",
+            self.servers.address,
+            self.servers.directory / "state",
+            SHORT_TIMEOUT_MILLISECONDS,
+        )
 
 
 class KafkaTool(Copier):
@@ -113,9 +119,22 @@ class KafkaTool(Copier):
 
     def launch(self):
         return self.tools.start(
-            "kafka-transactional-message-copier", "--broker-list", self.servers.address, "--input-topic", "input",
-            "--input-partition", 0, "--output-topic", "output", "--consumer-group", "copier", "--transactional-id", "copier",
-            "--transaction-timeout", SHORT_TIMEOUT_MILLISECONDS)
+            "kafka-transactional-message-copier",
+            "--broker-list",
+            self.servers.address,
+            "--input-topic",
+            "input",
+            "--input-partition",
+            0,
+            "--output-topic",
+            "output",
+            "--consumer-group",
+            "copier",
+            "--transactional-id",
+            "copier",
+            "--transaction-timeout",
+            SHORT_TIMEOUT_MILLISECONDS,
+        )
 
     def is_done(self):
         return self.program.process.wait() == 0

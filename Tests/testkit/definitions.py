@@ -1,4 +1,5 @@
 """Which fields each message has: according to our `Protocol/*.message`, or to the JSON files in Kafka's jars."""
+
 import json
 import re
 import zipfile
@@ -9,8 +10,24 @@ from typing import NamedTuple
 from testkit.paths import ROOT
 
 # The formats of the module `struct`, by type.
-NUMBERS = {"bool": ">?", "int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i", "uint32": ">I", "int64": ">q", "float64": ">d"}
-ZERO_VALUES = dict.fromkeys(NUMBERS, 0) | {"bool": False, "float64": 0.0, "string": "", "bytes": b"", "records": b"", "uuid": bytes(16)}
+NUMBERS = {
+    "bool": ">?",
+    "int8": ">b",
+    "int16": ">h",
+    "uint16": ">H",
+    "int32": ">i",
+    "uint32": ">I",
+    "int64": ">q",
+    "float64": ">d",
+}
+ZERO_VALUES = dict.fromkeys(NUMBERS, 0) | {
+    "bool": False,
+    "float64": 0.0,
+    "string": "",
+    "bytes": b"",
+    "records": b"",
+    "uuid": bytes(16),
+}
 MAX_VERSION = 32767
 # The first has requests, responses and headers. The others have the records of the internal topics.
 KAFKA_JARS = ("clients", "group-coordinator", "share-coordinator", "transaction-coordinator")
@@ -193,17 +210,27 @@ def _kafka_message(text):
     spec = json.loads(re.sub(r",(\s*[}\]])", r"\1", text))
     common = {each["name"]: each["fields"] for each in spec.get("commonStructs", [])}
     return Message(
-        name=spec["name"], key=spec.get("apiKey"), versions=Versions.parse(spec["validVersions"]),
+        name=spec["name"],
+        key=spec.get("apiKey"),
+        versions=Versions.parse(spec["validVersions"]),
         flexible=Versions.parse(spec.get("flexibleVersions", "none")),
         structure=Structure([_kafka_field(each, common) for each in spec.get("fields", [])]),
-        listeners=tuple(spec.get("listeners", ())), is_newest_unstable=spec.get("latestVersionUnstable", False))
+        listeners=tuple(spec.get("listeners", ())),
+        is_newest_unstable=spec.get("latestVersionUnstable", False),
+    )
 
 
 def _kafka_field(spec, common):
     field = Field(
-        name=spec["name"][0].upper() + spec["name"][1:], type=spec["type"].removeprefix("[]"), is_array=spec["type"].startswith("[]"),
-        versions=Versions.parse(spec.get("versions", "none")), nullable=Versions.parse(spec.get("nullableVersions", "none")),
-        tag=spec.get("tag"), is_classic=spec.get("flexibleVersions") == "none", entity=spec.get("entityType"))
+        name=spec["name"][0].upper() + spec["name"][1:],
+        type=spec["type"].removeprefix("[]"),
+        is_array=spec["type"].startswith("[]"),
+        versions=Versions.parse(spec.get("versions", "none")),
+        nullable=Versions.parse(spec.get("nullableVersions", "none")),
+        tag=spec.get("tag"),
+        is_classic=spec.get("flexibleVersions") == "none",
+        entity=spec.get("entityType"),
+    )
     if field.type not in ZERO_VALUES:
         members = spec["fields"] if "fields" in spec else common[field.type]
         field.structure = Structure([_kafka_field(each, common) for each in members])

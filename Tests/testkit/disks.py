@@ -1,4 +1,5 @@
 """Fills disks, and takes a broker back to a copy of its data."""
+
 import shutil
 
 

@@ -1,8 +1,11 @@
 """Reads Martlet's files with Apache Kafka's kafka-dump-log."""
+
 import re
 
 # "-1 is followed by N" it says of every segment but the first.
-BAD = re.compile(r"exception|error|mismatch|corrupt|isvalid: false|not found|\d\d is followed by|did not", re.IGNORECASE)
+BAD = re.compile(
+    r"exception|error|mismatch|corrupt|isvalid: false|not found|\d\d is followed by|did not", re.IGNORECASE
+)
 
 
 def files(partition, ending):

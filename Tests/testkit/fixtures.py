@@ -3,6 +3,7 @@
 Each is packed with `records.json`, which says what is in it. To keep the format of another version:
 `MARTLET_BINARY=… PYTHONPATH=Tests .venv/bin/python -m testkit.fixtures NAME` writes NAME-stopped and NAME-killed.
 """
+
 import json
 import sys
 import tarfile
@@ -39,9 +40,14 @@ def produce(address, topic, settings, numbers, start=START):
         for partition in range(PARTITIONS):
             value = None if topic == "compacted" and number % 7 == 6 else f"{topic} {number}"
             producer.produce(
-                topic, key=f"key-{number % 11}", value=value, partition=partition, timestamp=start + 10_000 * number,
+                topic,
+                key=f"key-{number % 11}",
+                value=value,
+                partition=partition,
+                timestamp=start + 10_000 * number,
                 headers=[("number", str(number).encode()), ("bytes", b"\x01\xff\x00"), ("null", None)],
-                on_delivery=lambda error, _: error and failures.append(error))
+                on_delivery=lambda error, _: error and failures.append(error),
+            )
         if count % PER_BATCH == 0:
             producer.flush(30)
     assert producer.flush(30) == 0 and not failures, failures
@@ -85,8 +91,12 @@ def row(message):
     headers = [[key, value.hex() if value is not None else None] for key, value in message.headers() or []]
     value = message.value()
     return [
-        message.offset(), message.timestamp()[1], message.key().decode(), value.decode() if value is not None else None,
-        headers]
+        message.offset(),
+        message.timestamp()[1],
+        message.key().decode(),
+        value.decode() if value is not None else None,
+        headers,
+    ]
 
 
 def create(address):

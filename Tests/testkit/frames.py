@@ -7,6 +7,7 @@ or closes it, soon, and takes the next connection.
 The seed decides all choices; the ids of topics, which the broker makes up, are asked for. A failure leaves the last
 bursts in a file, which `--replay FILE` sends again.
 """
+
 import argparse
 import collections
 import gzip
@@ -30,24 +31,35 @@ WORDS = ["", "a", "fuzz", "user", "client-id", "ip", "10.9.8.7", "none", "0", "-
 CODECS = (0, 0, 0, 0, 1, 2, 3, 4, 5, 7)
 # By the codec's number in a batch; what has no packer stands there as it is.
 PACKERS = {
-    1: gzip.compress, 2: lambda body: bytes(cramjam.snappy.compress_raw(body)),
-    3: lambda body: lz4.frame.compress(body, block_linked=False, store_size=True), 4: zstandard.ZstdCompressor().compress,
+    1: gzip.compress,
+    2: lambda body: bytes(cramjam.snappy.compress_raw(body)),
+    3: lambda body: lz4.frame.compress(body, block_linked=False, store_size=True),
+    4: zstandard.ZstdCompressor().compress,
 }
 TOPIC_SETTINGS = {
-    "cleanup.policy": ["compact", "delete", "compact,delete", "x"], "retention.ms": ["-1", "1000", "9" * 30],
-    "segment.bytes": ["1048576", "14", "-5"], "compression.type": ["gzip", "zstd", "producer", ""],
-    "message.timestamp.type": ["LogAppendTime", "CreateTime"], "max.message.bytes": ["1000", "1048588"],
-    "flush.messages": ["1", "100"], "unknown.setting": ["1"], "min.insync.replicas": ["1", "2"],
+    "cleanup.policy": ["compact", "delete", "compact,delete", "x"],
+    "retention.ms": ["-1", "1000", "9" * 30],
+    "segment.bytes": ["1048576", "14", "-5"],
+    "compression.type": ["gzip", "zstd", "producer", ""],
+    "message.timestamp.type": ["LogAppendTime", "CreateTime"],
+    "max.message.bytes": ["1000", "1048588"],
+    "flush.messages": ["1", "100"],
+    "unknown.setting": ["1"],
+    "min.insync.replicas": ["1", "2"],
 }
 # What changes nothing that another client could notice.
 BROKER_SETTINGS = {
-    "log.cleaner.threads": ["1", "2", "x"], "background.threads": ["4", "5"], "num.io.threads": ["4", "8"],
+    "log.cleaner.threads": ["1", "2", "x"],
+    "background.threads": ["4", "5"],
+    "num.io.threads": ["4", "8"],
     "log.cleaner.backoff.ms": ["15000", "-1"],
 }
 # A kind of resource with its names and settings: topic, broker, broker's loggers, client metrics, group.
 RESOURCES = [
-    (2, TOPICS, TOPIC_SETTINGS), (4, ["1", "9", "x"], BROKER_SETTINGS),
-    (8, ["9", "x"], {"root": ["WARN"]}), (16, ["fuzz-metrics"], {"interval.ms": ["1000"], "metrics": ["x"]}),
+    (2, TOPICS, TOPIC_SETTINGS),
+    (4, ["1", "9", "x"], BROKER_SETTINGS),
+    (8, ["9", "x"], {"root": ["WARN"]}),
+    (16, ["fuzz-metrics"], {"interval.ms": ["1000"], "metrics": ["x"]}),
     (32, ["fuzz-group"], {"consumer.session.timeout.ms": ["45000"]}),
 ]
 # A changed request can leave names in the broker that are not UTF-8.
@@ -69,7 +81,6 @@ class Values:
 
     def chance(self, share):
         return self.dice.random() < share
-
 
     def structure(self, message, structure, version):
         values = {}
@@ -131,7 +142,10 @@ class Values:
             return dice.choice((1, 1, 1, -1, 3))
         if name in ("maxBytes", "partitionMaxBytes", "minBytes"):
             return dice.choice((0, 1, 1000, 100_000))
-        if name in ("replicaId", "isolationLevel", "sessionId", "sessionEpoch", "lastFetchedEpoch") or "eaderEpoch" in name:
+        if (
+            name in ("replicaId", "isolationLevel", "sessionId", "sessionEpoch", "lastFetchedEpoch")
+            or "eaderEpoch" in name
+        ):
             return dice.choice((-1, -1, 0, 0, 1))
         bits = {"int8": 7, "int16": 15, "int32": 31, "int64": 63}.get(field.type)
         small = dice.choice((0, 0, 0, 1, 1, 2, 3, -1))
@@ -185,7 +199,16 @@ class Values:
                 body = change_bytes(dice, body, [])
         producer_id, epoch, sequence = (dice.randrange(3), 0, dice.randrange(3)) if self.chance(0.1) else (-1, -1, -1)
         now = int(time.time() * 1000)
-        tail = build_batch([None] * count, payload=body, codec=codec, timestamp=now, max_timestamp=now + count - 1, producer_id=producer_id, producer_epoch=epoch, sequence=sequence)[ATTRIBUTES_POSITION:]
+        tail = build_batch(
+            [None] * count,
+            payload=body,
+            codec=codec,
+            timestamp=now,
+            max_timestamp=now + count - 1,
+            producer_id=producer_id,
+            producer_epoch=epoch,
+            sequence=sequence,
+        )[ATTRIBUTES_POSITION:]
         if self.chance(0.2):
             tail = change_bytes(dice, tail, [])
         batch = with_prefix(tail, crc=None if self.chance(0.95) else dice.randrange(1 << 32))
@@ -205,7 +228,7 @@ def change_bytes(dice, content, lengths):
             else:
                 value = dice.choice((-2, -1, 0, 1, 2, 0x7F, (1 << 8 * size - 1) - 1, -(1 << 8 * size - 1)))
                 changed = value.to_bytes(size, "big", signed=True)
-            content[at:at + size] = changed
+            content[at : at + size] = changed
             # The places behind have moved.
             lengths = []
         elif not content:
@@ -215,13 +238,13 @@ def change_bytes(dice, content, lengths):
         elif how < 0.7:
             content[dice.randrange(len(content))] ^= 1 << dice.randrange(8)
         elif how < 0.8:
-            del content[dice.randrange(len(content)):]
+            del content[dice.randrange(len(content)) :]
         elif how < 0.9:
             at = dice.randrange(len(content) + 1)
             content[at:at] = dice.randbytes(dice.choice((1, 2, 4, 100)))
         else:
             at = dice.randrange(len(content))
-            del content[at:at + dice.choice((1, 2, 4, 8))]
+            del content[at : at + dice.choice((1, 2, 4, 8))]
     return bytes(content)
 
 
@@ -234,8 +257,11 @@ class Frames:
     def __init__(self, dice, served, apis, values):
         self.dice, self.apis, self.values = dice, apis, values
         self.served = [
-            (key, version) for key, (first, last) in sorted(served.items()) if key in apis
-            for version in range(max(first, apis[key].versions[0]), min(last, apis[key].versions[1]) + 1)]
+            (key, version)
+            for key, (first, last) in sorted(served.items())
+            if key in apis
+            for version in range(max(first, apis[key].versions[0]), min(last, apis[key].versions[1]) + 1)
+        ]
         self.pool = {}
 
     def valid(self):
@@ -315,7 +341,6 @@ class Fuzzer:
         if doomed:
             self.call("DeleteTopics", 1, topicNames=[topic["name"] for topic in doomed], timeoutMs=30_000)
         self.counts["topics removed"] += len(doomed)
-
 
     def run(self, frames):
         refreshed = 0
@@ -409,7 +434,7 @@ class Peer:
         how = dice.random()
         if how < 0.005:
             for at in range(min(len(content), 600)):
-                self.socket.send(content[at:at + 1])
+                self.socket.send(content[at : at + 1])
             content = content[600:]
         elif how < 0.1 and len(content) > 1:
             at = dice.randrange(1, len(content))
@@ -429,8 +454,8 @@ class Peer:
             if len(self.buffer) >= 4:
                 size = struct.unpack_from(">i", self.buffer)[0]
                 if len(self.buffer) >= 4 + size:
-                    response = bytes(self.buffer[4:4 + size])
-                    del self.buffer[:4 + size]
+                    response = bytes(self.buffer[4 : 4 + size])
+                    del self.buffer[: 4 + size]
                     return response
             self.socket.settimeout(seconds)
             part = self.socket.recv(1 << 16)

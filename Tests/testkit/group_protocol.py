@@ -1,4 +1,5 @@
 """Members of groups that speak the protocol themselves, hundreds of them on one thread."""
+
 import asyncio
 import collections
 import struct
@@ -126,10 +127,17 @@ class ClassicMember(Member):
 
     async def join(self, connection):
         self.joins += 1
-        subscription = bytes(2) + CODEC.encode("ConsumerProtocolSubscription", 0, {"topics": [self.topic], "userData": b""})
+        subscription = bytes(2) + CODEC.encode(
+            "ConsumerProtocolSubscription", 0, {"topics": [self.topic], "userData": b""}
+        )
         joined = await self.call(
-            connection, "JoinGroup", sessionTimeoutMs=30_000, rebalanceTimeoutMs=30_000, protocolType="consumer",
-            protocols=[{"name": "range", "metadata": subscription}])
+            connection,
+            "JoinGroup",
+            sessionTimeoutMs=30_000,
+            rebalanceTimeoutMs=30_000,
+            protocolType="consumer",
+            protocols=[{"name": "range", "metadata": subscription}],
+        )
         if joined["errorCode"] in (MEMBER_ID_REQUIRED, NONE):
             self.id = joined["memberId"]
         elif joined["errorCode"] == UNKNOWN_MEMBER:
@@ -160,9 +168,16 @@ class ConsumerMember(Member):
             self.joins += 1
             self.owned = set()
         response = await connection.call(
-            "ConsumerGroupHeartbeat", 1, groupId=self.group, memberId=self.id, memberEpoch=self.generation,
-            rebalanceTimeoutMs=30_000, subscribedTopicNames=[self.topic], serverAssignor=self.assignor,
-            topicPartitions=rows(self.owned))
+            "ConsumerGroupHeartbeat",
+            1,
+            groupId=self.group,
+            memberId=self.id,
+            memberEpoch=self.generation,
+            rebalanceTimeoutMs=30_000,
+            subscribedTopicNames=[self.topic],
+            serverAssignor=self.assignor,
+            topicPartitions=rows(self.owned),
+        )
         error = response["errorCode"]
         if error in (UNKNOWN_MEMBER, FENCED_EPOCH):
             self.generation = 0
@@ -171,15 +186,18 @@ class ConsumerMember(Member):
         self.generation = response["memberEpoch"]
         if response["assignment"]:
             given = {
-                (row["topicId"], number) for row in response["assignment"]["topicPartitions"]
-                for number in row["partitions"]}
+                (row["topicId"], number)
+                for row in response["assignment"]["topicPartitions"]
+                for number in row["partitions"]
+            }
             self.revoked += sorted(self.owned - given)
             self.owned = given
         return NONE
 
     async def leave(self, connection):
         response = await connection.call(
-            "ConsumerGroupHeartbeat", 1, groupId=self.group, memberId=self.id, memberEpoch=-1)
+            "ConsumerGroupHeartbeat", 1, groupId=self.group, memberId=self.id, memberEpoch=-1
+        )
         assert response["errorCode"] == NONE
         self.owned = set()
 
@@ -203,10 +221,18 @@ def commit_frame(group, topic, offsets, metadata="", version=8, member="", gener
     """An OffsetCommit; `offsets` by partition."""
     partitions = [
         {"partitionIndex": number, "committedOffset": offset, "committedMetadata": metadata}
-        for number, offset in offsets.items()]
-    return frame("OffsetCommit", version, {
-        "groupId": group, "memberId": member, "generationIdOrMemberEpoch": generation,
-        "topics": [{"name": topic, "partitions": partitions}]})
+        for number, offset in offsets.items()
+    ]
+    return frame(
+        "OffsetCommit",
+        version,
+        {
+            "groupId": group,
+            "memberId": member,
+            "generationIdOrMemberEpoch": generation,
+            "topics": [{"name": topic, "partitions": partitions}],
+        },
+    )
 
 
 def commit_errors(response):

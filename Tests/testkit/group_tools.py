@@ -1,4 +1,5 @@
 """Topics for the tests of Apache Kafka's tools for groups, and the tables that these tools print."""
+
 import re
 
 from testkit import clients

@@ -4,6 +4,7 @@ All of them are threads of this process, so that one journal knows the order of 
 `assigned` and `revoked` from its client's callbacks, by `processed` for each record and by `committed` for what the broker
 has acknowledged.
 """
+
 import asyncio
 import struct
 import threading
@@ -25,14 +26,19 @@ from testkit import clients, records
 
 # Rebalances are waited for, so that what sets their pace is short.
 SETTINGS = {
-    "group.initial.rebalance.delay.ms": 0, "offsets.topic.replication.factor": 1,
-    "group.consumer.min.heartbeat.interval.ms": 100, "group.consumer.heartbeat.interval.ms": 300,
+    "group.initial.rebalance.delay.ms": 0,
+    "offsets.topic.replication.factor": 1,
+    "group.consumer.min.heartbeat.interval.ms": 100,
+    "group.consumer.heartbeat.interval.ms": 300,
     "group.consumer.assignment.interval.ms": 100,
 }
 # Streams groups have no static members, so the successor of a killed instance waits for the session timeout.
 STREAMS_SETTINGS = {
-    "group.streams.initial.rebalance.delay.ms": 0, "group.streams.min.heartbeat.interval.ms": 500, "group.streams.heartbeat.interval.ms": 500,
-    "group.streams.min.session.timeout.ms": 20_000, "group.streams.session.timeout.ms": 20_000,
+    "group.streams.initial.rebalance.delay.ms": 0,
+    "group.streams.min.heartbeat.interval.ms": 500,
+    "group.streams.heartbeat.interval.ms": 500,
+    "group.streams.min.session.timeout.ms": 20_000,
+    "group.streams.session.timeout.ms": 20_000,
 }
 SESSION_MILLISECONDS = 30_000
 HEARTBEAT_MILLISECONDS = 300
@@ -95,7 +101,8 @@ class Journal:
                 self.faults.append(f"{member} processed {partition}@{offset} after {owner.last}")
             elif owner.last is None and not self.acknowledged[partition] <= offset <= end:
                 self.faults.append(
-                    f"{member} began {partition} at {offset}: committed {self.acknowledged[partition]}, processed {end}")
+                    f"{member} began {partition} at {offset}: committed {self.acknowledged[partition]}, processed {end}"
+                )
             if owner:
                 owner.last = offset
             self.processed_twice += offset < end
@@ -126,7 +133,8 @@ class Journal:
     def wait_until(self, condition, what, seconds=PATIENCE_SECONDS):
         with self.changed:
             assert self.changed.wait_for(lambda: condition() or self.faults, seconds), (
-                f"{what}: not within {seconds} s; owners {self.owners}, ends {dict(self.ends)}")
+                f"{what}: not within {seconds} s; owners {self.owners}, ends {dict(self.ends)}"
+            )
             assert not self.faults, self.faults[:5]
 
     def snapshot(self):
@@ -173,8 +181,11 @@ class Member:
 
     def gave_up(self, partitions=None):
         self.journal.revoked(self.name, partitions)
-        self.pending = {} if partitions is None else {
-            place: offset for place, offset in self.pending.items() if place not in partitions}
+        self.pending = (
+            {}
+            if partitions is None
+            else {place: offset for place, offset in self.pending.items() if place not in partitions}
+        )
 
 
 def places(partitions):
@@ -185,12 +196,20 @@ class ConfluentMember(Member):
     configuration = {}
 
     def run(self):
-        consumer = Consumer({
-            "bootstrap.servers": self.broker.address, "group.id": self.group, "client.id": self.name,
-            "enable.auto.commit": False, "auto.offset.reset": "earliest", "reconnect.backoff.max.ms": 500,
-            "topic.metadata.refresh.interval.ms": 1000, **self.configuration, **self.options})
-        consumer.subscribe(
-            self.subscription, on_assign=self.on_assign, on_revoke=self.on_revoke, on_lost=self.on_lost)
+        consumer = Consumer(
+            {
+                "bootstrap.servers": self.broker.address,
+                "group.id": self.group,
+                "client.id": self.name,
+                "enable.auto.commit": False,
+                "auto.offset.reset": "earliest",
+                "reconnect.backoff.max.ms": 500,
+                "topic.metadata.refresh.interval.ms": 1000,
+                **self.configuration,
+                **self.options,
+            }
+        )
+        consumer.subscribe(self.subscription, on_assign=self.on_assign, on_revoke=self.on_revoke, on_lost=self.on_lost)
         self.connected.set()
         while not self.leaving.is_set():
             message = consumer.poll(0.1)
@@ -249,9 +268,16 @@ class KafkaPythonMember(Member):
 
     def run(self):
         consumer = KafkaConsumer(
-            bootstrap_servers=self.broker.address, group_id=self.group, client_id=self.name, enable_auto_commit=False,
-            auto_offset_reset="earliest", session_timeout_ms=SESSION_MILLISECONDS,
-            heartbeat_interval_ms=HEARTBEAT_MILLISECONDS, reconnect_backoff_max_ms=500, **self.options)
+            bootstrap_servers=self.broker.address,
+            group_id=self.group,
+            client_id=self.name,
+            enable_auto_commit=False,
+            auto_offset_reset="earliest",
+            session_timeout_ms=SESSION_MILLISECONDS,
+            heartbeat_interval_ms=HEARTBEAT_MILLISECONDS,
+            reconnect_backoff_max_ms=500,
+            **self.options,
+        )
         consumer.subscribe(self.subscription, listener=self.Listener(self, consumer))
         # Fetches the metadata first: without that, a member of kafka-python 3.0.12 sometimes never completes its join.
         consumer.topics()
@@ -279,7 +305,8 @@ class KafkaPythonMember(Member):
         try:
             consumer.commit(
                 {PythonTopicPartition(*place): OffsetAndMetadata(offset, "", -1) for place, offset in offsets.items()},
-                timeout_ms=5000)
+                timeout_ms=5000,
+            )
         except KafkaError:
             return
         self.acknowledged(offsets)
@@ -310,9 +337,15 @@ class AIOKafkaMember(Member):
         # A commit that is under way is tried again, in whichever generation the member then is: it must end first.
         self.committing = asyncio.Lock()
         consumer = AIOKafkaConsumer(
-            bootstrap_servers=self.broker.address, group_id=self.group, client_id=self.name, enable_auto_commit=False,
-            auto_offset_reset="earliest", session_timeout_ms=SESSION_MILLISECONDS,
-            heartbeat_interval_ms=HEARTBEAT_MILLISECONDS, **self.options)
+            bootstrap_servers=self.broker.address,
+            group_id=self.group,
+            client_id=self.name,
+            enable_auto_commit=False,
+            auto_offset_reset="earliest",
+            session_timeout_ms=SESSION_MILLISECONDS,
+            heartbeat_interval_ms=HEARTBEAT_MILLISECONDS,
+            **self.options,
+        )
         consumer.subscribe(self.subscription, listener=self.Listener(self, consumer))
         await consumer.start()
         self.connected.set()
@@ -361,13 +394,20 @@ class Load:
         self.work = clients.Background(self.run)
 
     def run(self):
-        producer = Producer({
-            "bootstrap.servers": self.broker.address, "enable.idempotence": True, "linger.ms": 5,
-            "message.timeout.ms": PATIENCE_SECONDS * 1000, "reconnect.backoff.max.ms": 500})
+        producer = Producer(
+            {
+                "bootstrap.servers": self.broker.address,
+                "enable.idempotence": True,
+                "linger.ms": 5,
+                "message.timeout.ms": PATIENCE_SECONDS * 1000,
+                "reconnect.backoff.max.ms": 500,
+            }
+        )
         began = time.monotonic()
         while not self.stopping.wait(max(0, began + self.sent / self.rate - time.monotonic())):
             producer.produce(
-                self.topic, records.value(self.sent), partition=self.sent % self.partitions, on_delivery=self.delivered)
+                self.topic, records.value(self.sent), partition=self.sent % self.partitions, on_delivery=self.delivered
+            )
             self.sent += 1
             producer.poll(0)
         assert producer.flush(PATIENCE_SECONDS) == 0
@@ -397,7 +437,8 @@ class Group:
 
     def start(self, name, kind=None, **options):
         self.members[name] = (kind or self.kind)(
-            name, self.broker, self.name, self.subscription, self.journal, **options)
+            name, self.broker, self.name, self.subscription, self.journal, **options
+        )
 
     def grow(self, count, kind=None):
         """Members begin, and have connections when this returns: not every client tries again to get its first one."""
@@ -418,8 +459,11 @@ class Group:
     def is_settled(self):
         """Whether each member has its share: none has more than one partition more than another."""
         shares = self.journal.members_of(self.partitions)
-        return shares is not None and shares.keys() == self.members.keys() and (
-            max(map(len, shares.values())) - min(map(len, shares.values())) <= 1)
+        return (
+            shares is not None
+            and shares.keys() == self.members.keys()
+            and (max(map(len, shares.values())) - min(map(len, shares.values())) <= 1)
+        )
 
     def settle(self):
         self.journal.wait_until(self.is_settled, f"{len(self.members)} members with a share each")
@@ -428,7 +472,8 @@ class Group:
         """Waits until something more of every partition is committed."""
         before = self.journal.snapshot()
         self.journal.wait_until(
-            lambda: all(self.journal.acknowledged[each] > before.get(each, 0) for each in self.partitions), "progress")
+            lambda: all(self.journal.acknowledged[each] > before.get(each, 0) for each in self.partitions), "progress"
+        )
 
     def committed(self):
         """What the broker says is committed."""
@@ -459,8 +504,11 @@ def committed(broker, group, partitions):
 
     A consumer asks: librdkafka's admin client crashes when the response sends it to look for the coordinator again.
     """
-    found = with_coordinator(broker, group, lambda consumer: consumer.committed(
-        [TopicPartition(*each) for each in partitions], timeout=PATIENCE_SECONDS))
+    found = with_coordinator(
+        broker,
+        group,
+        lambda consumer: consumer.committed([TopicPartition(*each) for each in partitions], timeout=PATIENCE_SECONDS),
+    )
     return {(each.topic, each.partition): each.offset for each in found if each.offset >= 0}
 
 

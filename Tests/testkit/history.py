@@ -1,4 +1,5 @@
 """Writers that note every record they send, and what a reader of committed records must then find."""
+
 import itertools
 import random
 import threading
@@ -51,16 +52,29 @@ class History:
         """`read` has the offset and number of each record that a reader got; those before `start` may be deleted."""
         for offset, number in read:
             record = self.records[number]
-            assert (record.topic, record.offset) in ((topic, None), (topic, offset)), f"{record} is read at {topic}:{offset}"
+            assert (record.topic, record.offset) in ((topic, None), (topic, offset)), (
+                f"{record} is read at {topic}:{offset}"
+            )
             assert record.transaction.is_committed is not False, f"{record} was aborted, and is read"
             record.offset, record.transaction.is_committed = offset, True
-        own = [record for record in self.records.values() if record.topic == topic and record.transaction.is_committed is not False]
+        own = [
+            record
+            for record in self.records.values()
+            if record.topic == topic and record.transaction.is_committed is not False
+        ]
         newest, seen = {}, {offset for offset, _ in read}
         for record in own:
-            newest[record.key] = max(newest.get(record.key, -1), float("inf") if record.offset is None else record.offset)
+            newest[record.key] = max(
+                newest.get(record.key, -1), float("inf") if record.offset is None else record.offset
+            )
         last = {self.records[number].key: self.records[number] for _, number in read}
         for record in own:
-            if not record.transaction.is_committed or record.offset is None or record.offset < start or record.offset in seen:
+            if (
+                not record.transaction.is_committed
+                or record.offset is None
+                or record.offset < start
+                or record.offset in seen
+            ):
                 continue
             assert is_compacted and (record.is_tombstone or newest[record.key] != record.offset), f"{record} is lost"
             older = last.get(record.key)
@@ -75,7 +89,9 @@ class Writers:
         self.history, self.address, self.topics = history, address, topics
         self.stopped = threading.Event()
         self.work = [
-            clients.Background(self.write, name, random.Random(f"{seed} {name}")) for name in (None, f"{topics[0]}-1", f"{topics[0]}-2")]
+            clients.Background(self.write, name, random.Random(f"{seed} {name}"))
+            for name in (None, f"{topics[0]}-1", f"{topics[0]}-2")
+        ]
 
     def __enter__(self):
         return self
@@ -87,7 +103,11 @@ class Writers:
 
     def write(self, transactional_id, chance):
         settings = transactions.QUICK_RETRIES | {
-            "bootstrap.servers": self.address, "enable.idempotence": True, "log_level": 0, "message.timeout.ms": 10_000}
+            "bootstrap.servers": self.address,
+            "enable.idempotence": True,
+            "log_level": 0,
+            "message.timeout.ms": 10_000,
+        }
         if transactional_id:
             settings |= {"transactional.id": transactional_id, "transaction.timeout.ms": 15_000}
         while not self.stopped.is_set():

@@ -1,4 +1,5 @@
 """What a peer that means harm sends, and what it costs the broker."""
+
 import contextlib
 import itertools
 import re
@@ -59,7 +60,7 @@ class Peer:
         sent = 0
         try:
             while sent < len(content):
-                sent += self.socket.send(content[sent:sent + MIB])
+                sent += self.socket.send(content[sent : sent + MIB])
         except (BlockingIOError, ConnectionError):
             pass
         return sent
@@ -100,8 +101,10 @@ class Memory:
     def __exit__(self, kind, *_):
         if kind is None:
             self.peak, self.after = self.read("VmHWM"), self.read("VmRSS")
-            print(f"MEMORY {self.what}: {self.before / MIB:.1f} MiB, most +{self.growth / MIB:.1f} MiB, "
-                  f"then +{(self.after - self.before) / MIB:.1f} MiB")
+            print(
+                f"MEMORY {self.what}: {self.before / MIB:.1f} MiB, most +{self.growth / MIB:.1f} MiB, "
+                f"then +{(self.after - self.before) / MIB:.1f} MiB"
+            )
 
     @property
     def growth(self):
@@ -138,7 +141,8 @@ class Bystander:
         self.progress, self.stop = clients.Progress(), threading.Event()
         clients.create_topic(broker, self.topic)
         self.work = clients.Background(
-            self.client.produce, broker, self.topic, 0, "none", self.numbers(), self.progress)
+            self.client.produce, broker, self.topic, 0, "none", self.numbers(), self.progress
+        )
         self.goes_on()
 
     def numbers(self):
@@ -216,8 +220,11 @@ def snappy_lie(size=MIB):
 
 
 BOMBS = {
-    "gzip": (GZIP, gzip_bomb), "snappy": (SNAPPY, snappy_bomb), "snappy-lie": (SNAPPY, snappy_lie),
-    "lz4": (LZ4, lz4_bomb), "zstd": (ZSTD, zstd_bomb),
+    "gzip": (GZIP, gzip_bomb),
+    "snappy": (SNAPPY, snappy_bomb),
+    "snappy-lie": (SNAPPY, snappy_lie),
+    "lz4": (LZ4, lz4_bomb),
+    "zstd": (ZSTD, zstd_bomb),
     # 128 MiB, the largest that the library takes.
     "zstd-window": (ZSTD, lambda size=MIB: zstd_bomb(size, 0x88)),
 }

@@ -1,4 +1,5 @@
 """A client of the HTTP API that compares each response with openapi.json, and librdkafka as the other side."""
+
 import contextlib
 import copy
 import http.client
@@ -15,7 +16,10 @@ from testkit.waiting import wait_until
 
 DESCRIPTION = json.loads((ROOT / "Sources/Features/Console/CConsoleFiles/openapi.json").read_text())
 OPERATIONS = {
-    operation["operationId"]: (method.upper(), path) for path, methods in DESCRIPTION["paths"].items() for method, operation in methods.items()}
+    operation["operationId"]: (method.upper(), path)
+    for path, methods in DESCRIPTION["paths"].items()
+    for method, operation in methods.items()
+}
 SETTINGS = transactions.SETTINGS | registries.SETTINGS | {"martlet.http.listeners": "127.0.0.1:0"}
 
 
@@ -59,7 +63,10 @@ class Api:
     def __init__(self, broker, scheme="http", source="127.0.0.1"):
         self.broker, self.source, self.headers = broker, source, {}
         self.port = int(re.findall(rf"health.* served.*{scheme}://[\d.:\[\]]+:(\d+)", broker.log_text())[-1])
-        self.url, self.tls = f"{scheme}://127.0.0.1:{self.port}", broker.authority.client() if scheme == "https" else None
+        self.url, self.tls = (
+            f"{scheme}://127.0.0.1:{self.port}",
+            broker.authority.client() if scheme == "https" else None,
+        )
 
     def sending(self, headers):
         other = copy.copy(self)
@@ -86,7 +93,9 @@ class Api:
             connection.sock = self.tls.wrap_socket(connection.sock, server_hostname="localhost")
         # The socket stays open until the response is closed, too.
         with connection.sock:
-            connection.request(method, target, body, ({"Content-Type": "application/json"} if body else {}) | self.headers)
+            connection.request(
+                method, target, body, ({"Content-Type": "application/json"} if body else {}) | self.headers
+            )
             yield connection
 
     def call(self, method, path, body=None, /, **parameters):
@@ -240,13 +249,20 @@ def open_transaction(broker, name, topic, records):
 
 def consume(broker, topic, partitions=1, isolation="read_committed"):
     """What librdkafka reads, by partition and offset."""
-    consumer = transactions.consumer(broker, isolation=isolation, **{"enable.partition.eof": True, "fetch.wait.max.ms": 5})
+    consumer = transactions.consumer(
+        broker, isolation=isolation, **{"enable.partition.eof": True, "fetch.wait.max.ms": 5}
+    )
     consumer.assign([TopicPartition(topic, partition, 0) for partition in range(partitions)])
     found, ended = [], set()
     while len(ended) < partitions:
         message = consumer.poll(60)
         if not message.error():
-            found.append({name: getattr(message, name)() for name in ("partition", "offset", "key", "value", "headers", "timestamp")})
+            found.append(
+                {
+                    name: getattr(message, name)()
+                    for name in ("partition", "offset", "key", "value", "headers", "timestamp")
+                }
+            )
         elif message.error().code() == KafkaError._PARTITION_EOF:
             ended.add(message.partition())
     consumer.close()

@@ -1,4 +1,5 @@
 """What the tests of mirrors share: their commands, and logs compared batch by batch."""
+
 import json
 
 from testkit import cli, raw, record_batches, transactions, wire
@@ -20,11 +21,16 @@ def status(target, name="m"):
 
 def wait_for(target, condition, name="m"):
     """The first status of which all partitions meet the condition."""
-    return wait_for_value(lambda: status(target, name), lambda found: found["partitions"] and all(map(condition, found["partitions"])), seconds=120)
+    return wait_for_value(
+        lambda: status(target, name),
+        lambda found: found["partitions"] and all(map(condition, found["partitions"])),
+        seconds=120,
+    )
 
 
 def wait_for_end(sources, target, name="m"):
     """Waits until the mirror has verified all that the brokers of the source have."""
+
     def is_at_end(row):
         return row["verifiedOffset"] == transactions.ends(sources, row["sourceTopic"], row["partition"] + 1)[-1]
 
@@ -49,7 +55,7 @@ def batches(brokers, topic, partition=0):
         assert error == 0
         at = 0
         for first, last, size in record_batches.batch_spans(records):
-            found[first] = records[at:at + 12] + records[at + 16:at + size]
+            found[first] = records[at : at + 12] + records[at + 16 : at + size]
             at, offset = at + size, last + 1
         if at == 0:
             connection.close()
@@ -59,14 +65,20 @@ def batches(brokers, topic, partition=0):
 def produce(broker, topic, *values, producer=(-1, -1, -1), partition=0):
     """Sends one batch once; the response's row. `producer` is its id, its epoch and the sequence."""
     producer_id, epoch, sequence = producer
-    batch = build_batch([("key", value) for value in values], producer_id=producer_id, producer_epoch=epoch, sequence=sequence)
+    batch = build_batch(
+        [("key", value) for value in values], producer_id=producer_id, producer_epoch=epoch, sequence=sequence
+    )
     response = call(broker, "Produce", 8, **wire.produce_values(topic, {partition: batch}))
     return response["responses"][0]["partitionResponses"][0]
 
 
 def write(broker, topic, *values, **options):
     """The same until the batch is stored; its offset."""
-    row = wait_for_value(lambda: produce(broker, topic, *values, **options), lambda row: row["errorCode"] not in (3, 5, 6, READ_ONLY), seconds=120)
+    row = wait_for_value(
+        lambda: produce(broker, topic, *values, **options),
+        lambda row: row["errorCode"] not in (3, 5, 6, READ_ONLY),
+        seconds=120,
+    )
     assert row["errorCode"] == 0, row
     return row["baseOffset"]
 
@@ -81,7 +93,9 @@ def offsets(broker, group):
     """Offset, leader epoch and metadata by topic and partition."""
     return {
         (topic["name"], row["partitionIndex"]): (row["committedOffset"], row["committedLeaderEpoch"], row["metadata"])
-        for topic in call(broker, "OffsetFetch", 5, groupId=group, topics=None)["topics"] for row in topic["partitions"]}
+        for topic in call(broker, "OffsetFetch", 5, groupId=group, topics=None)["topics"]
+        for row in topic["partitions"]
+    }
 
 
 def commit(broker, group, topic, offset, epoch=-1, metadata=""):
@@ -89,7 +103,14 @@ def commit(broker, group, topic, offset, epoch=-1, metadata=""):
 
     def is_stored():
         call(broker, "FindCoordinator", 1, key=group)
-        response = call(broker, "OffsetCommit", 6, groupId=group, generationIdOrMemberEpoch=-1, topics=[{"name": topic, "partitions": [row]}])
+        response = call(
+            broker,
+            "OffsetCommit",
+            6,
+            groupId=group,
+            generationIdOrMemberEpoch=-1,
+            topics=[{"name": topic, "partitions": [row]}],
+        )
         return response["topics"][0]["partitions"][0]["errorCode"] == 0
 
     wait_until(is_stored, seconds=120)

@@ -1,4 +1,5 @@
 """Machines of their own on this one: network namespaces on a bridge, with firewalls that lose or refuse packets."""
+
 import os
 import subprocess
 
@@ -38,7 +39,21 @@ class Network:
         machine = Machine(f"{self.name}-{number}", f"{self.subnet}.{number}")
         self.machines.append(machine)
         run("ip", "netns", "add", machine.name)
-        run("ip", "link", "add", machine.name, "master", self.name, "type", "veth", "peer", "name", "eth0", "netns", machine.name)
+        run(
+            "ip",
+            "link",
+            "add",
+            machine.name,
+            "master",
+            self.name,
+            "type",
+            "veth",
+            "peer",
+            "name",
+            "eth0",
+            "netns",
+            machine.name,
+        )
         run("ip", "link", "set", machine.name, "up")
         machine.run("ip", "address", "add", f"{machine.address}/24", "dev", "eth0")
         machine.run("ip", "link", "set", "lo", "up")

@@ -1,4 +1,5 @@
 """Finds the code blocks of the documents, and runs them as a reader does."""
+
 import re
 import subprocess
 
@@ -19,7 +20,9 @@ def shell_blocks(page, heading=None):
 
 def run_script(script, timeout=200, **options):
     """Runs commands in bash, and returns the CompletedProcess. All of them have to succeed."""
-    done = subprocess.run(["bash", "-euo", "pipefail", "-c", script], text=True, capture_output=True, timeout=timeout, **options)
+    done = subprocess.run(
+        ["bash", "-euo", "pipefail", "-c", script], text=True, capture_output=True, timeout=timeout, **options
+    )
     assert done.returncode == 0, f"{script}\n{done.stdout}\n{done.stderr}"
     return done
 
@@ -31,6 +34,7 @@ def checkout(place, broker):
     command.write_text(
         "#!/bin/bash\n"
         f'if [ "$1" = server ]; then exec "{BINARY}" "$@"; fi\n'
-        f'exec "{BINARY}" "$@" --bootstrap {broker.address}\n')
+        f'exec "{BINARY}" "$@" --bootstrap {broker.address}\n'
+    )
     command.chmod(0o755)
     return place

@@ -1,4 +1,5 @@
 """Where the repository and its programs are. The variable MARTLET_BINARY replaces both binaries."""
+
 import os
 from pathlib import Path
 

@@ -1,4 +1,5 @@
 """Programs that run beside a test and tell on their standard output how far they are."""
+
 import re
 import shutil
 import subprocess
@@ -20,8 +21,14 @@ class Program:
 
     def __init__(self, *command, stdin=subprocess.DEVNULL, **options):
         self.process = subprocess.Popen(
-            [str(each) for each in command], stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-            text=True, errors="replace", **options)
+            [str(each) for each in command],
+            stdin=stdin,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            errors="replace",
+            **options,
+        )
         self.changed = threading.Condition()
         self.lines = []
         self.ended = False
@@ -38,6 +45,7 @@ class Program:
 
     def wait_for(self, pattern, seconds=120):
         """The first line with the pattern."""
+
         def found():
             return next((line for line in self.lines if re.search(pattern, line)), None)
 

@@ -1,4 +1,5 @@
 """A real Prometheus that scrapes brokers."""
+
 import json
 import subprocess
 import urllib.error
@@ -29,9 +30,17 @@ class Prometheus:
     def __enter__(self):
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(
-                ["prometheus", f"--config.file={self.configuration}", f"--storage.tsdb.path={self.directory / 'data'}",
-                 f"--web.listen-address=127.0.0.1:{self.port}", "--log.level=warn"],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                [
+                    "prometheus",
+                    f"--config.file={self.configuration}",
+                    f"--storage.tsdb.path={self.directory / 'data'}",
+                    f"--web.listen-address=127.0.0.1:{self.port}",
+                    "--log.level=warn",
+                ],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+            )
         self.wait_until(lambda: self.get("/-/ready") is not None, "Prometheus is ready")
         return self
 
@@ -58,8 +67,11 @@ class Prometheus:
         assert response["status"] == "success", response
         added = {"__name__", "instance", "job"}
         return {
-            tuple(sorted((name, label) for name, label in row["metric"].items() if name not in added)): float(row["value"][1])
-            for row in response["data"]["result"]}
+            tuple(sorted((name, label) for name, label in row["metric"].items() if name not in added)): float(
+                row["value"][1]
+            )
+            for row in response["data"]["result"]
+        }
 
     def value(self, expression):
         """The one value of a query; None where there is none."""

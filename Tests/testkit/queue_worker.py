@@ -1,4 +1,5 @@
 """A worker of test_queues_kills.py: queue_worker.py BOOTSTRAP. It prints events as JSON: a name, a time and the numbers of jobs."""
+
 import json
 import sys
 import time
@@ -37,7 +38,10 @@ def work(consumer):
         for place, error in consumer.commit_sync().items():
             # After any other error the outcome is unknown.
             if not error or error.args[0].code() == KafkaError.INVALID_RECORD_STATE:
-                report("refused" if error else "acknowledged", [each for each in accepted if each.partition() == place.partition])
+                report(
+                    "refused" if error else "acknowledged",
+                    [each for each in accepted if each.partition() == place.partition],
+                )
 
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
 """The share group `workers` over the topic `jobs`, with dead letters in `dlq.jobs`."""
+
 import json
 
 from confluent_kafka import AcknowledgeType, ShareConsumer
@@ -9,20 +10,38 @@ from testkit.http_api import Api, column
 from testkit.waiting import wait_until
 
 SETTINGS = http_api.SETTINGS | {
-    "group.share.min.heartbeat.interval.ms": 100, "group.share.heartbeat.interval.ms": 100, "group.share.assignment.interval.ms": 0,
-    "group.share.min.record.lock.duration.ms": 1000}
+    "group.share.min.heartbeat.interval.ms": 100,
+    "group.share.heartbeat.interval.ms": 100,
+    "group.share.assignment.interval.ms": 0,
+    "group.share.min.record.lock.duration.ms": 1000,
+}
 REPLICATED = SETTINGS | {
-    "offsets.topic.replication.factor": 3, "group.share.min.session.timeout.ms": 3000, "group.share.session.timeout.ms": 3000}
+    "offsets.topic.replication.factor": 3,
+    "group.share.min.session.timeout.ms": 3000,
+    "group.share.session.timeout.ms": 3000,
+}
 TAKES_LETTERS = "errors.deadletterqueue.group.enable"
 ACCEPT, RELEASE, REJECT = AcknowledgeType
 NO_COPY = "errors.deadletterqueue.copy.record.enable=false"
-QUICK_CLEANING = {"log.cleaner.backoff.ms": 100, "log.initial.task.delay.ms": 100, "log.retention.check.interval.ms": 100}
+QUICK_CLEANING = {
+    "log.cleaner.backoff.ms": 100,
+    "log.initial.task.delay.ms": 100,
+    "log.retention.check.interval.ms": 100,
+}
 
 
 def consumer(address, **settings):
-    made = ShareConsumer(transactions.QUICK_RETRIES | {
-        "bootstrap.servers": address, "group.id": "workers", "share.acknowledgement.mode": "explicit", "fetch.wait.max.ms": 50,
-        "log_level": 2} | settings)
+    made = ShareConsumer(
+        transactions.QUICK_RETRIES
+        | {
+            "bootstrap.servers": address,
+            "group.id": "workers",
+            "share.acknowledgement.mode": "explicit",
+            "fetch.wait.max.ms": 50,
+            "log_level": 2,
+        }
+        | settings
+    )
     made.subscribe(["jobs"])
     return made
 
@@ -34,7 +53,11 @@ class Queue:
         self.servers = servers
         clients.create_topic(servers, "jobs", partitions, replicas)
         clients.create_topic(servers, "dlq.jobs", 1, replicas, **{TAKES_LETTERS: "true"})
-        self.set("share.auto.offset.reset=earliest", "errors.deadletterqueue.topic.name=dlq.jobs", "errors.deadletterqueue.copy.record.enable=true")
+        self.set(
+            "share.auto.offset.reset=earliest",
+            "errors.deadletterqueue.topic.name=dlq.jobs",
+            "errors.deadletterqueue.copy.record.enable=true",
+        )
         self.producer = http_api.producer(servers, **{"enable.idempotence": True, "sticky.partitioning.linger.ms": 0})
 
     def call(self, *arguments):

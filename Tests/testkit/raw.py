@@ -1,4 +1,5 @@
 """A connection that sends single requests, for what no client lets a test do."""
+
 import contextlib
 import socket
 

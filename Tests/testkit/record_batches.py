@@ -1,4 +1,5 @@
 """Builds record batches of format 2, also wrong ones, and finds the batches in a log."""
+
 import ctypes
 import struct
 import time
@@ -66,8 +67,26 @@ def encode_record(offset_delta, timestamp_delta, key, value, headers=()):
     return _with_length(body)
 
 
-def build_batch(records, *, codec=0, compress=None, timestamp=None, producer_id=-1, producer_epoch=-1, sequence=-1, transactional=False,
-          control=False, attributes=0, last_offset_delta=None, count=None, max_timestamp=None, payload=None, offset_deltas=None, suffix=b"", **prefix):
+def build_batch(
+    records,
+    *,
+    codec=0,
+    compress=None,
+    timestamp=None,
+    producer_id=-1,
+    producer_epoch=-1,
+    sequence=-1,
+    transactional=False,
+    control=False,
+    attributes=0,
+    last_offset_delta=None,
+    count=None,
+    max_timestamp=None,
+    payload=None,
+    offset_deltas=None,
+    suffix=b"",
+    **prefix,
+):
     """One batch. A record is a value, or a tuple (key, value[, timestamp[, headers]]), with texts or bytes.
 
     `timestamp` is for the records without one, and is the present time by default. `compress` is a function to use in place of
@@ -88,10 +107,16 @@ def build_batch(records, *, codec=0, compress=None, timestamp=None, producer_id=
         content = b"".join(encoded) + suffix
         payload = compress(content) if compress else compression.compress(codec, content)
     header = struct.pack(
-        ">hiqqqhii", codec | attributes | (TRANSACTIONAL if transactional else 0) | (CONTROL if control else 0),
-        len(encoded) - 1 if last_offset_delta is None else last_offset_delta, timestamps[0] if timestamps else timestamp,
-        max(timestamps, default=timestamp) if max_timestamp is None else max_timestamp, producer_id, producer_epoch, sequence,
-        len(encoded) if count is None else count)
+        ">hiqqqhii",
+        codec | attributes | (TRANSACTIONAL if transactional else 0) | (CONTROL if control else 0),
+        len(encoded) - 1 if last_offset_delta is None else last_offset_delta,
+        timestamps[0] if timestamps else timestamp,
+        max(timestamps, default=timestamp) if max_timestamp is None else max_timestamp,
+        producer_id,
+        producer_epoch,
+        sequence,
+        len(encoded) if count is None else count,
+    )
     return with_prefix(header + payload, **prefix)
 
 
@@ -111,7 +136,7 @@ def split_batches(log):
         size = 12 + struct.unpack_from(">i", log, position + 8)[0]
         if size < HEADER_SIZE or position + size > len(log):
             return
-        yield log[position:position + size]
+        yield log[position : position + size]
         position += size
 
 

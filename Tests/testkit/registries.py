@@ -1,4 +1,5 @@
 """The schema registry of a broker, asked by plain HTTP, and schemas for it."""
+
 import http.client
 import json
 import re
@@ -71,11 +72,15 @@ class Registry:
 
     def records(self):
         """The keys and values of the topic."""
-        lines = cli.call(self.broker, "consume", "_schemas", "--from", "beginning", "--until-end", "--json").splitlines()
+        lines = cli.call(
+            self.broker, "consume", "_schemas", "--from", "beginning", "--until-end", "--json"
+        ).splitlines()
         return [(record["key"], record["value"]) for record in map(json.loads, lines)]
 
     def copy_in(self, records):
-        producer = Producer({"bootstrap.servers": self.broker.address, "compression.type": "gzip", "enable.idempotence": True})
+        producer = Producer(
+            {"bootstrap.servers": self.broker.address, "compression.type": "gzip", "enable.idempotence": True}
+        )
         errors = []
         for key, value in records:
             producer.produce("_schemas", value, key, on_delivery=lambda error, _: errors.append(error))
@@ -86,7 +91,8 @@ def avro(name="View", **fields):
     """The body of a request with a record. A field is a type, or a pair of a type and a default."""
     listed = [
         {"name": field, **({"type": kind[0], "default": kind[1]} if isinstance(kind, tuple) else {"type": kind})}
-        for field, kind in fields.items()]
+        for field, kind in fields.items()
+    ]
     return {"schema": json.dumps({"type": "record", "name": name, "fields": listed}, separators=(",", ":"))}
 
 
@@ -105,4 +111,6 @@ def referring(body, name, subject, version=1):
 def stored(subject, number, body):
     """The key and the value by which Confluent's registry stores a subject's first version with this id."""
     place = {"subject": subject, "version": 1}
-    return json.dumps({"keytype": "SCHEMA", **place, "magic": 1}), json.dumps({**place, "id": number, **body, "deleted": False})
+    return json.dumps({"keytype": "SCHEMA", **place, "magic": 1}), json.dumps(
+        {**place, "id": number, **body, "deleted": False}
+    )

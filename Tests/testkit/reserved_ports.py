@@ -5,6 +5,7 @@
 A reservation is a socket that is bound and does not listen. Linux then gives the port neither to another bind to port 0 nor to an
 outgoing connection, and refuses connections to it. A server that sets SO_REUSEADDR, as Martlet, Go and Java do, can listen on it.
 """
+
 import contextlib
 import random
 import socket

@@ -1,4 +1,5 @@
 """SASL step by step, and an OAuth provider, both without Martlet's code."""
+
 import base64
 import contextlib
 import hashlib
@@ -64,7 +65,6 @@ class Peer(Raw):
         super().__init__(broker)
         self.bare, self.lifetime = bare, None
 
-
     def is_served(self):
         try:
             return bool(self.call("Metadata", 1)["brokers"])
@@ -127,7 +127,9 @@ class Peer(Raw):
         """Sets the credential for SHA-256, or deletes it without a password; the error code."""
         row = {"name": user, "mechanism": 1, "iterations": 4096, "salt": os.urandom(20)}
         row["saltedPassword"] = password and hashlib.pbkdf2_hmac("sha256", password.encode(), row["salt"], 4096)
-        return self.call("AlterUserScramCredentials", 0, **{"upsertions" if password else "deletions": [row]})["results"][0]["errorCode"]
+        return self.call("AlterUserScramCredentials", 0, **{"upsertions" if password else "deletions": [row]})[
+            "results"
+        ][0]["errorCode"]
 
 
 class Key:
@@ -138,9 +140,16 @@ class Key:
             self.key = ed25519.Ed25519PrivateKey.generate()
             public = {"kty": "OKP", "crv": "Ed25519", "x": url_text(self.key.public_key().public_bytes_raw())}
         elif algorithm.startswith("ES"):
-            self.key = ec.generate_private_key({"ES256": ec.SECP256R1, "ES384": ec.SECP384R1, "ES512": ec.SECP521R1}[algorithm]())
+            self.key = ec.generate_private_key(
+                {"ES256": ec.SECP256R1, "ES384": ec.SECP384R1, "ES512": ec.SECP521R1}[algorithm]()
+            )
             point = self.key.public_key().public_numbers()
-            public = {"kty": "EC", "crv": f"P-{self.key.key_size}", "x": url_text(self.bytes(point.x)), "y": url_text(self.bytes(point.y))}
+            public = {
+                "kty": "EC",
+                "crv": f"P-{self.key.key_size}",
+                "x": url_text(self.bytes(point.x)),
+                "y": url_text(self.bytes(point.y)),
+            }
         else:
             self.key = rsa.generate_private_key(65537, 2048)
             public = {"kty": "RSA", "e": "AQAB", "n": url_text(self.bytes(self.key.public_key().public_numbers().n))}
@@ -161,7 +170,10 @@ class Key:
         """A valid token, but for what is given; None leaves a claim out."""
         now = int(time.time())
         claims = {"sub": "alice", "iss": "provider", "aud": "martlet", "iat": now, "exp": now + 3600} | claims
-        parts = [{"alg": self.algorithm, "kid": self.name} | (header or {}), {k: v for k, v in claims.items() if v is not None}]
+        parts = [
+            {"alg": self.algorithm, "kid": self.name} | (header or {}),
+            {k: v for k, v in claims.items() if v is not None},
+        ]
         signed = ".".join(url_text(json.dumps(part).encode()) for part in parts)
         return f"{signed}.{url_text(self.sign(signed.encode()))}"
 
@@ -200,10 +212,13 @@ class Provider(http.server.HTTPServer):
 @contextlib.contextmanager
 def token_endpoint(key):
     """The URL at which the client `app`, with the secret `right` and the scope `a b`, gets tokens of admin."""
+
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_POST(self):
             asked = self.headers["Authorization"], self.rfile.read(int(self.headers["Content-Length"]))
-            self.send_response(200 if asked == ("Basic " + text(b"app:right"), b"grant_type=client_credentials&scope=a%20b") else 401)
+            self.send_response(
+                200 if asked == ("Basic " + text(b"app:right"), b"grant_type=client_credentials&scope=a%20b") else 401
+            )
             self.end_headers()
             self.wfile.write(json.dumps({"access_token": key.token(sub="admin"), "expires_in": 3600}).encode())
 

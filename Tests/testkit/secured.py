@@ -1,4 +1,5 @@
 """Brokers with a listener for each security protocol, and Martlet's commands as their clients."""
+
 import json
 import os
 
@@ -11,7 +12,8 @@ from testkit.sasl import jaas
 
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-    "super.users": "User:admin;User:broker;User:CN=broker"}
+    "super.users": "User:admin;User:broker;User:CN=broker",
+}
 PROTOCOLS = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]
 
 
@@ -23,13 +25,19 @@ def trusting(key, directory):
     """The settings of a broker that takes the tokens of this key."""
     (directory / "keys").write_text(json.dumps({"keys": [key.public]}))
     return {
-        "sasl.oauthbearer.jwks.endpoint.url": (directory / "keys").as_uri(), "sasl.oauthbearer.expected.audience": "martlet",
-        "sasl.oauthbearer.expected.issuer": "provider"}
+        "sasl.oauthbearer.jwks.endpoint.url": (directory / "keys").as_uri(),
+        "sasl.oauthbearer.expected.audience": "martlet",
+        "sasl.oauthbearer.expected.issuer": "provider",
+    }
 
 
 BROKERS_LOG_IN = {
-    "inter.broker.listener.name": "SASL_SSL", "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-512",
-    "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config": jaas("Scram", username="broker", password=password_of("broker"))}
+    "inter.broker.listener.name": "SASL_SSL",
+    "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-512",
+    "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config": jaas(
+        "Scram", username="broker", password=password_of("broker")
+    ),
+}
 
 
 def output(done):
@@ -45,14 +53,19 @@ class Secured(brokers.Martlet):
         self.authority, self.protocols = authority or Identity(self.directory), protocols
         self.ports = dict(zip(PROTOCOLS, ports or reserve_ports(len(PROTOCOLS))))
         self.settings = {
-            "log.dirs": self.data, "ssl.keystore.location": self.authority.issue("CN=broker").file,
-            "ssl.truststore.location": self.authority.chain_file, **(settings or {})}
+            "log.dirs": self.data,
+            "ssl.keystore.location": self.authority.issue("CN=broker").file,
+            "ssl.truststore.location": self.authority.chain_file,
+            **(settings or {}),
+        }
 
     def address_of(self, protocol):
         return f"{self.host}:{self.ports[protocol]}"
 
     def command(self):
-        settings = self.settings | {"listeners": ",".join(f"{each}://{self.address_of(each)}" for each in self.protocols)}
+        settings = self.settings | {
+            "listeners": ",".join(f"{each}://{self.address_of(each)}" for each in self.protocols)
+        }
         return [BINARY, "server", *(f"--set={key}={value}" for key, value in settings.items())]
 
     def client(self, protocol="SASL_SSL", user="admin"):

@@ -1,4 +1,5 @@
 """A client of the schema registry over HTTPS, with a login."""
+
 import json
 import subprocess
 
@@ -9,7 +10,11 @@ from testkit.secured import password_of
 def curl(broker, *arguments):
     done = subprocess.run(
         ["curl", "-sS", "--noproxy", "*", "--cacert", broker.authority.chain_file, "-w", "%{http_code}", *arguments],
-        text=True, capture_output=True, check=True, timeout=120)
+        text=True,
+        capture_output=True,
+        check=True,
+        timeout=120,
+    )
     return int(done.stdout[-3:]), done.stdout[:-3]
 
 
@@ -19,7 +24,14 @@ class Caller(Registry):
         self.options = ["--user", f"{user}:{password_of(user)}"] if user else options
 
     def call(self, method, path, body=None):
-        status, text = curl(self.broker, *self.options, "-X", method, *(["-d", json.dumps(body)] if body else []), self.broker.https + path)
+        status, text = curl(
+            self.broker,
+            *self.options,
+            "-X",
+            method,
+            *(["-d", json.dumps(body)] if body else []),
+            self.broker.https + path,
+        )
         if status >= 300:
             raise Refused(status, json.loads(text))
         return json.loads(text or "null")

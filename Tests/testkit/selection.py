@@ -1,4 +1,5 @@
 """Which tests run, and with which seed."""
+
 import os
 import random
 
@@ -22,4 +23,5 @@ def each_client():
     """The parameters for a long test of every client. `make test` runs it with librdkafka, `make nightly` with the others."""
     return [
         pytest.param(client, id=client.name, marks=() if isinstance(client, clients.Confluent) else pytest.mark.nightly)
-        for client in clients.ALL]
+        for client in clients.ALL
+    ]

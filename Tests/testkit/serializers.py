@@ -1,4 +1,5 @@
 """Confluent's serializers for an order in Avro, Protobuf and JSON Schema."""
+
 import importlib
 import json
 
@@ -18,8 +19,11 @@ def serde(kind, registry, settings):
     writing, reading = (confluent.SchemaRegistryClient({"url": registry.url}) for _ in range(2))
     if kind == "protobuf":
         message = importlib.import_module("order_pb2").Order
-        return (ProtobufSerializer(message, writing, settings), ProtobufDeserializer(message, {}, reading),
-                ParseDict(ORDER, message()))
+        return (
+            ProtobufSerializer(message, writing, settings),
+            ProtobufDeserializer(message, {}, reading),
+            ParseDict(ORDER, message()),
+        )
     if kind == "avro":
         registry.register("money", avro("shop.Money", cents="int"))
         text = avro("shop.Order", customer="string", total="shop.Money")["schema"]

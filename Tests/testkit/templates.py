@@ -2,6 +2,7 @@
 
 A field is named by its path, such as ("topics", "name"). Each array on that path gets one element.
 """
+
 import struct
 
 from testkit.codec import Encoder, Verbatim, sized, unsigned_varint
@@ -53,7 +54,7 @@ def _structure_values(structure, version, replacing, parent):
         path = (*parent, field.name)
         if path in replacing:
             values[field.name] = Verbatim(replacing[path])
-        elif any(replaced[:len(path)] == path for replaced in replacing):
+        elif any(replaced[: len(path)] == path for replaced in replacing):
             element = _element_value(field, version, replacing, path)
             values[field.name] = [element] if field.is_array else element
         elif field.tag is not None:

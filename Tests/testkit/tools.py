@@ -1,4 +1,5 @@
 """Apache Kafka's command-line tools. They are judged by what they print: their exit codes mean little."""
+
 import fcntl
 import os
 import subprocess
@@ -18,8 +19,14 @@ class Tools:
     def run(self, tool, *arguments, text=None, timeout=90):
         """What the tool prints, standard error included."""
         done = subprocess.run(
-            [f"{self.home}/bin/{tool}.sh", *map(str, arguments)], input=text, text=True, timeout=timeout,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=self.environment())
+            [f"{self.home}/bin/{tool}.sh", *map(str, arguments)],
+            input=text,
+            text=True,
+            timeout=timeout,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            env=self.environment(),
+        )
         return done.stdout
 
     def start(self, tool, *arguments):
@@ -28,8 +35,12 @@ class Tools:
     def start_class(self, classes, name, *arguments, **options):
         """Starts one of the programs in the folder `java`."""
         return Program(
-            f"{self.home}/bin/kafka-run-class.sh", name, *arguments, env=self.environment() | {"CLASSPATH": str(classes)},
-            **options)
+            f"{self.home}/bin/kafka-run-class.sh",
+            name,
+            *arguments,
+            env=self.environment() | {"CLASSPATH": str(classes)},
+            **options,
+        )
 
     def properties(self, name, settings):
         """A file with these settings."""
@@ -41,7 +52,8 @@ class Tools:
         """A tool lives for a second, which is not worth an optimizing compiler's time; it logs as tools do."""
         self.make_classes()
         return self.environment_with(
-            f"-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC -XX:SharedArchiveFile={CLASSES} -Xlog:disable")
+            f"-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC -XX:SharedArchiveFile={CLASSES} -Xlog:disable"
+        )
 
     def environment_with(self, options):
         inherited = {name: value for name, value in os.environ.items() if name != "KAFKA_LOG4J"}
@@ -54,9 +66,19 @@ class Tools:
             fcntl.flock(lock, fcntl.LOCK_EX)
             if not CLASSES.exists():
                 subprocess.run(
-                    [f"{self.home}/bin/kafka-console-consumer.sh", "--bootstrap-server", "localhost:1", "--topic", "nobody-answers",
-                     "--timeout-ms", "500"], capture_output=True, timeout=90,
-                    env=self.environment_with(f"-XX:ArchiveClassesAtExit={CLASSES}"))
+                    [
+                        f"{self.home}/bin/kafka-console-consumer.sh",
+                        "--bootstrap-server",
+                        "localhost:1",
+                        "--topic",
+                        "nobody-answers",
+                        "--timeout-ms",
+                        "500",
+                    ],
+                    capture_output=True,
+                    timeout=90,
+                    env=self.environment_with(f"-XX:ArchiveClassesAtExit={CLASSES}"),
+                )
 
     def call(self, tool, *arguments, **options):
         """The same for a tool that talks to the broker."""

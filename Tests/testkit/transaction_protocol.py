@@ -1,4 +1,5 @@
 """A transactional producer that speaks the protocol itself, so that a test can keep its requests and send them again."""
+
 import collections
 
 from testkit import group_protocol, hostile, wire
@@ -16,7 +17,9 @@ def errors(response):
         return set().union(*map(errors, response))
     if not isinstance(response, dict):
         return set()
-    return errors(list(response.values())) | {code for name, code in response.items() if name.endswith("rrorCode") and code}
+    return errors(list(response.values())) | {
+        code for name, code in response.items() if name.endswith("rrorCode") and code
+    }
 
 
 class Request:
@@ -60,15 +63,26 @@ class Producer:
 
     def add_partitions(self, partitions=(0,)):
         return Request(
-            "AddPartitionsToTxn", 3, v3AndBelowTransactionalId=self.name, v3AndBelowProducerId=self.id,
-            v3AndBelowProducerEpoch=self.epoch, v3AndBelowTopics=[{"name": "t", "partitions": list(partitions)}])
+            "AddPartitionsToTxn",
+            3,
+            v3AndBelowTransactionalId=self.name,
+            v3AndBelowProducerId=self.id,
+            v3AndBelowProducerEpoch=self.epoch,
+            v3AndBelowTopics=[{"name": "t", "partitions": list(partitions)}],
+        )
 
     def add_offsets(self):
         return self.request("AddOffsetsToTxn", 3, groupId="g")
 
     def produce(self, value, partitions=(0,), key=b"key"):
         def batch(partition):
-            records = build_batch([(key, value)], transactional=True, producer_id=self.id, producer_epoch=self.epoch, sequence=self.sequences[partition])
+            records = build_batch(
+                [(key, value)],
+                transactional=True,
+                producer_id=self.id,
+                producer_epoch=self.epoch,
+                sequence=self.sequences[partition],
+            )
             return {"index": partition, "records": records}
 
         topics = [{"name": "t", "partitionData": [batch(each) for each in partitions]}]
@@ -82,9 +96,20 @@ class Producer:
         return self.request("EndTxn", 3 + self.version, committed=commit)
 
     def marker(self, commit, topic=None, **values):
-        return Request("WriteTxnMarkers", 2, markers=[{
-            "producerId": self.id, "producerEpoch": self.epoch + self.version - 1, "transactionResult": commit,
-            "transactionVersion": self.version, "topics": [{"name": "t", "partitionIndexes": [0], **(topic or {})}], **values}])
+        return Request(
+            "WriteTxnMarkers",
+            2,
+            markers=[
+                {
+                    "producerId": self.id,
+                    "producerEpoch": self.epoch + self.version - 1,
+                    "transactionResult": commit,
+                    "transactionVersion": self.version,
+                    "topics": [{"name": "t", "partitionIndexes": [0], **(topic or {})}],
+                    **values,
+                }
+            ],
+        )
 
     def write(self, value, partitions=(0,)):
         if self.version == 1:

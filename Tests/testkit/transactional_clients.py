@@ -3,6 +3,7 @@
 `send` waits for the acknowledgement. `consume` reads committed values with the same client's consumer until its position is
 at `end`, and commits that position.
 """
+
 import asyncio
 import functools
 import uuid
@@ -17,8 +18,14 @@ from testkit import transactions
 class Confluent:
     def __init__(self, broker, transactional_id, timeout=60_000):
         self.broker = broker
-        self.producer = producer = confluent_kafka.Producer(transactions.QUICK_RETRIES | {
-            "bootstrap.servers": broker.address, "transactional.id": transactional_id, "transaction.timeout.ms": timeout})
+        self.producer = producer = confluent_kafka.Producer(
+            transactions.QUICK_RETRIES
+            | {
+                "bootstrap.servers": broker.address,
+                "transactional.id": transactional_id,
+                "transaction.timeout.ms": timeout,
+            }
+        )
         producer.init_transactions(transactions.PATIENCE_SECONDS)
         self.begin = producer.begin_transaction
         self.commit = functools.partial(producer.commit_transaction, transactions.PATIENCE_SECONDS)
@@ -56,22 +63,35 @@ class Confluent:
 
 def reading(broker, group):
     return {
-        "bootstrap_servers": broker.address, "group_id": group, "isolation_level": "read_committed",
-        "auto_offset_reset": "earliest", "enable_auto_commit": False, "fetch_max_wait_ms": 50}
+        "bootstrap_servers": broker.address,
+        "group_id": group,
+        "isolation_level": "read_committed",
+        "auto_offset_reset": "earliest",
+        "enable_auto_commit": False,
+        "fetch_max_wait_ms": 50,
+    }
 
 
 class KafkaPython:
     def __init__(self, broker, transactional_id):
         self.broker = broker
-        self.producer = producer = kafka.KafkaProducer(bootstrap_servers=broker.address, transactional_id=transactional_id)
+        self.producer = producer = kafka.KafkaProducer(
+            bootstrap_servers=broker.address, transactional_id=transactional_id
+        )
         producer.init_transactions()
-        self.begin, self.commit, self.abort = producer.begin_transaction, producer.commit_transaction, producer.abort_transaction
+        self.begin, self.commit, self.abort = (
+            producer.begin_transaction,
+            producer.commit_transaction,
+            producer.abort_transaction,
+        )
 
     def send(self, topic, value):
         self.producer.send(topic, value.encode()).get(transactions.PATIENCE_SECONDS)
 
     def send_offset(self, group, topic, offset):
-        self.producer.send_offsets_to_transaction({kafka.TopicPartition(topic, 0): kafka.OffsetAndMetadata(offset, "", -1)}, group)
+        self.producer.send_offsets_to_transaction(
+            {kafka.TopicPartition(topic, 0): kafka.OffsetAndMetadata(offset, "", -1)}, group
+        )
 
     def consume(self, group, topic, end):
         consumer, place, values = kafka.KafkaConsumer(**reading(self.broker, group)), kafka.TopicPartition(topic, 0), []
@@ -97,7 +117,9 @@ class AIOKafka:
 
     @awaited
     async def start(self, transactional_id):
-        self.producer = aiokafka.AIOKafkaProducer(bootstrap_servers=self.broker.address, transactional_id=transactional_id)
+        self.producer = aiokafka.AIOKafkaProducer(
+            bootstrap_servers=self.broker.address, transactional_id=transactional_id
+        )
         await self.producer.start()
 
     def begin(self):

@@ -1,4 +1,5 @@
 """What the tests of transactions share: settings, readers of both isolation levels, and questions to the broker."""
+
 import contextlib
 import threading
 
@@ -9,25 +10,46 @@ from testkit.waiting import wait_until
 
 PATIENCE_SECONDS = 120
 SETTINGS = groups.SETTINGS | {
-    "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1,
-    "transaction.state.log.num.partitions": 3, "offsets.topic.num.partitions": 3,
-    "transaction.abort.timed.out.transaction.cleanup.interval.ms": 100, "group.min.session.timeout.ms": 1000}
+    "transaction.state.log.replication.factor": 1,
+    "transaction.state.log.min.isr": 1,
+    "transaction.state.log.num.partitions": 3,
+    "offsets.topic.num.partitions": 3,
+    "transaction.abort.timed.out.transaction.cleanup.interval.ms": 100,
+    "group.min.session.timeout.ms": 1000,
+}
 QUICK_RETRIES = {
-    "reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 100, "retry.backoff.ms": 20, "retry.backoff.max.ms": 100,
-    "metadata.recovery.strategy": "none"}
+    "reconnect.backoff.ms": 20,
+    "reconnect.backoff.max.ms": 100,
+    "retry.backoff.ms": 20,
+    "retry.backoff.max.ms": 100,
+    "metadata.recovery.strategy": "none",
+}
 
 
 def consumer(broker, group="unused", isolation="read_committed", **settings):
-    return Consumer(QUICK_RETRIES | {
-        "bootstrap.servers": broker.address, "group.id": group, "enable.auto.commit": False, "isolation.level": isolation,
-        "fetch.wait.max.ms": 50, "fetch.error.backoff.ms": 50, "fetch.queue.backoff.ms": 50, "log_level": 2} | settings)
+    return Consumer(
+        QUICK_RETRIES
+        | {
+            "bootstrap.servers": broker.address,
+            "group.id": group,
+            "enable.auto.commit": False,
+            "isolation.level": isolation,
+            "fetch.wait.max.ms": 50,
+            "fetch.error.backoff.ms": 50,
+            "fetch.queue.backoff.ms": 50,
+            "log_level": 2,
+        }
+        | settings
+    )
 
 
 class Reader:
     """Reads a topic from its start on a thread of its own. `values` has a list for each partition."""
 
     def __init__(self, broker, topic, partitions=1, isolation="read_committed"):
-        self.consumer = consumer(broker, isolation=isolation, **{"enable.partition.eof": True, "auto.offset.reset": "error"})
+        self.consumer = consumer(
+            broker, isolation=isolation, **{"enable.partition.eof": True, "auto.offset.reset": "error"}
+        )
         self.consumer.assign([TopicPartition(topic, partition, 0) for partition in range(partitions)])
         self.values = [[] for _ in range(partitions)]
         self.ends = [-1] * partitions
@@ -75,8 +97,12 @@ def ends(brokers, topic, partitions=1, stable=False):
     """The high watermarks or the last stable offsets; -1 for a partition that none of the brokers leads."""
     wanted = [{"name": topic, "partitions": [{"partitionIndex": each, "timestamp": -1} for each in range(partitions)]}]
     rows = [
-        row for broker in brokers
-        for row in call(broker, "ListOffsets", 5, replicaId=-1, isolationLevel=int(stable), topics=wanted)["topics"][0]["partitions"]]
+        row
+        for broker in brokers
+        for row in call(broker, "ListOffsets", 5, replicaId=-1, isolationLevel=int(stable), topics=wanted)["topics"][0][
+            "partitions"
+        ]
+    ]
     return [max(row["offset"] for row in rows if row["partitionIndex"] == each) for each in range(partitions)]
 
 
@@ -116,4 +142,6 @@ def check_exactly_once(found, expected):
         lost = sum(len(set(wanted) - set(values)) for values, wanted in zip(found, expected))
         foreign = sum(len(set(values) - set(wanted)) for values, wanted in zip(found, expected))
         first = [next((pair for pair in zip(*both) if pair[0] != pair[1]), None) for both in zip(found, expected)]
-        raise AssertionError(f"{lost} lost, {doubled(found)} doubled, {foreign} foreign; first found and expected: {first}")
+        raise AssertionError(
+            f"{lost} lost, {doubled(found)} doubled, {foreign} foreign; first found and expected: {first}"
+        )

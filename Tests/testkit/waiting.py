@@ -1,4 +1,5 @@
 """Waiting for something that nobody announces."""
+
 import time
 
 

@@ -1,7 +1,8 @@
 """Requests and responses by Martlet's own definitions, for tests that need no Apache Kafka.
 
-    response = parse("Metadata", 12, peer.call(frame("Metadata", 12, {"topics": None})))
+response = parse("Metadata", 12, peer.call(frame("Metadata", 12, {"topics": None})))
 """
+
 from testkit import definitions
 from testkit.codec import Codec, sized
 
@@ -21,12 +22,20 @@ def parse(api, version, response):
 def produce_values(topic, batches, acks=-1):
     """The values of a Produce request. `batches` has the bytes for each partition."""
     partitions = [{"index": index, "records": batch} for index, batch in batches.items()]
-    return {"transactionalId": None, "acks": acks, "timeoutMs": 30_000, "topicData": [{"name": topic, "partitionData": partitions}]}
+    return {
+        "transactionalId": None,
+        "acks": acks,
+        "timeoutMs": 30_000,
+        "topicData": [{"name": topic, "partitionData": partitions}],
+    }
 
 
 def fetch_values(topic, offsets, maximum_bytes=1 << 20, **others):
     """The values of a Fetch request that does not wait. `offsets` has the offset for each partition."""
-    partitions = [{"partition": index, "fetchOffset": offset, "partitionMaxBytes": maximum_bytes} for index, offset in offsets.items()]
+    partitions = [
+        {"partition": index, "fetchOffset": offset, "partitionMaxBytes": maximum_bytes}
+        for index, offset in offsets.items()
+    ]
     return {"minBytes": 1, "maxBytes": maximum_bytes, "topics": [{"topic": topic, "partitions": partitions}]} | others
 
 

@@ -1,4 +1,5 @@
 """The input and the output of the Kafka Streams application in java/WordCount.java."""
+
 import time
 from collections import Counter
 
@@ -12,9 +13,14 @@ class Counts:
     """The newest count of every word in the output topic."""
 
     def __init__(self, broker, partitions):
-        self.consumer = Consumer({
-            "bootstrap.servers": broker.address, "group.id": "unused", "enable.auto.commit": False,
-            "reconnect.backoff.max.ms": 500})
+        self.consumer = Consumer(
+            {
+                "bootstrap.servers": broker.address,
+                "group.id": "unused",
+                "enable.auto.commit": False,
+                "reconnect.backoff.max.ms": 500,
+            }
+        )
         self.consumer.assign([TopicPartition("counts", partition, 0) for partition in range(partitions)])
         self.newest = {}
 
@@ -29,7 +35,9 @@ class Counts:
 
 def send_lines(broker, numbers):
     """Lines of three words each."""
-    producer = Producer({"bootstrap.servers": broker.address, "enable.idempotence": True, "reconnect.backoff.max.ms": 500})
+    producer = Producer(
+        {"bootstrap.servers": broker.address, "enable.idempotence": True, "reconnect.backoff.max.ms": 500}
+    )
     for number in numbers:
         producer.produce("lines", " ".join(WORDS[(number + each) % len(WORDS)] for each in range(3)), str(number))
     assert producer.flush(PATIENCE_SECONDS) == 0

@@ -15,7 +15,9 @@ def produce_until_logged(address, broker):
     def is_logged():
         nonlocal rounds
         for partition in range(PARTITIONS):
-            producer.produce("keyed", f"round {rounds:06}.", partition=partition, on_delivery=lambda error, _: errors.append(error))
+            producer.produce(
+                "keyed", f"round {rounds:06}.", partition=partition, on_delivery=lambda error, _: errors.append(error)
+            )
         assert producer.flush(60) == 0 and not any(errors)
         rounds += 1
         return rounds > 10 and find(broker, rounds - 10) is not None

@@ -6,6 +6,7 @@
 HOURS are those of the simulation's clock. There is a process for each processor. A seed that fails ends the campaign. The row has the clean seeds before its block, so the
 next campaign tries that seed again.
 """
+
 import datetime
 import os
 import pathlib
@@ -20,8 +21,11 @@ BLOCK = 8
 def run(simulate, model, first):
     """The simulated seconds of a block of seeds; None if one of them fails or does not end."""
     done = subprocess.run(
-        ["timeout", "3600", simulate, model, str(first), str(BLOCK)], text=True, capture_output=True,
-        env=os.environ | {"SWIFT_DETERMINISTIC_HASHING": "1"})
+        ["timeout", "3600", simulate, model, str(first), str(BLOCK)],
+        text=True,
+        capture_output=True,
+        env=os.environ | {"SWIFT_DETERMINISTIC_HASHING": "1"},
+    )
     print(done.stdout + done.stderr, end="", flush=True)
     if done.returncode != 0:
         print(f"the seeds from {first} on have ended with status {done.returncode}")
@@ -34,7 +38,8 @@ def main():
     rows = re.findall(rf"^\| [\d-]+ \| \S+ \| {model} \| \d+ \| (\d+) \| ([\d.]+) \|$", table.read_text(), re.MULTILINE)
     first = int(rows[-1][0]) + 1 if rows else 1
     commit = subprocess.run(
-        ["git", "describe", "--always", "--dirty", "--exclude=*"], text=True, capture_output=True).stdout.strip()
+        ["git", "describe", "--always", "--dirty", "--exclude=*"], text=True, capture_output=True
+    ).stdout.strip()
     processors = len(os.sched_getaffinity(0))
     blocks, clean = [], []
     with ThreadPoolExecutor(processors) as pool:
@@ -49,7 +54,9 @@ def main():
     if clean:
         with table.open("a") as file:
             file.write(f"| {datetime.date.today()} | {commit} | {model} | {first} | {last} | {hours:.1f} |\n")
-        print(f"seeds {first} to {last} are clean: {hours:.1f} simulated hours, {hours + sum(float(row[1]) for row in rows):.1f} in all")
+        print(
+            f"seeds {first} to {last} are clean: {hours:.1f} simulated hours, {hours + sum(float(row[1]) for row in rows):.1f} in all"
+        )
     sys.exit(len(clean) < len(blocks))
 
 

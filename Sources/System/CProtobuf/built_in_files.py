@@ -12,7 +12,9 @@ import textwrap
 
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 
-WELL_KNOWN = "any api compiler.plugin descriptor duration empty field_mask source_context struct timestamp type wrappers"
+WELL_KNOWN = (
+    "any api compiler.plugin descriptor duration empty field_mask source_context struct timestamp type wrappers"
+)
 CONFLUENT = "meta type.decimal type.variant types.decimal"
 DISTRIBUTIONS = ["protobuf", "googleapis-common-protos", "confluent-kafka"]
 

@@ -1,4 +1,5 @@
 """Kafka's admin tools and the admin clients of other languages: configuration, partitions, directories, the cluster."""
+
 import json
 import re
 
@@ -46,7 +47,8 @@ def test_topic_configuration(kafka_tools, broker):
     topic = ("--entity-type", "topics", "--entity-name", "t")
     assert not refused_as_too_large(broker, "t", 2000)
     assert "Completed updating config for topic t." in configs(
-        kafka_tools, *topic, "--alter", "--add-config", "max.message.bytes=1000,cleanup.policy=[compact,delete]")
+        kafka_tools, *topic, "--alter", "--add-config", "max.message.bytes=1000,cleanup.policy=[compact,delete]"
+    )
     described = configs(kafka_tools, *topic, "--describe")
     assert "max.message.bytes=1000 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:max.message.bytes=1000, " in described
     assert "cleanup.policy=compact,delete" in described
@@ -54,7 +56,9 @@ def test_topic_configuration(kafka_tools, broker):
     configs(kafka_tools, *topic, "--alter", "--delete-config", "max.message.bytes,cleanup.policy")
     assert "max.message.bytes" not in configs(kafka_tools, *topic, "--describe")
     assert not refused_as_too_large(broker, "t", 2000)
-    assert "InvalidConfigurationException" in configs(kafka_tools, *topic, "--alter", "--add-config", "retention.ms=abc")
+    assert "InvalidConfigurationException" in configs(
+        kafka_tools, *topic, "--alter", "--add-config", "retention.ms=abc"
+    )
     everything = configs(kafka_tools, *topic, "--describe", "--all")
     assert "compression.type=producer sensitive=false synonyms={DEFAULT_CONFIG:compression.type=producer}" in everything
 
@@ -62,18 +66,27 @@ def test_topic_configuration(kafka_tools, broker):
 @pytest.mark.nightly
 def test_broker_configuration(kafka_tools, broker):
     clients.create_topic(broker, "t")
-    everybody, this = ("--entity-type", "brokers", "--entity-default"), ("--entity-type", "brokers", "--entity-name", "1")
+    everybody, this = (
+        ("--entity-type", "brokers", "--entity-default"),
+        ("--entity-type", "brokers", "--entity-name", "1"),
+    )
     assert "Completed updating default config for brokers in the cluster." in configs(
-        kafka_tools, *everybody, "--alter", "--add-config", "message.max.bytes=1000")
+        kafka_tools, *everybody, "--alter", "--add-config", "message.max.bytes=1000"
+    )
     assert refused_as_too_large(broker, "t", 2000)
     assert "Completed updating config for broker 1." in configs(
-        kafka_tools, *this, "--alter", "--add-config", "message.max.bytes=5000")
+        kafka_tools, *this, "--alter", "--add-config", "message.max.bytes=5000"
+    )
     assert not refused_as_too_large(broker, "t", 2000)
     described = configs(kafka_tools, *this, "--describe")
-    assert "DYNAMIC_BROKER_CONFIG:message.max.bytes=5000, DYNAMIC_DEFAULT_BROKER_CONFIG:message.max.bytes=1000" in described
+    assert (
+        "DYNAMIC_BROKER_CONFIG:message.max.bytes=5000, DYNAMIC_DEFAULT_BROKER_CONFIG:message.max.bytes=1000"
+        in described
+    )
     assert "message.max.bytes=1000" in configs(kafka_tools, *everybody, "--describe")
     assert "Cannot update these configs dynamically" in configs(
-        kafka_tools, *this, "--alter", "--add-config", "num.partitions=5")
+        kafka_tools, *this, "--alter", "--add-config", "num.partitions=5"
+    )
     configs(kafka_tools, *this, "--alter", "--delete-config", "message.max.bytes")
     configs(kafka_tools, *everybody, "--alter", "--delete-config", "message.max.bytes")
     assert not refused_as_too_large(broker, "t", 100_000)
@@ -89,53 +102,104 @@ def test_log_levels(kafka_tools, broker):
     configs(kafka_tools, *loggers, "--alter", "--delete-config", "broker")
     assert "broker=INFO" in configs(kafka_tools, *loggers, "--describe")
     assert "Invalid broker logger(s): no.such" in configs(
-        kafka_tools, *loggers, "--alter", "--add-config", "no.such=INFO")
+        kafka_tools, *loggers, "--alter", "--add-config", "no.such=INFO"
+    )
 
 
 @pytest.mark.nightly
 def test_client_metrics_and_groups(kafka_tools):
     configs(
-        kafka_tools, "--entity-type", "client-metrics", "--entity-name", "m", "--alter", "--add-config",
-        "interval.ms=60000,metrics=[org.apache.kafka.consumer.],match=[client_id=a.*]")
-    assert "interval.ms=60000" in configs(kafka_tools, "--entity-type", "client-metrics", "--entity-name", "m", "--describe")
+        kafka_tools,
+        "--entity-type",
+        "client-metrics",
+        "--entity-name",
+        "m",
+        "--alter",
+        "--add-config",
+        "interval.ms=60000,metrics=[org.apache.kafka.consumer.],match=[client_id=a.*]",
+    )
+    assert "interval.ms=60000" in configs(
+        kafka_tools, "--entity-type", "client-metrics", "--entity-name", "m", "--describe"
+    )
     assert kafka_tools.call("kafka-client-metrics", "--list").split() == ["m"]
     kafka_tools.call("kafka-client-metrics", "--delete", "--name", "m")
     assert kafka_tools.call("kafka-client-metrics", "--list").split() == []
     # To describe it the tool asks for the list of groups first, which is not served before groups are.
     assert "Completed updating config for group g." in configs(
-        kafka_tools, "--entity-type", "groups", "--entity-name", "g", "--alter", "--add-config",
-        "consumer.session.timeout.ms=50000")
+        kafka_tools,
+        "--entity-type",
+        "groups",
+        "--entity-name",
+        "g",
+        "--alter",
+        "--add-config",
+        "consumer.session.timeout.ms=50000",
+    )
 
 
 @pytest.mark.nightly
 def test_quotas(kafka_tools):
     output = configs(
-        kafka_tools, "--entity-type", "users", "--entity-name", "u", "--entity-type", "clients", "--entity-name", "c",
-        "--alter", "--add-config", "producer_byte_rate=1024,request_percentage=50")
+        kafka_tools,
+        "--entity-type",
+        "users",
+        "--entity-name",
+        "u",
+        "--entity-type",
+        "clients",
+        "--entity-name",
+        "c",
+        "--alter",
+        "--add-config",
+        "producer_byte_rate=1024,request_percentage=50",
+    )
     assert "Completed updating config for user u." in output, output
     configs(
-        kafka_tools, "--entity-type", "clients", "--entity-default", "--alter", "--add-config", "consumer_byte_rate=2048")
+        kafka_tools,
+        "--entity-type",
+        "clients",
+        "--entity-default",
+        "--alter",
+        "--add-config",
+        "consumer_byte_rate=2048",
+    )
     described = configs(
-        kafka_tools, "--entity-type", "users", "--entity-name", "u", "--entity-type", "clients", "--entity-name", "c",
-        "--describe")
+        kafka_tools,
+        "--entity-type",
+        "users",
+        "--entity-name",
+        "u",
+        "--entity-type",
+        "clients",
+        "--entity-name",
+        "c",
+        "--describe",
+    )
     assert "producer_byte_rate=1024.0" in described and "request_percentage=50.0" in described
     assert "consumer_byte_rate=2048.0" in configs(
-        kafka_tools, "--entity-type", "clients", "--entity-default", "--describe")
+        kafka_tools, "--entity-type", "clients", "--entity-default", "--describe"
+    )
     configs(
-        kafka_tools, "--entity-type", "clients", "--entity-default", "--alter", "--delete-config", "consumer_byte_rate")
+        kafka_tools, "--entity-type", "clients", "--entity-default", "--alter", "--delete-config", "consumer_byte_rate"
+    )
     assert "consumer_byte_rate" not in configs(
-        kafka_tools, "--entity-type", "clients", "--entity-default", "--describe")
+        kafka_tools, "--entity-type", "clients", "--entity-default", "--describe"
+    )
 
 
 @pytest.mark.nightly
 def test_more_partitions(kafka_tools):
-    kafka_tools.call("kafka-topics", "--create", "--topic", "t", "--partitions", "2", "--config", "retention.ms=5000000")
+    kafka_tools.call(
+        "kafka-topics", "--create", "--topic", "t", "--partitions", "2", "--config", "retention.ms=5000000"
+    )
     kafka_tools.call("kafka-topics", "--alter", "--topic", "t", "--partitions", "4")
     described = kafka_tools.call("kafka-topics", "--describe", "--topic", "t")
     assert "PartitionCount: 4" in described
     assert re.search(r"Configs: .*retention\.ms=5000000", described)
     assert described.count("Leader: 1") == 4
-    assert "InvalidPartitionsException" in kafka_tools.call("kafka-topics", "--alter", "--topic", "t", "--partitions", "3")
+    assert "InvalidPartitionsException" in kafka_tools.call(
+        "kafka-topics", "--alter", "--topic", "t", "--partitions", "3"
+    )
 
 
 @pytest.mark.nightly
@@ -152,13 +216,16 @@ def test_directories_and_reassignment(make_broker, tmp_path):
         assert [row["error"] for row in found["brokers"][0]["logDirs"]] == [None, None]
         return {row["logDir"]: part["size"] for row in found["brokers"][0]["logDirs"] for part in row["partitions"]}
 
-    (source, size), = directories().items()
+    ((source, size),) = directories().items()
     assert size > 1000
-    target, = {f"{tmp_path}/one", f"{tmp_path}/two"} - {source}
-    plan = write(tmp_path / "plan.json", {"version": 1, "partitions": [
-        {"topic": "t", "partition": 0, "replicas": [1], "log_dirs": [target]}]})
+    (target,) = {f"{tmp_path}/one", f"{tmp_path}/two"} - {source}
+    plan = write(
+        tmp_path / "plan.json",
+        {"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [1], "log_dirs": [target]}]},
+    )
     assert "Successfully started moving log directory" in tools.call(
-        "kafka-reassign-partitions", "--reassignment-json-file", plan, "--execute")
+        "kafka-reassign-partitions", "--reassignment-json-file", plan, "--execute"
+    )
     for _ in range(20):
         verified = tools.call("kafka-reassign-partitions", "--reassignment-json-file", plan, "--verify")
         if "completed successfully" in verified:
@@ -173,27 +240,38 @@ def test_directories_and_reassignment(make_broker, tmp_path):
 def test_elections_features_and_the_quorum(kafka_tools, broker):
     clients.create_topic(broker, "t")
     elected = kafka_tools.call(
-        "kafka-leader-election", "--election-type", "preferred", "--topic", "t", "--partition", "0")
+        "kafka-leader-election", "--election-type", "preferred", "--topic", "t", "--partition", "0"
+    )
     assert "Valid replica already elected for partitions t-0" in elected
     features = kafka_tools.call("kafka-features", "describe")
     assert re.search(r"Feature: metadata.version\s+SupportedMinVersion: \S+\s+SupportedMaxVersion: 4.3-IV0", features)
     assert "Local controller 1 does not support this feature" in kafka_tools.call(
-        "kafka-features", "upgrade", "--feature", "no.such.feature=1")
+        "kafka-features", "upgrade", "--feature", "no.such.feature=1"
+    )
     status = kafka_tools.call("kafka-metadata-quorum", "describe", "--status")
     assert re.search(r"LeaderId:\s+1\n", status) and '"id": 1' in status.replace("'", '"') or "CurrentVoters" in status
-    assert re.search(r"^1\s+\S+\s+\d+\s+0\s.*Leader", kafka_tools.call(
-        "kafka-metadata-quorum", "describe", "--replication"), re.MULTILINE)
+    assert re.search(
+        r"^1\s+\S+\s+\d+\s+0\s.*Leader",
+        kafka_tools.call("kafka-metadata-quorum", "describe", "--replication"),
+        re.MULTILINE,
+    )
     assert "is not currently registered" in kafka_tools.run(
-        "kafka-cluster", "unregister", "--bootstrap-server", broker.address, "--id", "98765")
+        "kafka-cluster", "unregister", "--bootstrap-server", broker.address, "--id", "98765"
+    )
     assert str(broker.port) in kafka_tools.run("kafka-cluster", "list-endpoints", "--bootstrap-server", broker.address)
 
 
 def test_librdkafkas_admin_client(broker):
     clients.create_topic(broker, "t")
     admin = AdminClient({"bootstrap.servers": broker.address})
-    topic = ConfigResource(ResourceType.TOPIC, "t", incremental_configs=[
-        ConfigEntry("retention.ms", "123456", incremental_operation=AlterConfigOpType.SET),
-        ConfigEntry("cleanup.policy", "compact", incremental_operation=AlterConfigOpType.APPEND)])
+    topic = ConfigResource(
+        ResourceType.TOPIC,
+        "t",
+        incremental_configs=[
+            ConfigEntry("retention.ms", "123456", incremental_operation=AlterConfigOpType.SET),
+            ConfigEntry("cleanup.policy", "compact", incremental_operation=AlterConfigOpType.APPEND),
+        ],
+    )
     admin.incremental_alter_configs([topic])[topic].result(30)
     resource = ConfigResource(ResourceType.TOPIC, "t")
     found = admin.describe_configs([resource])[resource].result(30)

@@ -1,4 +1,5 @@
 """Every client with every codec: what is produced comes back as it was, and each client reads what another has written."""
+
 import os
 import time
 
@@ -29,13 +30,17 @@ def test_produce_and_consume(broker, client):
 def test_topic_is_created_by_the_first_record(broker):
     progress = clients.Progress()
     clients.Confluent().produce(broker, "made-on-demand", 0, "none", range(10), progress)
-    records.check(clients.Confluent().consume(broker, "made-on-demand", 0), 10, clients.Confluent(), progress.acknowledged)
+    records.check(
+        clients.Confluent().consume(broker, "made-on-demand", 0), 10, clients.Confluent(), progress.acknowledged
+    )
 
 
 def test_offsets_by_time(broker):
     client, progress = clients.Confluent(), clients.Progress()
     client.produce(broker, "by-time", 0, "lz4", range(1000), progress)
-    consumer = clients.Consumer({"bootstrap.servers": broker.address, "group.id": "unused", "enable.auto.commit": False})
+    consumer = clients.Consumer(
+        {"bootstrap.servers": broker.address, "group.id": "unused", "enable.auto.commit": False}
+    )
     wanted = clients.TopicPartition("by-time", 0, records.timestamp(617))
     assert consumer.offsets_for_times([wanted], 30)[0].offset == 617
     assert consumer.get_watermark_offsets(wanted, 30) == (0, 1000)

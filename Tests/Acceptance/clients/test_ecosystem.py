@@ -1,4 +1,5 @@
 """Kafka Connect and Kafka Streams against the broker, over restarts of the broker and of themselves."""
+
 import shutil
 from collections import Counter
 
@@ -27,18 +28,39 @@ class Connect:
         self.sink.touch()
         rest = reserve_port()
         self.files = [
-            tools.properties("worker", {
-                "bootstrap.servers": tools.broker.address, "listeners": f"http://127.0.0.1:{rest}",
-                "key.converter": "org.apache.kafka.connect.storage.StringConverter",
-                "value.converter": "org.apache.kafka.connect.storage.StringConverter",
-                "offset.storage.file.filename": directory / "source.offsets", "offset.flush.interval.ms": 500,
-                "plugin.discovery": "service_load"}),
-            tools.properties("source", {
-                "name": "source", "connector.class": "FileStreamSource", "tasks.max": 1, "file": self.source,
-                "topic": "copied"}),
-            tools.properties("sink", {
-                "name": "sink", "connector.class": "FileStreamSink", "tasks.max": 1, "file": self.sink,
-                "topics": "copied"})]
+            tools.properties(
+                "worker",
+                {
+                    "bootstrap.servers": tools.broker.address,
+                    "listeners": f"http://127.0.0.1:{rest}",
+                    "key.converter": "org.apache.kafka.connect.storage.StringConverter",
+                    "value.converter": "org.apache.kafka.connect.storage.StringConverter",
+                    "offset.storage.file.filename": directory / "source.offsets",
+                    "offset.flush.interval.ms": 500,
+                    "plugin.discovery": "service_load",
+                },
+            ),
+            tools.properties(
+                "source",
+                {
+                    "name": "source",
+                    "connector.class": "FileStreamSource",
+                    "tasks.max": 1,
+                    "file": self.source,
+                    "topic": "copied",
+                },
+            ),
+            tools.properties(
+                "sink",
+                {
+                    "name": "sink",
+                    "connector.class": "FileStreamSink",
+                    "tasks.max": 1,
+                    "file": self.sink,
+                    "topics": "copied",
+                },
+            ),
+        ]
 
     def start(self):
         return self.tools.start("connect-standalone", *self.files)
@@ -51,7 +73,9 @@ class Connect:
         def missing():
             return [line for line in lines if line not in set(self.sink.read_text().splitlines())]
 
-        wait_until(lambda: not missing(), seconds=120, what=lambda: f"missing in the sink: {len(missing())}, {missing()[:3]}")
+        wait_until(
+            lambda: not missing(), seconds=120, what=lambda: f"missing in the sink: {len(missing())}, {missing()[:3]}"
+        )
 
 
 def test_connect_copies_a_file_over_restarts_of_the_broker_and_its_own(kafka_tools, broker, tmp_path):
@@ -74,7 +98,9 @@ def test_connect_copies_a_file_over_restarts_of_the_broker_and_its_own(kafka_too
         worker.stop()
     copied = connect.sink.read_text().splitlines()
     assert list(dict.fromkeys(copied)) == lines, "each line, in the order of the file"
-    assert Counter(copied[copied.index(lines[2000]):]).most_common(1)[0][1] == 1, "a clean stop leaves nothing to do twice"
+    assert Counter(copied[copied.index(lines[2000]) :]).most_common(1)[0][1] == 1, (
+        "a clean stop leaves nothing to do twice"
+    )
     print(f"{len(copied) - len(lines)} lines were copied twice")
 
 
@@ -89,13 +115,17 @@ def lag(broker):
 
 
 @pytest.mark.parametrize("protocol", ["classic", "streams"])
-def test_streams_counts_words_over_restarts_of_the_broker_and_its_own(kafka_tools, broker, java_classes, tmp_path, protocol):
+def test_streams_counts_words_over_restarts_of_the_broker_and_its_own(
+    kafka_tools, broker, java_classes, tmp_path, protocol
+):
     clients.create_topic(broker, "lines", 2)
     clients.create_topic(broker, "counts", 2)
     found = Counts(broker, 2)
 
     def application():
-        return kafka_tools.start_class(java_classes, "WordCount", broker.address, tmp_path / "state", "at_least_once", protocol)
+        return kafka_tools.start_class(
+            java_classes, "WordCount", broker.address, tmp_path / "state", "at_least_once", protocol
+        )
 
     send_lines(broker, range(2000))
     with application() as running:

@@ -1,4 +1,5 @@
 """Apache Kafka's command-line tools against the broker, as far as they need no groups and no configuration APIs."""
+
 import json
 
 import pytest
@@ -8,7 +9,9 @@ from testkit import clients, records
 
 @pytest.mark.gate
 def test_topics(kafka_tools):
-    created = kafka_tools.call("kafka-topics", "--create", "--topic", "tools", "--partitions", "3", "--config", "retention.ms=-1")
+    created = kafka_tools.call(
+        "kafka-topics", "--create", "--topic", "tools", "--partitions", "3", "--config", "retention.ms=-1"
+    )
     assert "Created topic tools." in created
     again = kafka_tools.call("kafka-topics", "--create", "--topic", "tools", "--partitions", "3")
     assert "TopicExistsException" in again
@@ -22,12 +25,35 @@ def test_console_producer_and_consumer(kafka_tools):
     lines = "".join(f"k{n}:value {n}\n" for n in range(100))
     for codec in records.CODECS:
         output = kafka_tools.call(
-            "kafka-console-producer", "--topic", "console", "--compression-codec", codec,
-            "--reader-property", "parse.key=true", "--reader-property", "key.separator=:", text=lines)
+            "kafka-console-producer",
+            "--topic",
+            "console",
+            "--compression-codec",
+            codec,
+            "--reader-property",
+            "parse.key=true",
+            "--reader-property",
+            "key.separator=:",
+            text=lines,
+        )
         assert "ERROR" not in output and "Exception" not in output, output
     read = kafka_tools.call(
-        "kafka-console-consumer", "--topic", "console", "--partition", "0", "--offset", "earliest", "--max-messages", "500",
-        "--formatter-property", "print.key=true", "--formatter-property", "key.separator=:", "--timeout-ms", "30000")
+        "kafka-console-consumer",
+        "--topic",
+        "console",
+        "--partition",
+        "0",
+        "--offset",
+        "earliest",
+        "--max-messages",
+        "500",
+        "--formatter-property",
+        "print.key=true",
+        "--formatter-property",
+        "key.separator=:",
+        "--timeout-ms",
+        "30000",
+    )
     assert [line for line in read.splitlines() if line.startswith("k")] == lines.splitlines() * len(records.CODECS)
 
 
@@ -51,12 +77,23 @@ def test_api_versions_and_cluster(kafka_tools):
     assert "Produce(0): 0 to 13 [usable: 13]" in listed
     assert "Fetch(1): 4 to 18 [usable: 18]" in listed
     assert "Cluster ID: " in kafka_tools.run(
-        "kafka-cluster", "cluster-id", "--bootstrap-server", kafka_tools.broker.address)
+        "kafka-cluster", "cluster-id", "--bootstrap-server", kafka_tools.broker.address
+    )
 
 
 @pytest.mark.nightly
 def test_performance_tools(kafka_tools):
     output = kafka_tools.run(
-        "kafka-producer-perf-test", "--bootstrap-server", kafka_tools.broker.address, "--topic", "perf", "--num-records",
-        "20000", "--record-size", "512", "--throughput", "-1")
+        "kafka-producer-perf-test",
+        "--bootstrap-server",
+        kafka_tools.broker.address,
+        "--topic",
+        "perf",
+        "--num-records",
+        "20000",
+        "--record-size",
+        "512",
+        "--throughput",
+        "-1",
+    )
     assert "20000 records sent" in output

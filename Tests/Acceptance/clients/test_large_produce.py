@@ -17,13 +17,28 @@ def value_of(partition):
 
 
 def batch(value, producer=-1, epoch=-1, is_transactional=False):
-    return build_batch([("k", value)], timestamp=-1, transactional=is_transactional, producer_id=producer, producer_epoch=epoch, sequence=min(producer, 0))
+    return build_batch(
+        [("k", value)],
+        timestamp=-1,
+        transactional=is_transactional,
+        producer_id=producer,
+        producer_epoch=epoch,
+        sequence=min(producer, 0),
+    )
 
 
 def request(batches, acks=-1, transactional_id=None):
     rows = [{"index": index, "records": content} for index, content in batches.items()]
-    return frame("Produce", 12, {
-        "transactionalId": transactional_id, "acks": acks, "timeoutMs": 60_000, "topicData": [{"name": "t", "partitionData": rows}]})
+    return frame(
+        "Produce",
+        12,
+        {
+            "transactionalId": transactional_id,
+            "acks": acks,
+            "timeoutMs": 60_000,
+            "topicData": [{"name": "t", "partitionData": rows}],
+        },
+    )
 
 
 def outcomes(response):
@@ -36,8 +51,17 @@ def producer_id(broker, transactional_id):
 
     def is_given():
         transactions.call(broker, "FindCoordinator", 4, keyType=1, coordinatorKeys=["writer"])
-        found.update(transactions.call(
-            broker, "InitProducerId", 5, transactionalId=transactional_id, transactionTimeoutMs=60_000, producerId=-1, producerEpoch=-1))
+        found.update(
+            transactions.call(
+                broker,
+                "InitProducerId",
+                5,
+                transactionalId=transactional_id,
+                transactionTimeoutMs=60_000,
+                producerId=-1,
+                producerEpoch=-1,
+            )
+        )
         return found["errorCode"] == 0
 
     wait_until(is_given, seconds=120)
@@ -73,9 +97,13 @@ def test_all_parts_belong_to_the_transaction(broker):
     producer, epoch = producer_id(broker, "writer")
     batches = {index: batch(value_of(index), producer, epoch, is_transactional=True) for index in range(PARTITIONS)}
     with Peer(broker) as peer:
-        assert outcomes(peer.call(request(batches, transactional_id="writer"))) == dict.fromkeys(range(PARTITIONS), (0, 0))
+        assert outcomes(peer.call(request(batches, transactional_id="writer"))) == dict.fromkeys(
+            range(PARTITIONS), (0, 0)
+        )
     assert transactions.ends([broker], "t", PARTITIONS, stable=True) == [0] * PARTITIONS
-    ended = transactions.call(broker, "EndTxn", 5, transactionalId="writer", producerId=producer, producerEpoch=epoch, committed=1)
+    ended = transactions.call(
+        broker, "EndTxn", 5, transactionalId="writer", producerId=producer, producerEpoch=epoch, committed=1
+    )
     assert ended["errorCode"] == 0
     assert transactions.settled_ends([broker], "t", PARTITIONS) == [2] * PARTITIONS
     assert transactions.read(broker, "t", PARTITIONS) == [[value_of(index)] for index in range(PARTITIONS)]
@@ -83,7 +111,10 @@ def test_all_parts_belong_to_the_transaction(broker):
 
 def test_the_quota_counts_the_request_once(broker):
     clients.create_topic(broker, "t", PARTITIONS)
-    quota = {"entity": [{"entityType": "client-id", "entityName": None}], "ops": [{"key": "producer_byte_rate", "value": 1e5, "remove": 0}]}
+    quota = {
+        "entity": [{"entityType": "client-id", "entityName": None}],
+        "ops": [{"key": "producer_byte_rate", "value": 1e5, "remove": 0}],
+    }
     assert transactions.call(broker, "AlterClientQuotas", 1, entries=[quota])["entries"][0]["errorCode"] == 0
     large = request({index: batch(value_of(index)) for index in range(PARTITIONS)})
     with Peer(broker) as peer:

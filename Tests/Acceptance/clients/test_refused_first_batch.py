@@ -2,6 +2,7 @@
 
 librdkafka 2.16.0 (in confluent-kafka 2.16.1) reports a refused batch as delivered once a later one has succeeded.
 """
+
 import pytest
 
 from testkit import wire

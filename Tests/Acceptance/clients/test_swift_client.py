@@ -1,4 +1,5 @@
 """MartletClient against Apache Kafka and clusters, beside other clients, and as a dependency. It needs `make build-tests`."""
+
 import contextlib
 import datetime
 import decimal
@@ -30,33 +31,67 @@ pytestmark = [pytest.mark.nightly, pytest.mark.martlet, pytest.mark.timeout(900)
 BUILD = Path(os.environ.get("CLIENT_BUILD", ROOT / ".build/debug"))
 EXERCISER = [BUILD / "ClientExerciser"]
 SETTINGS = {
-    "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3, "group.initial.rebalance.delay.ms": 0,
-    "share.coordinator.state.topic.num.partitions": 3, "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.min.isr": 1,
-    "group.consumer.heartbeat.interval.ms": 500, "group.consumer.min.heartbeat.interval.ms": 500}
-SCHEMA = json.dumps({"type": "record", "name": "Sample", "fields": [{"name": name, "type": kind} for name, kind in {
-    "number": "int", "note": ["null", "string"], "ratio": "double", "tags": {"type": "map", "values": {"type": "array", "items": "long"}},
-    "blob": "bytes", "price": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2},
-    "time": {"type": "long", "logicalType": "timestamp-millis"}, "day": {"type": "int", "logicalType": "date"},
-    "id": {"type": "string", "logicalType": "uuid"}}.items()]})
+    "offsets.topic.num.partitions": 3,
+    "transaction.state.log.num.partitions": 3,
+    "group.initial.rebalance.delay.ms": 0,
+    "share.coordinator.state.topic.num.partitions": 3,
+    "share.coordinator.state.topic.replication.factor": 1,
+    "share.coordinator.state.topic.min.isr": 1,
+    "group.consumer.heartbeat.interval.ms": 500,
+    "group.consumer.min.heartbeat.interval.ms": 500,
+}
+SCHEMA = json.dumps(
+    {
+        "type": "record",
+        "name": "Sample",
+        "fields": [
+            {"name": name, "type": kind}
+            for name, kind in {
+                "number": "int",
+                "note": ["null", "string"],
+                "ratio": "double",
+                "tags": {"type": "map", "values": {"type": "array", "items": "long"}},
+                "blob": "bytes",
+                "price": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2},
+                "time": {"type": "long", "logicalType": "timestamp-millis"},
+                "day": {"type": "int", "logicalType": "date"},
+                "id": {"type": "string", "logicalType": "uuid"},
+            }.items()
+        ],
+    }
+)
 
 
 def sample(number):
     return {
-        "number": number, "note": "odd" if number % 2 else None, "ratio": 0.1, "tags": {"größe": [-2 ** 63, 2 ** 63 - 1]},
-        "blob": bytes([0, 127, 128, 255]), "price": decimal.Decimal("-12.50"), "day": datetime.date(1969, 12, 31),
-        "time": datetime.datetime.fromtimestamp(1_700_000_000.123, datetime.UTC), "id": uuid.UUID("123e4567-e89b-12d3-a456-426614174000")}
+        "number": number,
+        "note": "odd" if number % 2 else None,
+        "ratio": 0.1,
+        "tags": {"größe": [-(2**63), 2**63 - 1]},
+        "blob": bytes([0, 127, 128, 255]),
+        "price": decimal.Decimal("-12.50"),
+        "day": datetime.date(1969, 12, 31),
+        "time": datetime.datetime.fromtimestamp(1_700_000_000.123, datetime.UTC),
+        "id": uuid.UUID("123e4567-e89b-12d3-a456-426614174000"),
+    }
 
 
 def make_cluster(kind, directory):
     if "kafka" in kind:
         need("KAFKA_HOME")
-    return {"martlet-1": brokers.Martlet, "martlet-3": clusters.Cluster, "kafka-1": brokers.Kafka, "kafka-3": clusters.KafkaCluster}[kind](
-        directory, SETTINGS)
+    return {
+        "martlet-1": brokers.Martlet,
+        "martlet-3": clusters.Cluster,
+        "kafka-1": brokers.Kafka,
+        "kafka-3": clusters.KafkaCluster,
+    }[kind](directory, SETTINGS)
 
 
 def properties(cluster, settings):
     path = cluster.directory / uuid.uuid4().hex
-    path.write_text("".join(f"{key}={value}\n" for key, value in ({"bootstrap.servers": cluster.address} | settings).items()))
+    path.write_text(
+        "".join(f"{key}={value}\n" for key, value in ({"bootstrap.servers": cluster.address} | settings).items())
+    )
     return path
 
 
@@ -73,7 +108,9 @@ def create(cluster, *topics):
 
 
 def messages(cluster, topic):
-    consumer = confluent_kafka.Consumer({"bootstrap.servers": cluster.address, "group.id": "unused", "enable.partition.eof": True})
+    consumer = confluent_kafka.Consumer(
+        {"bootstrap.servers": cluster.address, "group.id": "unused", "enable.partition.eof": True}
+    )
     consumer.assign([confluent_kafka.TopicPartition(topic, partition, 0) for partition in range(6)])
     found, ended = [], set()
     with contextlib.closing(consumer):
@@ -104,16 +141,27 @@ def wait(condition, *programs):
 
 @pytest.fixture(scope="session")
 def java(tmp_path_factory):
-    place, libraries = tmp_path_factory.mktemp("peer"), ("avro", "avro-guava-dependencies", "jackson-core-asl", "jackson-mapper-asl")
-    path = ":".join([str(place), f"{need('KAFKA_HOME')}/libs/*", *(f"/usr/share/java/{name}.jar" for name in libraries)])
+    place, libraries = (
+        tmp_path_factory.mktemp("peer"),
+        ("avro", "avro-guava-dependencies", "jackson-core-asl", "jackson-mapper-asl"),
+    )
+    path = ":".join(
+        [str(place), f"{need('KAFKA_HOME')}/libs/*", *(f"/usr/share/java/{name}.jar" for name in libraries)]
+    )
     output("javac", "-proc:none", "-cp", path, "-d", place, JAVA_SOURCES / "avro/Peer.java")
     return ["java", "-XX:TieredStopAtLevel=1", "-cp", path, "Peer"]
 
 
 def run_suites(cluster, suites):
     printed = output(
-        BUILD / "martletPackageTests.xctest", "--testing-library", "swift-testing", "--filter", rf"^MartletClientTests\.({suites})Tests",
-        env=os.environ | {"CLIENT_BOOTSTRAP": cluster.address}, stderr=subprocess.STDOUT)
+        BUILD / "martletPackageTests.xctest",
+        "--testing-library",
+        "swift-testing",
+        "--filter",
+        rf"^MartletClientTests\.({suites})Tests",
+        env=os.environ | {"CLIENT_BOOTSTRAP": cluster.address},
+        stderr=subprocess.STDOUT,
+    )
     print(re.search(r"Test run with [1-9].* passed.*", printed)[0])
 
 
@@ -122,7 +170,14 @@ def test_the_swift_tests(kind, tmp_path):
     with make_cluster(kind, tmp_path) as cluster:
         run_suites(cluster, "Producing|Consuming|Transacting|Administering|Sharing")
         if kind == "kafka-1":
-            output(f"{brokers.KAFKA_HOME}/bin/kafka-features.sh", "--bootstrap-server", cluster.address, "downgrade", "--feature", "transaction.version=1")
+            output(
+                f"{brokers.KAFKA_HOME}/bin/kafka-features.sh",
+                "--bootstrap-server",
+                cluster.address,
+                "downgrade",
+                "--feature",
+                "transaction.version=1",
+            )
             run_suites(cluster, "Transacting")
 
 
@@ -131,8 +186,14 @@ def test_copies_are_exact_while_brokers_die_and_hang(kind, tmp_path):
     copies = ["n-classic", "n-consumer"]
     with make_cluster(kind, tmp_path) as cluster:
         create(cluster, "n", *copies)
-        settings = {"request.timeout.ms": 5000, "heartbeat.interval.ms": 500, "max.poll.interval.ms": 15000, "transaction.timeout.ms": 180_000}
+        settings = {
+            "request.timeout.ms": 5000,
+            "heartbeat.interval.ms": 500,
+            "max.poll.interval.ms": 15000,
+            "transaction.timeout.ms": 180_000,
+        }
         with Program(*EXERCISER, properties(cluster, settings), "pipeline", "n", stdin=subprocess.PIPE) as pipeline:
+
             def reach(count=None):
                 count = count or max(latest(pipeline, copy) for copy in copies) + 300
                 wait(lambda: all(latest(pipeline, copy) >= count for copy in copies), pipeline)
@@ -153,7 +214,9 @@ def test_copies_are_exact_while_brokers_die_and_hang(kind, tmp_path):
             reach(count := int(pipeline.wait_for("^wrote").split()[1]))
         for topic in ["n", *copies]:
             numbers = [int(message.value()) for message in messages(cluster, topic)]
-            assert sorted(numbers, key=lambda number: number % 50) == sorted(range(count), key=lambda number: number % 50), topic
+            assert sorted(numbers, key=lambda number: number % 50) == sorted(
+                range(count), key=lambda number: number % 50
+            ), topic
         print(f"{count} records, {sum(line.startswith('aborted') for line in pipeline.lines)} aborts")
 
 
@@ -161,19 +224,26 @@ def test_copies_are_exact_while_brokers_die_and_hang(kind, tmp_path):
 def test_java_and_python_read_and_write_the_same(registry, java, form, codec):
     broker, schemas = registry.broker, SchemaRegistryClient({"url": registry.url})
     file = properties(broker, {"schema.registry.url": registry.url, "schema": SCHEMA, "compression.type": codec})
-    value, encode, decode = (sample, AvroSerializer(schemas, SCHEMA), AvroDeserializer(schemas)) if form else (
-        "value-{}".format, StringSerializer(), StringDeserializer())
+    value, encode, decode = (
+        (sample, AvroSerializer(schemas, SCHEMA), AvroDeserializer(schemas))
+        if form
+        else ("value-{}".format, StringSerializer(), StringDeserializer())
+    )
     create(broker, "swift", "java", "python")
     output(*EXERCISER, file, "write" + form, "swift")
     output(*java, file, "write" + form, "java")
-    producer = confluent_kafka.Producer({"bootstrap.servers": broker.address, "partitioner": "murmur2_random", "compression.type": codec})
+    producer = confluent_kafka.Producer(
+        {"bootstrap.servers": broker.address, "partitioner": "murmur2_random", "compression.type": codec}
+    )
     for number in range(100):
         encoded = encode(value(number), SerializationContext("python", "value"))
         producer.produce("python", encoded, str(number * number * 7919), headers={"number": str(number)})
     assert producer.flush(60) == 0
 
     read = sorted(messages(broker, "swift"), key=lambda message: int(message.key()))
-    assert [decode(message.value(), SerializationContext("swift", "value")) for message in read] == [*map(value, range(100))]
+    assert [decode(message.value(), SerializationContext("swift", "value")) for message in read] == [
+        *map(value, range(100))
+    ]
     places = sorted(f"{message.key().decode()} {message.partition()}" for message in read)
     for reader, topic in [(java, "swift"), (EXERCISER, "java"), (EXERCISER, "python")]:
         assert sorted(output(*reader, file, "read" + form, topic).splitlines()) == places
@@ -188,6 +258,7 @@ def test_a_group_is_shared_with_java(kind, java, tmp_path):
                 create(cluster, topic)
                 members = []
                 with contextlib.ExitStack() as stack:
+
                     def records():
                         return [line for member in members for line in member.lines if line.startswith("record")]
 
@@ -201,9 +272,17 @@ def test_a_group_is_shared_with_java(kind, java, tmp_path):
 
 def test_each_login(tmp_path):
     key, port = sasl.Key("ES256"), reserve_port()
-    settings = AUTHORIZER | trusting(key, tmp_path) | {
-        "sasl.enabled.mechanisms": ",".join(sasl.MECHANISMS), "ssl.client.auth": "required", "martlet.registry.listeners": f"https://127.0.0.1:{port}"}
+    settings = (
+        AUTHORIZER
+        | trusting(key, tmp_path)
+        | {
+            "sasl.enabled.mechanisms": ",".join(sasl.MECHANISMS),
+            "ssl.client.auth": "required",
+            "martlet.registry.listeners": f"https://127.0.0.1:{port}",
+        }
+    )
     with Secured(tmp_path, settings, ["SSL", "SASL_SSL"]) as broker, sasl.token_endpoint(key) as endpoint:
+
         def outcome(settings, command="write"):
             file = properties(broker, settings | {"schema": SCHEMA, "schema.registry.url": f"https://127.0.0.1:{port}"})
             done = subprocess.run([*EXERCISER, file, command, "t"], text=True, capture_output=True)
@@ -211,14 +290,26 @@ def test_each_login(tmp_path):
 
         authority, identity = broker.authority.chain_file, broker.authority.issue("CN=broker")
         broker.add_users("admin", "nobody", client=broker.client("SSL") | {"ssl.keystore.location": identity.file})
-        mutual = {"bootstrap.servers": broker.address_of("SSL"), "tls": f"{authority} {identity.chain_file} {identity.write(identity.key_pem())}"}
+        mutual = {
+            "bootstrap.servers": broker.address_of("SSL"),
+            "tls": f"{authority} {identity.chain_file} {identity.write(identity.key_pem())}",
+        }
         assert outcome(mutual) == "done"
         typed = {"bootstrap.servers": broker.address_of("SASL_SSL"), "tls": authority}
         tokens = [f"file {identity.write(key.token(sub='admin').encode())}", f"{endpoint} app right"]
         for login in [f"{mechanism} admin {password_of('admin')}" for mechanism in sasl.MECHANISMS[:3]] + tokens:
             assert outcome(typed | {"login": login}, "write-avro") == "done", login
             assert outcome(typed | {"login": login + "x"}) == "authentication", login
-        assert outcome(broker.client() | {"sasl.password": "", "sasl.jaas.config": sasl.jaas("Scram", username="admin", password=password_of("admin"))}) == "done"
+        assert (
+            outcome(
+                broker.client()
+                | {
+                    "sasl.password": "",
+                    "sasl.jaas.config": sasl.jaas("Scram", username="admin", password=password_of("admin")),
+                }
+            )
+            == "done"
+        )
         assert outcome(broker.client() | {"ssl.ca.location": ""}) == outcome(typed) == "authentication"
         assert outcome(broker.client() | {"basic.auth.user.info": "admin:wrong"}, "write-avro") == "authentication"
         assert outcome(broker.client() | {"schema.registry.ssl.ca.location": ""}, "write-avro") == "authentication"
@@ -227,7 +318,14 @@ def test_each_login(tmp_path):
 
 
 def test_cancelled_clients_leave_no_socket_or_thread(registry):
-    file = properties(registry.broker, {"schema.registry.url": registry.url, "schema": SCHEMA, "bootstrap.servers": f"localhost:{registry.broker.port}"})
+    file = properties(
+        registry.broker,
+        {
+            "schema.registry.url": registry.url,
+            "schema": SCHEMA,
+            "bootstrap.servers": f"localhost:{registry.broker.port}",
+        },
+    )
     with Program(*EXERCISER, file, "cycles", "t", stdin=subprocess.PIPE) as program:
         program.wait_for("^done")
         process = Path(f"/proc/{program.process.pid}")
@@ -246,6 +344,10 @@ def test_the_first_page_works_by_version(broker, tmp_path):
     (tmp_path / "shop/Sources/shop/main.swift").write_text(program.replace("localhost:9092", broker.address))
     (tmp_path / "shop/Package.swift").write_text(manifest)
     output("swift", "package", "show-dependencies", cwd=tmp_path / "shop")
-    (tmp_path / "shop/Package.swift").write_text(re.sub(r"\.package\(.*\)", f'.package(url: "file://{tmp_path}/martlet", from: "99.0.0")', manifest))
+    (tmp_path / "shop/Package.swift").write_text(
+        re.sub(r"\.package\(.*\)", f'.package(url: "file://{tmp_path}/martlet", from: "99.0.0")', manifest)
+    )
     assert output("swift", "run", "-q", cwd=tmp_path / "shop") == "written to partition 0 at offset 0\n0 hello\n"
-    assert (tmp_path / "shop/.build/checkouts/martlet").exists() and not list((tmp_path / "shop/.build").glob("**/Metadata.swiftmodule"))
+    assert (tmp_path / "shop/.build/checkouts/martlet").exists() and not list(
+        (tmp_path / "shop/.build").glob("**/Metadata.swiftmodule")
+    )

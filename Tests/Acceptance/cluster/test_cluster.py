@@ -1,4 +1,5 @@
 """A cluster of three on this machine, as `make cluster` starts it, does what its hints say."""
+
 import json
 import re
 import shutil
@@ -45,8 +46,11 @@ def cluster(tmp_path):
     """The output of `make cluster`, which has printed its hints. The brokers have `port` and `http`, and those that follow."""
     port = reserve_port_range(8)
     variables = f"LISTEN=localhost:{port}", f"HTTP=localhost:{port + 5}", "REGISTRY="
-    with Program(*make("cluster", tmp_path / "data", *variables), cwd=ROOT,
-                 env={**brokers.broker_environment(), "PATH": clusters.etcd_path()}) as program:
+    with Program(
+        *make("cluster", tmp_path / "data", *variables),
+        cwd=ROOT,
+        env={**brokers.broker_environment(), "PATH": clusters.etcd_path()},
+    ) as program:
         try:
             program.wait_for("CLUSTER.md")
             program.port, program.http, program.address = port, port + 5, f"localhost:{port}"
@@ -57,18 +61,23 @@ def cluster(tmp_path):
 
 def stop_cluster(place):
     return subprocess.run(
-        make("cluster-stop", place / "data"), cwd=ROOT, text=True, capture_output=True, timeout=90).stdout
+        make("cluster-stop", place / "data"), cwd=ROOT, text=True, capture_output=True, timeout=90
+    ).stdout
 
 
 def test_the_hints_of_make_cluster_work_and_make_cluster_stop_ends_it(tmp_path, cluster):
     program = tmp_path / ".build/release/martlet"
     program.parent.mkdir(parents=True)
     program.symlink_to(BINARY.resolve())
-    create, produce, describe, kill, again, consume = [line.strip() for line in cluster.lines if line.startswith("    ")]
+    create, produce, describe, kill, again, consume = [
+        line.strip() for line in cluster.lines if line.startswith("    ")
+    ]
     run(create, tmp_path)
     endless, writer = produce.split(" | ")
     assert endless == "while sleep 0.1; do date +%N,%T; done"
-    with Program("bash", "-c", f"for n in {{1..50}}; do sleep 0.1; echo $n,$n; done | {writer}", cwd=tmp_path) as producer:
+    with Program(
+        "bash", "-c", f"for n in {{1..50}}; do sleep 0.1; echo $n,$n; done | {writer}", cwd=tmp_path
+    ) as producer:
         assert len(re.findall(r" [123],[123],[123] +[123],[123],[123] ", run(describe, tmp_path))) == 3
         run(kill, tmp_path)
         cluster.wait_for("Broker 2 has ended")
@@ -116,7 +125,15 @@ def test_partitions_move_between_brokers(tmp_path, cluster):
 @pytest.mark.nightly
 def test_a_throttle_is_gone_when_the_move_has_ended_or_is_cancelled(tmp_path, cluster):
     call(cluster, "topic", "create", "big", "--partitions", "1", "--replication-factor", "1")
-    martlet("produce", "big", "--quiet", "--bootstrap", f"localhost:{cluster.port}", input=("x" * 10_000 + "\n") * 400, status=0)
+    martlet(
+        "produce",
+        "big",
+        "--quiet",
+        "--bootstrap",
+        f"localhost:{cluster.port}",
+        input=("x" * 10_000 + "\n") * 400,
+        status=0,
+    )
     [[source]] = replicas(cluster, "big")
     target = source % 3 + 1
     move = ["cluster", "move", "big", "--to", str(target)]
@@ -167,7 +184,10 @@ def test_commands_say_what_a_cluster_waits_for(tmp_path):
         last.kill()
         three.await_fence(last)
         assert "t-0 waits for broker 3" in call(first, "topic", "describe", "t")
-        for command, reason in ("brokers --wait", "broker 3 is dead"), ("move t --to 1", "there is no leader to replicate t-0"):
+        for command, reason in (
+            ("brokers --wait", "broker 3 is dead"),
+            ("move t --to 1", "there is no leader to replicate t-0"),
+        ):
             with Program(BINARY, "cluster", *command.split(), "--bootstrap", first.address) as waiting:
                 waiting.wait_for(f"waiting: {reason}")
         three.etcd.process.kill()
@@ -181,7 +201,12 @@ def test_make_cluster_says_which_package_has_etcd(tmp_path):
     for name in ("bash", "make", "sh", "env", "id", "dirname", "realpath"):
         (tools / name).symlink_to(shutil.which(name))
     done = subprocess.run(
-        make("cluster", tmp_path / "data"), cwd=ROOT, env={"PATH": str(tools)}, text=True, capture_output=True,
-        timeout=60)
+        make("cluster", tmp_path / "data"),
+        cwd=ROOT,
+        env={"PATH": str(tools)},
+        text=True,
+        capture_output=True,
+        timeout=60,
+    )
     assert done.returncode == 2
     assert "sudo apt install etcd-server" in done.stderr

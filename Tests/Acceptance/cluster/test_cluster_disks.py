@@ -1,4 +1,5 @@
 """The disk of one broker of a cluster changes bytes, loses files, fills up, or comes back from a backup."""
+
 import re
 import shutil
 
@@ -52,8 +53,11 @@ def test_a_new_coordinator_does_not_believe_an_offset_that_has_changed_on_its_di
 
 
 @pytest.mark.nightly
-@pytest.mark.parametrize("remove", [lambda data: shutil.rmtree(data / "t-0"), lambda data: (data / SEGMENT).unlink()],
-                         ids=["directory", "segments"])
+@pytest.mark.parametrize(
+    "remove",
+    [lambda data: shutil.rmtree(data / "t-0"), lambda data: (data / SEGMENT).unlink()],
+    ids=["directory", "segments"],
+)
 def test_a_broker_does_not_lead_a_partition_whose_files_are_gone(cluster, remove):
     stop_all(cluster)
     remove(cluster.brokers[0].data)
@@ -70,7 +74,9 @@ def test_brokers_with_new_disks_do_not_erase_the_last_copy(cluster):
         shutil.rmtree(broker.data)
         broker.settings["martlet.log.dirs.accept.lost"] = "true"
         broker.start()
-    assert AdminClient({"bootstrap.servers": replaced[0].address}).list_topics("t").topics["t"].partitions[0].leader == -1
+    assert (
+        AdminClient({"bootstrap.servers": replaced[0].address}).list_topics("t").topics["t"].partitions[0].leader == -1
+    )
     assert [broker.stop() for broker in replaced] == [0, 0]
     cluster.call("config", "set", "--topic", "t", "unclean.leader.election.enable=true")
     cluster.start(replaced)

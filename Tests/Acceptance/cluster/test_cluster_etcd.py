@@ -1,4 +1,5 @@
 """etcd loses the metadata of a cluster, or one broker loses etcd."""
+
 import re
 import shutil
 
@@ -108,7 +109,9 @@ def test_a_new_broker_with_a_wrong_name_or_without_an_id_is_told_so(tmp_path):
     with Etcd(tmp_path) as etcd, brokers.Martlet(tmp_path / "first", {"martlet.metadata.store": etcd.store}) as first:
         assert "founded a new cluster" in first.log_text() and "etcd has others" not in first.log_text()
 
-        with brokers.Martlet(tmp_path / "misspelt", {"node.id": 2, "martlet.metadata.store": etcd.store + "t"}) as misspelt:
+        with brokers.Martlet(
+            tmp_path / "misspelt", {"node.id": 2, "martlet.metadata.store": etcd.store + "t"}
+        ) as misspelt:
             assert re.search(r"WARN.*founds a new cluster.*others=tested$", misspelt.log_text(), re.MULTILINE)
             assert "joined" not in misspelt.log_text()
 

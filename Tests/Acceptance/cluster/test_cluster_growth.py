@@ -2,6 +2,7 @@
 
 GROWTH_MEGABYTES is the size of the records that have to be copied (20).
 """
+
 import json
 import os
 import subprocess
@@ -23,7 +24,8 @@ def write_history(broker):
     """Records of 10 kB each."""
     call(broker, "topic", "create", "history", "--partitions", f"{PARTITIONS}")
     with subprocess.Popen(
-            [BINARY, "produce", "history", "--quiet", "--bootstrap", broker.address], stdin=subprocess.PIPE) as writer:
+        [BINARY, "produce", "history", "--quiet", "--bootstrap", broker.address], stdin=subprocess.PIPE
+    ) as writer:
         for number in range(MEGABYTES * 100):
             writer.stdin.write(b"%09d %s\n" % (number, b"x" * 9_990))
     assert writer.returncode == 0
@@ -36,14 +38,19 @@ def history(broker):
 
 @pytest.mark.martlet
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("kinds", [
-    pytest.param(LIBRDKAFKA, id="librdkafka"),
-    pytest.param([*LIBRDKAFKA, groups.KafkaPythonMember], id="and-kafka-python", marks=pytest.mark.nightly)])
+@pytest.mark.parametrize(
+    "kinds",
+    [
+        pytest.param(LIBRDKAFKA, id="librdkafka"),
+        pytest.param([*LIBRDKAFKA, groups.KafkaPythonMember], id="and-kafka-python", marks=pytest.mark.nightly),
+    ],
+)
 def test_a_broker_grows_to_three_and_shrinks_to_one_under_its_clients(tmp_path, kinds):
     with Etcd(tmp_path) as etcd:
         first, *others = [
             brokers.Martlet(tmp_path / f"broker-{node}", {**groups.SETTINGS, "node.id": node, **settings})
-            for node, settings in [(1, {})] + [(node, {"martlet.metadata.store": etcd.store}) for node in (2, 3)]]
+            for node, settings in [(1, {})] + [(node, {"martlet.metadata.store": etcd.store}) for node in (2, 3)]
+        ]
         with first:
             write_history(first)
             call(first, "topic", "create", "live", "--partitions", f"{PARTITIONS}")
@@ -92,7 +99,11 @@ def test_the_commands_of_rare_days_write_only_json(tmp_path, tmp_path_factory):
         output = martlet(*arguments, "--json", env={"MARTLET_BOOTSTRAP": broker.address}, status=0, timeout=120).stdout
         return [json.loads(line) for line in output.splitlines()][-1]["result"]
 
-    with Etcd(tmp_path) as etcd, Etcd(tmp_path_factory.mktemp("etcd")) as empty, brokers.Martlet(tmp_path / "broker") as broker:
+    with (
+        Etcd(tmp_path) as etcd,
+        Etcd(tmp_path_factory.mktemp("etcd")) as empty,
+        brokers.Martlet(tmp_path / "broker") as broker,
+    ):
         call(broker, "topic", "create", "t")
         open_transaction(broker, "stuck", "t", [{"value": "open"}])
         results = [result("txn", "abort", "stuck"), result("cluster", "grow", "--store", etcd.store)]
@@ -101,4 +112,10 @@ def test_the_commands_of_rare_days_write_only_json(tmp_path, tmp_path_factory):
         options = [tmp_path / "export", "--data", broker.data, "--set", f"martlet.metadata.store={empty.store}"]
         results += [result("cluster", command, *options) for command in ("export", "recover")]
         broker.start()
-        assert [*results, result("cluster", "shrink", "--to", "1")] == ["aborted", "grown", "exported", "recovered", "shrunk"]
+        assert [*results, result("cluster", "shrink", "--to", "1")] == [
+            "aborted",
+            "grown",
+            "exported",
+            "recovered",
+            "shrunk",
+        ]

@@ -3,6 +3,7 @@
 Nothing acknowledged is lost, nothing is there twice or out of order, and committed offsets never go back.
 CLUSTER_CYCLES is the number of losses of each kind.
 """
+
 import os
 import time
 

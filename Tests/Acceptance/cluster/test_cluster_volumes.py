@@ -1,4 +1,5 @@
 """Brokers start again with empty log directories, as after the loss of a container's volume."""
+
 import http.client
 import re
 import shutil
@@ -33,7 +34,13 @@ def restore_volume(broker):
 
 
 def await_complaint(broker, partitions):
-    wait_until(lambda: re.search(f"waits for partitions that no running broker leads.* partitions={partitions}$", broker.log_text(), re.MULTILINE))
+    wait_until(
+        lambda: re.search(
+            f"waits for partitions that no running broker leads.* partitions={partitions}$",
+            broker.log_text(),
+            re.MULTILINE,
+        )
+    )
 
 
 @pytest.mark.parametrize("count", [1, pytest.param(2, marks=pytest.mark.nightly)])
@@ -111,7 +118,9 @@ def test_a_broker_is_not_in_sync_before_it_has_fetched_its_replicas(cluster):
 def test_the_move_of_a_compacted_topic_outlasts_a_volume(request, tmp_path, replaced):
     with Cluster(tmp_path, QUICK_CLEANING | {"replica.fetch.max.bytes": 1}) as cluster:
         request.node.brokers, victim, target = cluster.brokers, cluster.brokers[replaced], cluster.brokers[2]
-        cluster.call("topic", "create", "t", "--config", "cleanup.policy=compact", "--config", "max.compaction.lag.ms=1000")
+        cluster.call(
+            "topic", "create", "t", "--config", "cleanup.policy=compact", "--config", "max.compaction.lag.ms=1000"
+        )
         cluster.call("cluster", "move", "t", "--to", "1,2")
         producer = http_api.producer(cluster, **{"enable.idempotence": True})
         for number in range(30):
@@ -124,12 +133,21 @@ def test_the_move_of_a_compacted_topic_outlasts_a_volume(request, tmp_path, repl
         replace_volumes([victim])
         victim.start()
         assert len(producer.list_topics("t", 60).topics["t"].partitions[0].replicas) == 3
-        cluster.call("config", "unset", "--topic", "t", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
+        cluster.call(
+            "config",
+            "unset",
+            "--topic",
+            "t",
+            "leader.replication.throttled.replicas",
+            "follower.replication.throttled.replicas",
+        )
         wait_until(lambda: producer.list_topics("t", 60).topics["t"].partitions[0].replicas == [2, 3])
         cluster.heal()
         assert [broker.stop() for broker in cluster.brokers[:2]] == [0, 0]
         latest = {record["key"]: record for record in http_api.consume(target, "t")}
-        assert [(record["offset"], int(record["value"])) for record in latest.values()] == [(number, number) for number in range(20, 31)]
+        assert [(record["offset"], int(record["value"])) for record in latest.values()] == [
+            (number, number) for number in range(20, 31)
+        ]
 
 
 @pytest.mark.nightly

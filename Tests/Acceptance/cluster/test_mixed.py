@@ -3,6 +3,7 @@
 `east` is a cluster, `west` a broker that grows and shrinks, and each has a mirror of the other. In each round writers run while
 an operator acts and machines fail. Then all faults end, and records, rights and schemas are compared with what was acknowledged.
 """
+
 import contextlib
 import itertools
 import os
@@ -23,10 +24,18 @@ from testkit.waiting import wait_until
 MINUTES = float(os.environ.get("MIXED_MINUTES") or 2)
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly, pytest.mark.timeout(MINUTES * 60 + 900)]
 SETTINGS = registries.SETTINGS | {
-    "auto.create.topics.enable": "false", "min.insync.replicas": 2, "replica.lag.time.max.ms": 3_000,
-    "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 2, "log.cleaner.backoff.ms": 20,
-    "log.retention.check.interval.ms": 1_000, "log.initial.task.delay.ms": 1_000, "log.segment.delete.delay.ms": 1_000,
-    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
+    "auto.create.topics.enable": "false",
+    "min.insync.replicas": 2,
+    "replica.lag.time.max.ms": 3_000,
+    "offsets.topic.num.partitions": 1,
+    "transaction.state.log.num.partitions": 2,
+    "log.cleaner.backoff.ms": 20,
+    "log.retention.check.interval.ms": 1_000,
+    "log.initial.task.delay.ms": 1_000,
+    "log.segment.delete.delay.ms": 1_000,
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+}
 
 
 class Site:
@@ -120,7 +129,20 @@ class Operator:
     def _inject(self, effect):
         calls = "pwrite64,pwritev"
         strace = subprocess.Popen(
-            ["strace", "-f", "-qq", "-o", os.devnull, "-e", f"trace={calls}", "-e", f"inject={calls}:{effect}", "-p", str(self.broker.pid)])
+            [
+                "strace",
+                "-f",
+                "-qq",
+                "-o",
+                os.devnull,
+                "-e",
+                f"trace={calls}",
+                "-e",
+                f"inject={calls}:{effect}",
+                "-p",
+                str(self.broker.pid),
+            ]
+        )
         self.repairs.callback(strace.wait, 30)
         self.repairs.callback(strace.terminate)
 
@@ -139,7 +161,9 @@ class Operator:
                     self.site.deleted_before = max(self.site.deleted_before, offset)
 
     def change_setting(self):
-        setting = self.chance.choice(["min.insync.replicas=1", "min.insync.replicas=2", "segment.ms=100", "retention.bytes=1000000"])
+        setting = self.chance.choice(
+            ["min.insync.replicas=1", "min.insync.replicas=2", "segment.ms=100", "retention.bytes=1000000"]
+        )
         if setting.startswith("retention"):
             self.site.may_start_at = float("inf")
         self.site.attempt("config", "set", setting, "--topic", self.site.events)
@@ -148,14 +172,20 @@ class Operator:
         self.site.attempt("mirror", "alter", self.source.name, "--throttle", "2K")
 
     def grant_or_revoke(self):
-        self._toggle(self.site.rights, lambda name, adds: self.site.attempt(
-            "acl", "grant" if adds else "revoke", name, "read", self.site.state))
+        self._toggle(
+            self.site.rights,
+            lambda name, adds: self.site.attempt("acl", "grant" if adds else "revoke", name, "read", self.site.state),
+        )
 
     def register_or_delete(self):
         def change(name, adds):
             with contextlib.suppress(OSError, registries.Refused):
                 registry = registries.Registry(self.broker)
-                return bool(registry.register(name, registries.avro(name)) if adds else registry.call("DELETE", f"/subjects/{name}"))
+                return bool(
+                    registry.register(name, registries.avro(name))
+                    if adds
+                    else registry.call("DELETE", f"/subjects/{name}")
+                )
 
         self._toggle(self.site.subjects, change)
 
@@ -168,10 +198,22 @@ class Operator:
             known[name] = adds
 
 
-FAULTS = [Operator.kill, Operator.restart, Operator.pause, Operator.fill_disk, Operator.slow_down_writes, Operator.fail_some_writes]
+FAULTS = [
+    Operator.kill,
+    Operator.restart,
+    Operator.pause,
+    Operator.fill_disk,
+    Operator.slow_down_writes,
+    Operator.fail_some_writes,
+]
 CHANGES = [
-    Operator.move, Operator.delete_records, Operator.change_setting, Operator.throttle_mirror, Operator.grant_or_revoke,
-    Operator.register_or_delete]
+    Operator.move,
+    Operator.delete_records,
+    Operator.change_setting,
+    Operator.throttle_mirror,
+    Operator.grant_or_revoke,
+    Operator.register_or_delete,
+]
 
 
 def disturb(sites, chance):
@@ -201,21 +243,29 @@ def compare(written, site, target):
         copy_start, read = history.read_committed(target, topic)
         written.check(topic, read, max(start, copy_start), is_compacted=topic == site.state, has_all_tombstones=False)
     for holder, context in ((site, ""), (target, f":.{site.name}:")):
+
         def agrees():
-            rules, subjects = cli.call(holder, "acl", "list"), registries.Registry(holder.brokers[0]).get("/subjects?subjectPrefix=:*:")
+            rules, subjects = (
+                cli.call(holder, "acl", "list"),
+                registries.Registry(holder.brokers[0]).get("/subjects?subjectPrefix=:*:"),
+            )
             return all((name in rules) == is_there for name, is_there in site.rights.items()) and all(
-                (context + name in subjects) == is_there for name, is_there in site.subjects.items())
+                (context + name in subjects) == is_there for name, is_there in site.subjects.items()
+            )
 
         wait_until(agrees, seconds=120)
 
 
 def await_copy(site, target, topic):
     """A copy that has halted, as it may behind a compaction of its source, is made anew."""
+
     def is_copied():
         rows = [row for row in mirrors.status(target, site.name)["partitions"] if row["sourceTopic"] == topic]
         if any(row["state"] == "halted" for row in rows):
             assert target.attempt("mirror", "recopy", site.name, topic)
-        return [row["verifiedOffset"] for row in rows if row["state"] == "copying"] == transactions.ends(site.brokers, topic)
+        return [row["verifiedOffset"] for row in rows if row["state"] == "copying"] == transactions.ends(
+            site.brokers, topic
+        )
 
     wait_until(is_copied, seconds=120)
 
@@ -229,12 +279,16 @@ def test_nothing_is_lost_and_nothing_comes_back(tmp_path, small_disk):
                 site.add_broker(in_cluster=size > 1)
             site.create_topics()
         for source, target in (sites, sites[::-1]):
-            mirrors.create(source, target, "*", "--acls", "all", "--schema-context", f".{source.name}", name=source.name)
+            mirrors.create(
+                source, target, "*", "--acls", "all", "--schema-context", f".{source.name}", name=source.name
+            )
         end = time.monotonic() + MINUTES * 60
         while time.monotonic() < end:
             with contextlib.ExitStack() as writers:
                 for site in sites:
-                    writers.enter_context(history.Writers(written, site.address, [site.state, site.events], chance.random()))
+                    writers.enter_context(
+                        history.Writers(written, site.address, [site.state, site.events], chance.random())
+                    )
                 if chance.random() < 0.3:
                     west.grow_or_shrink()
                 disturb(sites, chance)

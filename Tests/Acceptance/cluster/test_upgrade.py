@@ -2,6 +2,7 @@
 
 EARLIER_MARTLET names the release of commit 8023af66, or of a later one.
 """
+
 import random
 
 import pytest
@@ -13,8 +14,11 @@ from testkit.write_ahead_log import PARTITIONS, check_rounds, produce_until_logg
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 SETTINGS = registries.SETTINGS | {
-    "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3,
-    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
+    "offsets.topic.num.partitions": 3,
+    "transaction.state.log.num.partitions": 3,
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+}
 
 
 def use_every_feature(cluster, source, step):

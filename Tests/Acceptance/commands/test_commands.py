@@ -1,4 +1,5 @@
 """The commands as people meet them: on a terminal, with an output that fails, while the broker is away."""
+
 import os
 import re
 import shutil
@@ -38,9 +39,15 @@ def test_records_on_a_terminal_are_not_mixed_with_progress(broker, tmp_path):
             elsewhere.read_until("2 records read")
 
 
-@pytest.mark.parametrize("command", [
-    ["topic", "list"], ["topic", "describe", "full"], ["consume", "full", "--from", "beginning", "--until-end"],
-    ["topic", "create", "other"]])
+@pytest.mark.parametrize(
+    "command",
+    [
+        ["topic", "list"],
+        ["topic", "describe", "full"],
+        ["consume", "full", "--from", "beginning", "--until-end"],
+        ["topic", "create", "other"],
+    ],
+)
 def test_an_output_that_cannot_be_written_is_a_failure(broker, command):
     produce(broker, "full", "one\n")
     with open("/dev/full", "w") as full:
@@ -68,14 +75,18 @@ def test_a_topic_is_deleted_on_a_terminal_only_after_a_yes(broker):
         martlet("topic", "create", "kept", broker=broker)
         with Terminal("topic", "delete", "kept", "--bootstrap", broker.address, *options, reads=True) as command:
             if response:
-                command.read_until(f"Delete the topic kept with all records, at {broker.address}? This cannot be undone. [y/N] ")
+                command.read_until(
+                    f"Delete the topic kept with all records, at {broker.address}? This cannot be undone. [y/N] "
+                )
                 os.write(command.master, response)
             assert command.process.wait(30) == status
         assert martlet("topic", "list", broker=broker).stdout == left
 
 
-@pytest.mark.parametrize("command", [
-    "group delete g", "group delete-offsets g --topic t", "schema delete s --permanent", "mirror recopy m t"])
+@pytest.mark.parametrize(
+    "command",
+    ["group delete g", "group delete-offsets g --topic t", "schema delete s --permanent", "mirror recopy m t"],
+)
 def test_other_commands_that_delete_for_good_ask_too(unused, command):
     with Terminal(*command.split(), "--bootstrap", unused, reads=True) as asking:
         asking.read_until("[y/N] ")
@@ -95,9 +106,18 @@ def test_a_wrong_advertised_address_is_named(make_broker, unused, command):
     broker.port = port = reserve_port()
     broker.settings["advertised.listeners"] = f"PLAINTEXT://{unused}"
     broker.start().port = port
-    done = martlet(*command.split(), "--timeout", "2", "--delivery-timeout=2" if "produce" in command else "--json", broker=broker, input="a\n")
+    done = martlet(
+        *command.split(),
+        "--timeout",
+        "2",
+        "--delivery-timeout=2" if "produce" in command else "--json",
+        broker=broker,
+        input="a\n",
+    )
     assert done.returncode == 1 and "no such topic" not in done.stderr
-    assert f"The cluster at {broker.address} tells clients to connect to {unused}, where no broker responds" in done.stderr
+    assert (
+        f"The cluster at {broker.address} tells clients to connect to {unused}, where no broker responds" in done.stderr
+    )
 
 
 def test_a_rule_for_a_user_who_does_not_exist_gets_a_note(make_broker):
@@ -113,8 +133,11 @@ def test_each_outage_is_said_once(make_broker):
     broker = make_broker(host="localhost").start()
     produce(broker, "away", "0\n")
     with subprocess.Popen(
-            [BINARY, "consume", "away", "--from", "beginning", "--bootstrap", broker.address], text=True,
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE) as command:
+        [BINARY, "consume", "away", "--from", "beginning", "--bootstrap", broker.address],
+        text=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+    ) as command:
         try:
             assert command.stdout.readline() == "0\n"
             for outage in "12":
@@ -140,11 +163,16 @@ def test_a_full_disk_is_said_while_it_is_tried_again(make_broker, small_disk):
     fill(ballast)
     records = "".join(f"{number} {'x' * 100_000}\n" for number in range(5))
     command = [BINARY, "produce", "f", "--bootstrap", broker.address]
-    done = subprocess.run([*command, "--delivery-timeout", "7"], input=records, capture_output=True, text=True, timeout=60)
+    done = subprocess.run(
+        [*command, "--delivery-timeout", "7"], input=records, capture_output=True, text=True, timeout=60
+    )
     warning, error, advice, summary, conclusion = done.stderr.splitlines()
     assert done.returncode == 1
     cause = "writing to f-0: the broker's disk is full, or fails (KAFKA_STORAGE_ERROR)"
-    assert warning == f"warning: {cause}, trying again; records that are not written within 7 s are lost (--delivery-timeout)"
+    assert (
+        warning
+        == f"warning: {cause}, trying again; records that are not written within 7 s are lost (--delivery-timeout)"
+    )
     assert error == "error: line 1: not delivered to f-0 within 7 s, last because of KAFKA_STORAGE_ERROR"
     assert advice == "The broker's log has the reason; 'martlet doctor' on the broker's machine can find it, too."
     assert summary == "0 records written to f"
@@ -255,8 +283,13 @@ def test_the_start_is_logged_with_version_addresses_and_directory(broker, make_b
 def test_make_run_says_what_to_try_once_it_is_ready(tmp_path):
     broker = subprocess.Popen(
         ["make", "-s", "-o", "build", "run", f"BINARY={BINARY}", "LISTEN=localhost:0", f"DATA={tmp_path}/data"],
-        cwd=ROOT, text=True, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, start_new_session=True,
-        env=brokers.broker_environment())
+        cwd=ROOT,
+        text=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        start_new_session=True,
+        env=brokers.broker_environment(),
+    )
     try:
         lines = iter(broker.stdout.readline, "")
         assert "make run LISTEN=" in next(lines)
@@ -278,6 +311,8 @@ def lines_until(lines, text):
 @pytest.mark.parametrize("target, variable", [("reference", "KAFKA_HOME"), ("conformance", "KAFKA_HOME")])
 def test_make_says_which_variable_is_missing(target, variable):
     environment = {name: value for name, value in os.environ.items() if name != variable}
-    done = subprocess.run(["make", target, "EXTERNAL=/nowhere"], cwd=ROOT, env=environment, capture_output=True, text=True, timeout=60)
+    done = subprocess.run(
+        ["make", target, "EXTERNAL=/nowhere"], cwd=ROOT, env=environment, capture_output=True, text=True, timeout=60
+    )
     assert done.returncode == 2
     assert f"{variable} is not set" in done.stderr

@@ -1,4 +1,5 @@
 """The commands of docs/COMMANDS.md: lists with figures, searches, `get`, `replay`, `topic trim`, `top` and `--json`."""
+
 import os
 import re
 import signal
@@ -21,7 +22,10 @@ NORMAL_SCREEN = "\x1b[?7h\x1b[?25h\x1b[?1049l"
 
 def numbered(count):
     """Record N is in partition N % 3, and was written in second N of 2020."""
-    return [{"key": f"k{n % 4}", "value": str(n), "partition": n % 3, "timestamp": 1577836800_000 + n * 1000} for n in range(count)]
+    return [
+        {"key": f"k{n % 4}", "value": str(n), "partition": n % 3, "timestamp": 1577836800_000 + n * 1000}
+        for n in range(count)
+    ]
 
 
 @pytest.fixture(scope="module")
@@ -48,9 +52,13 @@ def test_lists_have_records_sizes_and_lag(cli):
     cli.run(f"consume {topic} --group g{topic} --from beginning --count 3")
     assert re.search(rf"^{topic} +10 +\d+ B +3 +1$", cli.run("topic list --long").stdout, re.MULTILINE)
     assert re.search(r"^  0 .* 4 +\d+ B +0 +4$", cli.run(f"topic describe {topic}").stdout, re.MULTILINE)
-    assert re.search(rf"^g{topic} +\d+ \(\+\d+ without a commit\) +Empty +{topic} ", cli.run("group list --long").stdout, re.MULTILINE)
+    assert re.search(
+        rf"^g{topic} +\d+ \(\+\d+ without a commit\) +Empty +{topic} ",
+        cli.run("group list --long").stdout,
+        re.MULTILINE,
+    )
     cli.run(f"group reset-offsets g{topic} --topic {topic} --to-offset 1 --execute")
-    top, = cli.objects("top --interval 1")
+    (top,) = cli.objects("top --interval 1")
     for groups in top["groups"], cli.objects("group list"):
         assert [each["lag"] for each in groups if each["group"] == f"g{topic}"] == [7]
     assert [each["records"] for each in top["topics"] if each["topic"] == topic] == [10]
@@ -61,17 +69,28 @@ def test_the_newest_records_and_those_between_two_times(cli):
     assert cli.words(f"consume {topic} --last 4") == ["26", "27", "28", "29"]
     assert cli.words(f"consume {topic} --last 2 --key k0 --until 2020-01-01T00:00:20Z") == ["12", "16"]
     assert cli.words(f"consume {topic} --last 99") == [str(n) for n in range(30)]
-    assert sorted(cli.words(f"consume {topic} --from 2020-01-01T00:00:03Z --until 2020-01-01T00:00:06Z")) == ["3", "4", "5"]
+    assert sorted(cli.words(f"consume {topic} --from 2020-01-01T00:00:03Z --until 2020-01-01T00:00:06Z")) == [
+        "3",
+        "4",
+        "5",
+    ]
     assert cli.words(f"consume {topic} --until-end --partition 0 --key k1 --count 2") == ["9", "21"]
     assert cli.words(f"consume {cli.topic()} --last 1") == []
 
 
 def test_filters_over_several_topics(cli):
-    first = cli.topic({"key": "a", "value": {"user": {"id": 7}}}, {"key": "b", "value": {"user": {"id": 77}}}, prefix="many.")
+    first = cli.topic(
+        {"key": "a", "value": {"user": {"id": 7}}}, {"key": "b", "value": {"user": {"id": 77}}}, prefix="many."
+    )
     second = cli.topic({"key": "c", "value": "user", "headers": [{"key": "error", "value": "late"}]}, prefix="many.")
     for options, keys in {
-        "many.*": "abc", f"{first} {second} {first} --grep user": "abc", "many.* --where user.id=7": "a", "many.* --header error": "c",
-        "many.* --header error=early": "", "many.* --grep 7 --key b": "b", "many.* --group many --from beginning --grep late": "c",
+        "many.*": "abc",
+        f"{first} {second} {first} --grep user": "abc",
+        "many.* --where user.id=7": "a",
+        "many.* --header error": "c",
+        "many.* --header error=early": "",
+        "many.* --grep 7 --key b": "b",
+        "many.* --group many --from beginning --grep late": "c",
     }.items():
         assert sorted(each["key"] for each in cli.objects(f"consume {options} --until-end")) == list(keys), options
     assert "none.*" in cli.run("consume none.*", status=1).stderr
@@ -96,19 +115,27 @@ def test_replay(cli):
     source, target = cli.topic(*numbered(12), odd), cli.topic()
     assert "would replay 3 of 13 records" in cli.run(f"replay {source} {target} --key k1").stdout
     cli.run(f"replay {source} {target} --header error=late --execute")
-    copy, = cli.objects(f"consume {target} --until-end")
+    (copy,) = cli.objects(f"consume {target} --until-end")
     assert odd.items() <= copy.items()
-    assert "do not match: 1" in cli.run(f"replay {source} {target} --record 0:1 --record 2:0 --record 2:99 --execute").stderr
+    assert (
+        "do not match: 1"
+        in cli.run(f"replay {source} {target} --record 0:1 --record 2:0 --record 2:99 --execute").stderr
+    )
     cli.run(f"replay {source} {target} --partition 1 --from 1 --until 2020-01-01T00:00:10Z --execute")
     assert sorted(cli.words(f"consume {target} --until-end")) == ["2", "3", "4", "7"]
     assert cli.objects(f"replay {source} {source} --execute")[0]["records"] == 13
     cli.run(f"replay {source} misspelt --execute", status=1)
     cli.run(f"topic create small{target} --config max.message.bytes=10B")
-    assert "left to replay: --partition 0 --from 0" in cli.run(f"replay {source} small{target} --execute", status=1).stderr
+    assert (
+        "left to replay: --partition 0 --from 0" in cli.run(f"replay {source} small{target} --execute", status=1).stderr
+    )
 
 
 def test_a_failed_replay_says_exactly_what_is_left(cli):
-    source, target = cli.topic(*({"partition": 0, "key": "k", "value": value} for value in ("a", "b", str(7**2000), "c"))), cli.topic()
+    source, target = (
+        cli.topic(*({"partition": 0, "key": "k", "value": value} for value in ("a", "b", str(7**2000), "c"))),
+        cli.topic(),
+    )
     cli.run(f"config set --topic {target} max.message.bytes=300")
     done = cli.run(f"replay {source} {target} --execute", status=1)
     assert "replayed 2 of" in done.stdout and "left to replay: --partition 0 --from 2" in done.stderr
@@ -138,7 +165,9 @@ def test_trim(cli):
         command.read_until("[y/N]")
         os.write(command.master, b"\n")
         assert command.process.wait(30) == 1
-    assert cli.objects(f"topic trim {topic} --before-offset 3 --partition 0") == [{"topic": topic, "partition": 0, "from": 0, "to": 3}]
+    assert cli.objects(f"topic trim {topic} --before-offset 3 --partition 0") == [
+        {"topic": topic, "partition": 0, "from": 0, "to": 3}
+    ]
     cli.run(f"topic trim {topic} --before 2020-01-01T00:00:05Z")
     assert cli.words(f"consume {topic} --last 10") == ["5", "7", "8", "9"]
     assert "deleted 4 records" in cli.run(f"topic trim {topic} --all").stdout
@@ -147,8 +176,14 @@ def test_trim(cli):
 def test_filters_decode_and_plain_output_suggests_it(own):
     topic = own.topic()
     for part, schema in ("value", registries.avro(n="int")), ("key", registries.avro("Key", id="int")):
-        assert own.objects(f"schema register {topic}-{part} - --type avro", input=schema["schema"])[0]["result"] == "registered"
-    own.run(f"produce {topic} --schema {topic}-value --key-schema {topic}-key -K |", input='{"id":1}|{"n":1}\n{"id":2}|{"n":2}\n')
+        assert (
+            own.objects(f"schema register {topic}-{part} - --type avro", input=schema["schema"])[0]["result"]
+            == "registered"
+        )
+    own.run(
+        f"produce {topic} --schema {topic}-value --key-schema {topic}-key -K |",
+        input='{"id":1}|{"n":1}\n{"id":2}|{"n":2}\n',
+    )
     assert own.run(f"consume {topic} --until-end").stderr.count("--decode") == 1
     decoded = own.run(f"consume {topic} --until-end --where n=2 --decode")
     assert (decoded.stdout, decoded.stderr) == ('{"n":2}\n', "")
@@ -180,8 +215,10 @@ def test_changes_as_json_and_with_units(own):
 
 def test_every_command_has_json():
     script = martlet("completion", "fish").stdout
+
     def having(text):
         return set(re.findall(rf"is_at martlet ([a-z -]+)' {text} ", script))
+
     assert having("-s h") - having("-a help") - having("-l json") == {"server", "completion", "manual"}
 
 

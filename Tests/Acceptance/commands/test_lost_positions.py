@@ -1,4 +1,5 @@
 """Martlet's own readers, when a topic is replaced, grows, or is restored under them."""
+
 import contextlib
 import signal
 
@@ -116,5 +117,5 @@ def test_the_offset_of_a_group_that_begins_at_the_end_gets_an_epoch(commands):
     write(commands, "old", 2)
     commands.run("consume t --group readers --from end --until-end")
     with member(commands.broker) as other:
-        committed, = other.committed([TopicPartition("t", 0)], 60)
+        (committed,) = other.committed([TopicPartition("t", 0)], 60)
     assert (committed.offset, committed.leader_epoch) == (2, 0)

@@ -1,4 +1,5 @@
 """What `martlet produce` does when records cannot be written: it stops at the first, and says which line that is."""
+
 import signal
 import subprocess
 
@@ -20,8 +21,11 @@ def start(broker, topic, *options):
     """The command with an input that stays open, and its topic."""
     assert martlet("topic", "create", topic, "--if-not-exists", broker=broker).returncode == 0
     return subprocess.Popen(
-        [BINARY, "produce", topic, "--bootstrap", broker.address, *options], text=True,
-        stdin=subprocess.PIPE, stderr=subprocess.PIPE)
+        [BINARY, "produce", topic, "--bootstrap", broker.address, *options],
+        text=True,
+        stdin=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+    )
 
 
 def feed(command, lines):
@@ -35,7 +39,9 @@ def wait_for(broker, topic, lines):
     assert done.stdout.splitlines() == lines
 
 
-@pytest.mark.parametrize("options", [[], ["--codec", "gzip"], ["--no-idempotent"], ["--batch-size", "500"]], ids=" ".join)
+@pytest.mark.parametrize(
+    "options", [[], ["--codec", "gzip"], ["--no-idempotent"], ["--batch-size", "500"]], ids=" ".join
+)
 def test_a_record_that_is_refused_ends_the_output(broker, options):
     topic = "refused" + "".join(options).replace("-", "")
     assert martlet("topic", "create", topic, "-c", "max.message.bytes=5000", broker=broker).returncode == 0
@@ -117,7 +123,8 @@ def test_an_interrupt_says_up_to_where_the_input_was_read(broker, make_broker):
         command.send_signal(signal.SIGINT)
         assert command.wait(60) == 130
         assert command.stderr.read().endswith(
-            "\n3 records written to stopped (partition 0: 0–2); line 3 was the last one read\n")
+            "\n3 records written to stopped (partition 0: 0–2); line 3 was the last one read\n"
+        )
     away = make_broker("away").start()
     with start(away, "stopped") as command:
         feed(command, ["1"])

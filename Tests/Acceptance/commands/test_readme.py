@@ -1,4 +1,5 @@
 """The tours are run as they stand, and print what they say; the Korean ones have the same commands."""
+
 import re
 import subprocess
 
@@ -19,14 +20,21 @@ CLUSTER_TOUR = {"docs/TOUR.md": "## Three brokers", "docs/TOUR.ko.md": "## ы╕Мыб
 def test_tour(make_broker, tmp_path):
     second, registry = (f"localhost:{port}" for port in reserve_ports(2))
     broker = make_broker(
-        host="localhost", settings={"group.initial.rebalance.delay.ms": 0, "martlet.registry.listeners": registry}).start()
+        host="localhost", settings={"group.initial.rebalance.delay.ms": 0, "martlet.registry.listeners": registry}
+    ).start()
     place = checkout(tmp_path, broker)
     printed = None
-    for language, text in code_blocks("README.md", SHORT_TOUR["README.md"]) + code_blocks("docs/TOUR.md", TOUR["docs/TOUR.md"]):
+    for language, text in code_blocks("README.md", SHORT_TOUR["README.md"]) + code_blocks(
+        "docs/TOUR.md", TOUR["docs/TOUR.md"]
+    ):
         if language == "text":
             assert printed == text
             continue
-        script = text.replace("localhost:9092", broker.address).replace("localhost:9192", second).replace("localhost:8081", registry)
+        script = (
+            text.replace("localhost:9092", broker.address)
+            .replace("localhost:9192", second)
+            .replace("localhost:8081", registry)
+        )
         done = run_script(script, cwd=place)
         # Before a member of a group prints records it says, to people, what it reads.
         said = re.findall(r"^group .*\n", done.stderr, re.MULTILINE)
@@ -36,14 +44,18 @@ def test_tour(make_broker, tmp_path):
 def test_the_broker_of_the_tour_lets_the_first_member_of_a_group_read_at_once():
     """`test_tour` gives its broker what `make run` does."""
     recipe = subprocess.run(
-        ["make", "-n", "run"], cwd=ROOT, text=True, capture_output=True, timeout=60, check=True).stdout
+        ["make", "-n", "run"], cwd=ROOT, text=True, capture_output=True, timeout=60, check=True
+    ).stdout
     assert re.search(r" server .*--set group\.initial\.rebalance\.delay\.ms=0 ", recipe)
 
 
 @pytest.mark.parametrize("headings", [SHORT_TOUR, TOUR, CLUSTER_TOUR])
 def test_korean_tour_has_the_same_commands(headings):
     without_comments = [
-        [(language, re.sub(r"^# .*\n", "", text, flags=re.MULTILINE)) for language, text in code_blocks(readme, headings[readme])]
+        [
+            (language, re.sub(r"^# .*\n", "", text, flags=re.MULTILINE))
+            for language, text in code_blocks(readme, headings[readme])
+        ]
         for readme in headings
     ]
     assert without_comments[0] == without_comments[1]
@@ -53,7 +65,9 @@ def test_both_readmes_have_the_same_shape():
     shapes = []
     for readme in SHORT_TOUR:
         lines = (ROOT / readme).read_text().splitlines()
-        shapes.append([len([line for line in lines if re.match(pattern, line)]) for pattern in ("#", r"\|", "```", r"\* ")])
+        shapes.append(
+            [len([line for line in lines if re.match(pattern, line)]) for pattern in ("#", r"\|", "```", r"\* ")]
+        )
     assert shapes[0] == shapes[1]
 
 
@@ -74,7 +88,7 @@ def test_the_commands_of_the_page_about_schemas(make_broker, tmp_path):
 
 
 def test_the_commands_of_the_page_about_transactions(broker, tmp_path):
-    script, = shell_blocks("docs/TRANSACTIONS.md")
+    (script,) = shell_blocks("docs/TRANSACTIONS.md")
     done = run_script(script, cwd=checkout(tmp_path, broker))
     assert done.stdout == "1\n2\n3\n", done.stderr
 
@@ -84,12 +98,19 @@ def test_the_commands_of_the_page_about_queues(make_broker, tmp_path):
     broker = make_broker(settings={"martlet.http.listeners": http}).start()
     script = "".join(shell_blocks("docs/QUEUES.md")).replace("localhost:9644", http)
     done = run_script(f"PATH=.build/release:$PATH\n{script}", cwd=checkout(tmp_path, broker))
-    assert done.stdout.index("to ann\nto nobody\n") < done.stdout.index("__dlq.errors.group") < done.stdout.index("\n204\n")
+    assert (
+        done.stdout.index("to ann\nto nobody\n")
+        < done.stdout.index("__dlq.errors.group")
+        < done.stdout.index("\n204\n")
+    )
 
 
 def test_the_commands_of_the_page_about_mirrors(broker, tmp_path):
     (_, script), (_, printed) = code_blocks("docs/MIRRORS.md")
-    script = script.replace("localhost:9192", f"localhost:{reserve_port()}").replace(".build/release/martlet", str(BINARY))
-    done = run_script(script,
-        env=brokers.broker_environment() | {"MARTLET_BOOTSTRAP": broker.address, "TMPDIR": str(tmp_path)})
+    script = script.replace("localhost:9192", f"localhost:{reserve_port()}").replace(
+        ".build/release/martlet", str(BINARY)
+    )
+    done = run_script(
+        script, env=brokers.broker_environment() | {"MARTLET_BOOTSTRAP": broker.address, "TMPDIR": str(tmp_path)}
+    )
     assert done.stdout == printed, done.stderr

@@ -1,4 +1,5 @@
 """The console in Chromium, on one open broker and on three secured ones."""
+
 import base64
 import contextlib
 import itertools
@@ -21,8 +22,16 @@ MARKUP = """<img src=x onerror="alert('$HOME')"> a/b?c#%41+&"""
 LARGE_NUMBER = 9_007_199_254_740_993
 NEW_YEAR_2020 = 1_577_836_800_000
 HOSTILE = [
-    {"key": MARKUP, "value": json.dumps({MARKUP: [MARKUP], "id": LARGE_NUMBER}), "headers": [{"key": MARKUP, "value": MARKUP}]},
-    {"keyBase64": "/wA=", "valueBase64": base64.b64encode(b"\xff\x00<b>").decode(), "headers": [{"key": "h", "valueBase64": "/w=="}]},
+    {
+        "key": MARKUP,
+        "value": json.dumps({MARKUP: [MARKUP], "id": LARGE_NUMBER}),
+        "headers": [{"key": MARKUP, "value": MARKUP}],
+    },
+    {
+        "keyBase64": "/wA=",
+        "valueBase64": base64.b64encode(b"\xff\x00<b>").decode(),
+        "headers": [{"key": "h", "valueBase64": "/w=="}],
+    },
     {"key": "\ufeffgone", "value": None, "headers": [{"key": "h", "value": None}]},
     {"key": "", "value": "a\u202eb\u200b\x00\u2028"},
 ]
@@ -86,8 +95,14 @@ def name():
 def orders(count):
     """One each minute."""
     return [
-        {"key": f"k{n}", "value": {"n": n, "user": {"id": n % 10}}, "timestamp": NEW_YEAR_2020 + n * 60_000,
-         "headers": [{"key": "parity", "value": "odd" if n % 2 else "even"}]} for n in range(count)]
+        {
+            "key": f"k{n}",
+            "value": {"n": n, "user": {"id": n % 10}},
+            "timestamp": NEW_YEAR_2020 + n * 60_000,
+            "headers": [{"key": "parity", "value": "odd" if n % 2 else "even"}],
+        }
+        for n in range(count)
+    ]
 
 
 def refuse(route, _request=None, status=503):
@@ -96,6 +111,7 @@ def refuse(route, _request=None, status=503):
 
 def alter_responses(console, pattern, change):
     """Lets `change` edit the broker's responses, for states that take long to bring about."""
+
     def respond(route):
         body = route.fetch().json()
         change(body)
@@ -107,9 +123,15 @@ def alter_responses(console, pattern, change):
 def test_an_empty_broker_says_what_to_do(browser, tmp_path):
     with consoles.open_broker(tmp_path) as site, Console(browser, site) as console:
         for section, advice in {
-                "": "create your first topic", "topics": "martlet topic create", "groups": "martlet consume",
-                "schemas": "martlet schema register", "transactions": "--transactional-id", "mirrors": "martlet mirror create",
-                "nowhere": "no such page", "access": "No users"}.items():
+            "": "create your first topic",
+            "topics": "martlet topic create",
+            "groups": "martlet consume",
+            "schemas": "martlet schema register",
+            "transactions": "--transactional-id",
+            "mirrors": "martlet mirror create",
+            "nowhere": "no such page",
+            "access": "No users",
+        }.items():
             console.open(section)
             console.inspect(advice)
         console.follow("Rules")
@@ -163,8 +185,10 @@ def test_a_topic_is_created_changed_trimmed_and_deleted(console, site, name, bot
 
     site.produce(name, [order | {"partition": 1} for order in orders(10)])
     for values, deleted, left in (
-            ({"Time": "2020-01-01 09:02"}, 2, 8), ({"Delete": "Records before an offset", "Offset": "5", "Partitions": "1"}, 3, 5),
-            ({"Delete": "All records"}, 5, 0)):
+        ({"Time": "2020-01-01 09:02"}, 2, 8),
+        ({"Delete": "Records before an offset", "Offset": "5", "Partitions": "1"}, 3, 5),
+        ({"Delete": "All records"}, 5, 0),
+    ):
         console.begin("Trim", values)
         expect(console.button("Delete records")).to_be_disabled()
         console.click("Preview")
@@ -292,7 +316,10 @@ def test_records_are_paged_and_found_by_offset_and_time(console, site, name):
     expect(console.records.first).to_contain_text("k69")
     console.click("Load more")
     expect(console.records).to_have_count(70)
-    for values, offsets in (({"From": "68"}, ["68", "69"]), ({"From": "2020-01-01 09:10", "Until": "2020-01-01T00:12Z"}, ["10", "11"])):
+    for values, offsets in (
+        ({"From": "68"}, ["68", "69"]),
+        ({"From": "2020-01-01 09:10", "Until": "2020-01-01T00:12Z"}, ["10", "11"]),
+    ):
         console.fill(values)
         console.click("Search")
         expect(console.records.get_by_role("link")).to_have_text(offsets)
@@ -304,8 +331,11 @@ def test_records_are_paged_and_found_by_offset_and_time(console, site, name):
 def test_search(console, site, name):
     site.create(name, orders(300) + HOSTILE, partitions=3)
     for values, found in (
-            ({"Key": "k7"}, "1 record"), ({"Key": "k"}, "0 records"), ({"Search keys, values and headers": MARKUP}, "1 record"),
-            ({"JSON field": "user.id=3", "Header": "parity=odd"}, "30 records")):
+        ({"Key": "k7"}, "1 record"),
+        ({"Key": "k"}, "0 records"),
+        ({"Search keys, values and headers": MARKUP}, "1 record"),
+        ({"JSON field": "user.id=3", "Header": "parity=odd"}, "30 records"),
+    ):
         console.open("topics", name)
         console.fill(values)
         console.click("Search")
@@ -358,7 +388,9 @@ def test_the_live_tail_resumes_without_a_gap_and_is_bounded(console, site, name)
 @pytest.mark.parametrize("has_proxy", [False, True])
 def test_the_live_tail_outlasts_a_restart(browser, tmp_path, has_proxy):
     with contextlib.ExitStack() as stack:
-        site = stack.enter_context(consoles.open_broker(tmp_path, {"martlet.console.anonymous.remote": str(has_proxy).lower()}))
+        site = stack.enter_context(
+            consoles.open_broker(tmp_path, {"martlet.console.anonymous.remote": str(has_proxy).lower()})
+        )
         if has_proxy:
             site = stack.enter_context(consoles.behind_nginx(site, tmp_path))
         console = stack.enter_context(Console(browser, site))
@@ -423,14 +455,18 @@ def test_records_are_written(console, site, name, both_ways):
     site.create(name)
     console.open("topics", name)
     for values in (
-            {"Key": MARKUP, "Value": "one\ntwo\u202e\\n!", "Headers": f"h={MARKUP}"},
-            {"Kind of value": "Bytes, as base64", "Base64": "/wA=", "Partition": "0"}, {"Key": "k", "Kind of value": "Tombstone"}):
+        {"Key": MARKUP, "Value": "one\ntwo\u202e\\n!", "Headers": f"h={MARKUP}"},
+        {"Kind of value": "Bytes, as base64", "Base64": "/wA=", "Partition": "0"},
+        {"Key": "k", "Kind of value": "Tombstone"},
+    ):
         console.begin("Write record", values)
         console.confirm("Write")
     expect(console.records).to_have_count(3)
     assert site.contents(name) == [
         {"key": MARKUP, "value": "one\ntwo\u202e\\n!", "headers": [{"key": "h", "value": MARKUP}]},
-        {"key": None, "valueBase64": "/wA=", "headers": []}, {"key": "k", "value": None, "headers": []}]
+        {"key": None, "valueBase64": "/wA=", "headers": []},
+        {"key": "k", "value": None, "headers": []},
+    ]
 
 
 def test_a_record_with_a_schema_is_written_decoded_and_downloaded(console, site, name, both_ways):
@@ -468,7 +504,9 @@ def test_ticked_records_and_a_whole_search_are_replayed(console, site, name, bot
     for offset in (3000, 3001):
         console.main.get_by_label(f"Select 0:{offset}").check()
     assert replay("Replay", f"{name}-ticked", 2) == source[3000:3002]
-    console.open("topics", name, header="parity=even", text="user", partition=0, isolation="uncommitted", **{"from": 100})
+    console.open(
+        "topics", name, header="parity=even", text="user", partition=0, isolation="uncommitted", **{"from": 100}
+    )
     assert replay("Replay all", f"{name}-found", "1,450") == source[100:3000:2]
 
 
@@ -548,10 +586,17 @@ def test_the_trend_counts_partitions_without_a_commit(console, site, name):
 def test_a_trend_has_to_exceed_the_noise(console):
     console.open("topics")
     for samples, direction in (
-            ([0, 0, 1, 3], "steady"), ([3, 2, 1, 0], "steady"), ([0, 900, 100, 800, 50, 950], "steady"),
-            ([1_000_000, 999_950, 999_900, 999_850], "steady"), ([900, 900, 0, 100, 200, 300], "steady"),
-            ([1_000_000, 1_000_050, 1_000_100, 1_000_150], "rising"), ([400, 300, 200, 100], "falling")):
-        found = console.page.evaluate("async samples => (await import('/console/trend.js')).directionOf(samples)", samples)
+        ([0, 0, 1, 3], "steady"),
+        ([3, 2, 1, 0], "steady"),
+        ([0, 900, 100, 800, 50, 950], "steady"),
+        ([1_000_000, 999_950, 999_900, 999_850], "steady"),
+        ([900, 900, 0, 100, 200, 300], "steady"),
+        ([1_000_000, 1_000_050, 1_000_100, 1_000_150], "rising"),
+        ([400, 300, 200, 100], "falling"),
+    ):
+        found = console.page.evaluate(
+            "async samples => (await import('/console/trend.js')).directionOf(samples)", samples
+        )
         assert found == direction, samples
 
 
@@ -562,9 +607,12 @@ def test_a_group_is_reset_and_deleted(console, site, name, both_ways):
     console.open("groups", group)
     expect(console.stat("Lag")).to_have_text("0")
     for values, effect, lag in (
-            ({"Move to": "The beginning"}, "reads 10 again", 10), ({"Move to": "An offset", "Offset": "4"}, "skips 4", 6),
-            ({"Move to": "A relative offset", "Records": "-1", "Topic": name, "Partitions": "0"}, "reads 1 again", 7),
-            ({"Move to": "A time", "Time": "2020-01-01 09:08"}, "skips 5", 2), ({"Move to": "The end"}, "skips 2", 0)):
+        ({"Move to": "The beginning"}, "reads 10 again", 10),
+        ({"Move to": "An offset", "Offset": "4"}, "skips 4", 6),
+        ({"Move to": "A relative offset", "Records": "-1", "Topic": name, "Partitions": "0"}, "reads 1 again", 7),
+        ({"Move to": "A time", "Time": "2020-01-01 09:08"}, "skips 5", 2),
+        ({"Move to": "The end"}, "skips 2", 0),
+    ):
         console.begin("Reset offsets", values)
         console.click("Preview")
         console.shows(effect)
@@ -581,13 +629,22 @@ def test_a_queue_is_shown_and_redriven(console, site, name, both_ways):
     site.create(name, orders(5))
     site.call("topic", "create", letters, "--config", "errors.deadletterqueue.group.enable=true")
     site.call(
-        "config", "set", "--group", group, "share.auto.offset.reset=earliest", "share.record.lock.duration.ms=60000",
-        "martlet.share.retry.backoff.ms=300000", f"errors.deadletterqueue.topic.name={letters}",
-        "errors.deadletterqueue.copy.record.enable=true")
+        "config",
+        "set",
+        "--group",
+        group,
+        "share.auto.offset.reset=earliest",
+        "share.record.lock.duration.ms=60000",
+        "martlet.share.retry.backoff.ms=300000",
+        f"errors.deadletterqueue.topic.name={letters}",
+        "errors.deadletterqueue.copy.record.enable=true",
+    )
     for acknowledgement, count in {"reject": "3", "release": "2"}.items():
         site.call("consume", name, "--share", "--group", group, "--count", count, "--acknowledge", acknowledgement)
     site.produce(name, orders(1))
-    with ShareConsumer(site.client | {"group.id": group, "client.id": MARKUP, "share.acknowledgement.mode": "explicit"}) as worker:
+    with ShareConsumer(
+        site.client | {"group.id": group, "client.id": MARKUP, "share.acknowledgement.mode": "explicit"}
+    ) as worker:
         worker.subscribe([name])
         wait_until(lambda: len(worker.poll(1)))
         site.produce(name, orders(4))
@@ -722,8 +779,10 @@ def test_users_are_added_and_deleted(console, name, both_ways):
 def test_rules_are_added_and_removed(console, name, both_ways):
     console.open("access", tab="rules", filter=name)
     for values in (
-            {"Pattern": "orders*", "Operation": "write"}, {"Resource": "cluster", "Operation": "describe"},
-            {"Permission": "deny", "Resource": "group", "Pattern": MARKUP, "Host": "10.0.0.1"}):
+        {"Pattern": "orders*", "Operation": "write"},
+        {"Resource": "cluster", "Operation": "describe"},
+        {"Permission": "deny", "Resource": "group", "Pattern": MARKUP, "Host": "10.0.0.1"},
+    ):
         console.begin("Add rule", {"Principal": name} | values)
         console.confirm("Add")
         for value in values.values():
@@ -779,8 +838,15 @@ def test_logins(visitor, site):
 
 
 def test_an_anonymous_user_is_offered_a_login(browser, tmp_path):
-    settings = consoles.listeners() | AUTHORIZER | {"sasl.enabled.mechanisms": "SCRAM-SHA-512", "super.users": "User:ANONYMOUS"}
-    with Secured(tmp_path, settings, ["PLAINTEXT", "SASL_SSL"]) as broker, Console(browser, consoles.Site([broker])) as console:
+    settings = (
+        consoles.listeners()
+        | AUTHORIZER
+        | {"sasl.enabled.mechanisms": "SCRAM-SHA-512", "super.users": "User:ANONYMOUS"}
+    )
+    with (
+        Secured(tmp_path, settings, ["PLAINTEXT", "SASL_SSL"]) as broker,
+        Console(browser, consoles.Site([broker])) as console,
+    ):
         broker.add_users("alice")
         console.open("topics")
         for button in ("Log in", "Continue without a login", "Log in"):
@@ -793,7 +859,11 @@ def test_an_anonymous_user_is_offered_a_login(browser, tmp_path):
 def test_a_shell_reads_back_each_word_of_a_command(console):
     words = [MARKUP, "-x", "", "~", "*", "{a,b}", "=ls", "`id`", "a'b\\", "tab\tline\n'!\\", "\u202e한😀a"]
     console.open("clients")
-    command = console.page.evaluate("async words => (await import('/console/commands.js')).martlet('verb', words)", words)
+    command = console.page.evaluate(
+        "async words => (await import('/console/commands.js')).martlet('verb', words)", words
+    )
     for shell in ("bash", "zsh"):
-        printed = subprocess.check_output([shell, "-c", f"martlet() {{ printf '%s\\0' \"$@\"; }}; {command}"], text=True)
+        printed = subprocess.check_output(
+            [shell, "-c", f"martlet() {{ printf '%s\\0' \"$@\"; }}; {command}"], text=True
+        )
         assert printed.split("\0")[3:-1] == ["--", *words]

@@ -1,4 +1,5 @@
 """The list of the console's files in the program."""
+
 import re
 
 from testkit.paths import ROOT
@@ -15,6 +16,8 @@ def test_no_address_begins_at_the_root():
 def test_every_file_is_embedded_at_its_address():
     source = (FOLDER / "files.c").read_text()
     files = dict(re.findall(r'(\w+)\[\] = \{\n#embed "web/(.+)"', source))
-    served = {address: files[name] for address, name in re.findall(r'FILE_AT\("(.+)", (\w+)\)', source) if name in files}
+    served = {
+        address: files[name] for address, name in re.findall(r'FILE_AT\("(.+)", (\w+)\)', source) if name in files
+    }
     present = [str(path.relative_to(FOLDER / "web")) for path in (FOLDER / "web").rglob("[!.]*") if path.is_file()]
     assert served == {"/index.html" if name == "index.html" else f"/console/{name}": name for name in present}

@@ -1,4 +1,5 @@
 """The HTTP API of a broker without security. Users and ACLs are in test_http_api_security.py."""
+
 import contextlib
 import itertools
 import json
@@ -72,7 +73,10 @@ def name():
 
 def numbered(count, partitions=1, size=0):
     """Records a millisecond apart, dealt out to the partitions."""
-    return [{"value": str(n).ljust(size), "partition": n % partitions, "timestamp": FIRST_TIMESTAMP + n} for n in range(count)]
+    return [
+        {"value": str(n).ljust(size), "partition": n % partitions, "timestamp": FIRST_TIMESTAMP + n}
+        for n in range(count)
+    ]
 
 
 def numbers(records):
@@ -87,7 +91,9 @@ def filled(api, topic, count, partitions=1, size=0):
 @nightly
 def test_the_examples_of_the_guide_work(alone):
     script = "".join(re.findall(r"```sh\n(.*?)```", (ROOT / "docs/HTTP-API.md").read_text(), re.S))
-    output = subprocess.check_output(["bash", "-ec", "export no_proxy='*'\n" + script.replace("http://localhost:9644", alone.url)], text=True)
+    output = subprocess.check_output(
+        ["bash", "-ec", "export no_proxy='*'\n" + script.replace("http://localhost:9644", alone.url)], text=True
+    )
     assert re.findall(r'"status":(\d+)', output) == ["404"] and re.search("^data: .*sent.*lost", output, re.M)
     assert column(consume(alone.broker, "claims"), "key", "value") == [(b"p1", b'{"state": "lost"}')]
 
@@ -115,11 +121,15 @@ def test_a_topic_is_created_changed_and_deleted(api, name):
     assert problem(api.create, name)["code"] == "TOPIC_ALREADY_EXISTS"
     api.call("PATCH", path, partitions=3, config={"retention.ms": "2d", "retention.bytes": None})
     assert api.get(path)["config"] == {"retention.ms": "172800000"}
-    assert column(api.items(f"{path}/settings", sort="source", limit=1), "name", "source") == [("retention.ms", "DYNAMIC_TOPIC_CONFIG")]
+    assert column(api.items(f"{path}/settings", sort="source", limit=1), "name", "source") == [
+        ("retention.ms", "DYNAMIC_TOPIC_CONFIG")
+    ]
     send(writer := producer(api.broker), name, numbered(10, 3))
     topic = api.get(path)
     assert (topic["records"], column(topic["partitions"], "endOffset")) == (10, [4, 3, 3])
-    assert topic["size"] == sum(len(batch) + 4 for each in range(3) for batch in mirrors.batches([api.broker], name, each).values())
+    assert topic["size"] == sum(
+        len(batch) + 4 for each in range(3) for batch in mirrors.batches([api.broker], name, each).values()
+    )
     api.delete(path)
     assert name not in writer.list_topics(timeout=60).topics and refusal(api.delete, path) == 404
 
@@ -134,7 +144,13 @@ def test_lists_are_filtered_sorted_and_paged(api, name):
         return "".join(topic[-1] for topic in column(page["items"], "topic"))
 
     assert [letters(sort=sort) for sort in ("topic", "-topic", "partitions", "-partitions", "records", "-size")] == [
-        "Bacd", "dcaB", "cadB", "Badc", "Bdac", "cadB"]
+        "Bacd",
+        "dcaB",
+        "cadB",
+        "Badc",
+        "Bdac",
+        "cadB",
+    ]
     assert [letters(limit=3, offset=offset) for offset in (0, 3, LARGEST)] == ["Bac", "d", ""]
     mirrors.commit(api.broker, name, f"{name}-a", 0)
     assert [api.get("/topics", filter="__consumer", internal=flag)["total"] for flag in ("false", "true")] == [0, 1]
@@ -144,10 +160,17 @@ def test_a_trim_deletes_what_its_dry_run_has_shown(api, name):
     path = filled(api, name, 20, 2) + "/trim"
     plan = api.post(path, time=str(FIRST_TIMESTAMP + 5), dryRun=True)["items"]
     assert column(plan, "from", "to") == [(0, 3), (0, 2)]
-    for mistake in ({}, {"offset": 11}, *({"all": True} | more for more in ({"dryrun": True}, {"dryRun": None}, {"offset": 1}, {"partition": []}))):
+    for mistake in (
+        {},
+        {"offset": 11},
+        *({"all": True} | more for more in ({"dryrun": True}, {"dryRun": None}, {"offset": 1}, {"partition": []})),
+    ):
         assert refusal(api.post, path, **mistake) == 400
     assert api.post(path, positions=[])["items"] == [] and len(api.read(name)) == 20
-    assert api.post(path, positions=[{"partition": row["partition"], "offset": row["to"]} for row in plan])["items"] == plan
+    assert (
+        api.post(path, positions=[{"partition": row["partition"], "offset": row["to"]} for row in plan])["items"]
+        == plan
+    )
     api.post(path, all=True, partition=[1])
     assert [mirrors.start(api.broker, name, each) for each in range(2)] == [3, 10]
 
@@ -169,9 +192,16 @@ def test_a_group_is_shown_reset_and_deleted(api, name):
     assert refusal(api.delete, path) == refusal(api.post, f"{path}/reset", to="earliest") == 409
     member.close()
     for to, more, offset in [
-            ("earliest", None, 0), ("latest", None, 10), ("shift", -1, 3), ("shift", LARGEST, 10), ("shift", -LARGEST - 1, 0),
-            ("time", str(FIRST_TIMESTAMP + 7), 7)]:
-        assert column(api.post(f"{path}/reset", to=to, dryRun=True, **({to: more} if more else {}))["items"], "from", "to") == [(4, offset)]
+        ("earliest", None, 0),
+        ("latest", None, 10),
+        ("shift", -1, 3),
+        ("shift", LARGEST, 10),
+        ("shift", -LARGEST - 1, 0),
+        ("time", str(FIRST_TIMESTAMP + 7), 7),
+    ]:
+        assert column(
+            api.post(f"{path}/reset", to=to, dryRun=True, **({to: more} if more else {}))["items"], "from", "to"
+        ) == [(4, offset)]
     api.post(f"{path}/reset", to="offset", offset=2)
     assert mirrors.offsets(api.broker, group)[name, 0][0] == 2
     api.delete(path)
@@ -204,13 +234,19 @@ def test_more_groups_than_one_request_takes_are_sorted_by_lag(alone):
     filled(alone, "t", 600)
     for number in range(600):
         mirrors.commit(alone.broker, f"g{number}", "t", number)
-    assert column(alone.items("/groups", sort="-lag", limit=600), "group", "lag") == [(f"g{n}", 600 - n) for n in range(600)]
+    assert column(alone.items("/groups", sort="-lag", limit=600), "group", "lag") == [
+        (f"g{n}", 600 - n) for n in range(600)
+    ]
 
 
 def test_schemas_have_versions_and_a_diff(api, name):
     subject, path = f"{name}%2Fview", f"/schemas/{name}%2Fview"
-    ids = [Registry(api.broker).register(subject, each) for each in (avro(page="string", age="int"), avro(page="string"))]
-    assert api.items("/schemas", filter=name) == [{"subject": f"{name}/view", "version": 2, "id": ids[1], "type": "AVRO"}]
+    ids = [
+        Registry(api.broker).register(subject, each) for each in (avro(page="string", age="int"), avro(page="string"))
+    ]
+    assert api.items("/schemas", filter=name) == [
+        {"subject": f"{name}/view", "version": 2, "id": ids[1], "type": "AVRO"}
+    ]
     assert column([api.get(path, version=1)], "id", "versions", "compatibility") == [(ids[0], [1, 2], "BACKWARD")]
     diff = api.get(f"{path}/diff", **{"from": 1, "to": 2})
     assert any('"age"' in line["text"] for line in diff["lines"] if line["change"] == "removed")
@@ -221,8 +257,13 @@ def test_an_open_transaction_is_hidden_listed_and_aborted(api, name):
     writer = open_transaction(api.broker, name, api.create(name), [{"value": "open"}])
     with api.follow(name) as stream:
         api.produce(name, "plain")
-        assert api.read(name) == api.search(name) == [] and values(api.read(name, isolation="uncommitted")) == ["open", "plain"]
-        assert column(api.items("/transactions", filter=name, open="true"), "partitions") == [[{"topic": name, "partition": 0}]]
+        assert api.read(name) == api.search(name) == [] and values(api.read(name, isolation="uncommitted")) == [
+            "open",
+            "plain",
+        ]
+        assert column(api.items("/transactions", filter=name, open="true"), "partitions") == [
+            [{"topic": name, "partition": 0}]
+        ]
         path = f"/topics/{name}"
         held_back = [{"partition": 0, "from": 0, "to": 2}]
         assert api.get(f"{path}/records")["heldBack"] == api.post(f"{path}/search")["coverage"]["heldBack"] == held_back
@@ -239,23 +280,43 @@ def test_mistakes_are_problems_and_create_nothing(api, name):
     path, long = filled(api, name, 1), "x" * 33_000
     mistakes = {
         400: [
-            ("GET", "/topics", {"limit": 0}), ("GET", "/topics", {"sort": "colour"}), ("GET", "/topics", {"offset": 2**64}),
-            ("POST", "/topics", {"topic": "a b"}), ("POST", "/topics", {"topic": "absent", "replicationFactor": 2}),
-            ("POST", "/topics", {"topic": "absent", "config": {"retention.ms": "soon"}}), ("PATCH", path, {"partitions": 1}),
-            ("POST", "/topics", {"topic": long}), ("PATCH", path, {"config": {"retention.ms": long}}), ("GET", f"/groups/{long}", {}),
-            ("POST", f"{path}/replay", {"target": long}), ("GET", f"{path}/records", {"cursor": "cursor.AAAA"}),
-            ("GET", f"{path}/records", {"time": "yesterday"}), ("POST", f"{path}/search", {"where": ["no sign"]}),
-            ("POST", f"{path}/trim?dryRun=true", {"all": True})],
+            ("GET", "/topics", {"limit": 0}),
+            ("GET", "/topics", {"sort": "colour"}),
+            ("GET", "/topics", {"offset": 2**64}),
+            ("POST", "/topics", {"topic": "a b"}),
+            ("POST", "/topics", {"topic": "absent", "replicationFactor": 2}),
+            ("POST", "/topics", {"topic": "absent", "config": {"retention.ms": "soon"}}),
+            ("PATCH", path, {"partitions": 1}),
+            ("POST", "/topics", {"topic": long}),
+            ("PATCH", path, {"config": {"retention.ms": long}}),
+            ("GET", f"/groups/{long}", {}),
+            ("POST", f"{path}/replay", {"target": long}),
+            ("GET", f"{path}/records", {"cursor": "cursor.AAAA"}),
+            ("GET", f"{path}/records", {"time": "yesterday"}),
+            ("POST", f"{path}/search", {"where": ["no sign"]}),
+            ("POST", f"{path}/trim?dryRun=true", {"all": True}),
+        ],
         404: [
             *(("GET", each, {}) for each in ("/absent", "/groups/absent", "/schemas/absent", "/brokers/77/settings")),
             *(("GET", f"/topics/absent{each}", {}) for each in ("", "/settings", "/records", "/stream")),
-            *(("POST", each, {}) for each in ("/topics/absent/search", "/transactions/absent/abort", "/mirrors/absent/pause")),
-            ("POST", "/topics/absent/records", {"records": [{"value": 1}]}), ("POST", f"{path}/replay", {"target": "absent"}),
-            ("GET", f"{path}/records", {"partition": 1}), ("DELETE", "/users/absent", {}), ("DELETE", "/groups/absent", {})],
-        405: [("PUT", "/topics", {})]}
+            *(
+                ("POST", each, {})
+                for each in ("/topics/absent/search", "/transactions/absent/abort", "/mirrors/absent/pause")
+            ),
+            ("POST", "/topics/absent/records", {"records": [{"value": 1}]}),
+            ("POST", f"{path}/replay", {"target": "absent"}),
+            ("GET", f"{path}/records", {"partition": 1}),
+            ("DELETE", "/users/absent", {}),
+            ("DELETE", "/groups/absent", {}),
+        ],
+        405: [("PUT", "/topics", {})],
+    }
     assert [
-        (method, target[:40], list(parameters), found) for status, calls in mistakes.items() for method, target, parameters in calls
-        if (found := refusal(api.call, method, target, **parameters)) != status] == []
+        (method, target[:40], list(parameters), found)
+        for status, calls in mistakes.items()
+        for method, target, parameters in calls
+        if (found := refusal(api.call, method, target, **parameters)) != status
+    ] == []
     for body, target in itertools.product((b"{", b"[]", b"[" * 100_000, b'{"text": "\xff"}'), ("records", "search")):
         assert refusal(api.call, "POST", f"{path}/{target}", body) == 400
     assert refusal(api.produce, name, *["x" * 500_000] * 9) == 413
@@ -263,7 +324,15 @@ def test_mistakes_are_problems_and_create_nothing(api, name):
 
 
 def test_an_incomplete_login_is_a_problem(alone):
-    for body in ({}, {"user": "a"}, {"password": "a"}, {"user": 1}, {"user": "a", "password": 1}, {"token": 1}, {"colour": 1}):
+    for body in (
+        {},
+        {"user": "a"},
+        {"password": "a"},
+        {"user": 1},
+        {"user": "a", "password": 1},
+        {"token": 1},
+        {"colour": 1},
+    ):
         assert refusal(alone.post, "/session", **body) == 400
     assert refusal(alone.sending({"Authorization": "Digest"}).get, "/session") == 401
 
@@ -284,10 +353,19 @@ def test_rates_rise_with_traffic_and_fall_to_zero(alone):
     writer, topic = producer(alone.broker), alone.create("busy")
 
     def rates():
-        return column([alone.get("/cluster"), alone.get("/topics/busy"), *alone.items("/topics")], "bytesInPerSecond", "recordsInPerSecond")
+        return column(
+            [alone.get("/cluster"), alone.get("/topics/busy"), *alone.items("/topics")],
+            "bytesInPerSecond",
+            "recordsInPerSecond",
+        )
 
-    wait_until(lambda: send(writer, topic, numbered(20, size=1_000)) or all(
-        count and 1_000 < size / count < 1_100 for size, count in rates()) and alone.items("/clients", topic=topic)[0]["bytesInPerSecond"])
+    wait_until(
+        lambda: (
+            send(writer, topic, numbered(20, size=1_000))
+            or all(count and 1_000 < size / count < 1_100 for size, count in rates())
+            and alone.items("/clients", topic=topic)[0]["bytesInPerSecond"]
+        )
+    )
     wait_until(lambda: set(rates()) == {(0, 0)} and any(column(alone.get("/cluster")["history"], "recordsInPerSecond")))
 
 
@@ -299,7 +377,9 @@ def test_keys_go_where_javas_partitioner_puts_them_also_after_the_topic_has_chan
         keys = ["", "é", *(f"key-{n}" for n in range(50))]
         written = api.produce(name, *({"key": key, "value": key} for key in keys))
         assert column(written, "partition") == [(murmur2(key.encode()) & 0x7FFF_FFFF) % partitions for key in keys]
-        stored = {(each["partition"], each["offset"]): each["key"].decode() for each in consume(api.broker, name, partitions)}
+        stored = {
+            (each["partition"], each["offset"]): each["key"].decode() for each in consume(api.broker, name, partitions)
+        }
         assert [stored[place] for place in column(written, "partition", "offset")] == keys
 
     api.create(name, 3)
@@ -312,14 +392,27 @@ def test_keys_go_where_javas_partitioner_puts_them_also_after_the_topic_has_chan
 
 
 def test_bytes_are_written_as_given_and_what_is_read_can_be_written_again(api, name):
-    binary, text, exact = bytes(range(256)), 'é\0\r\n\n"\\<b>\u2028😀', rb'{"b": 1.50,"}\"]\\": [{}],"a":12345678901234567890123}'
+    binary, text, exact = (
+        bytes(range(256)),
+        'é\0\r\n\n"\\<b>\u2028😀',
+        rb'{"b": 1.50,"}\"]\\": [{}],"a":12345678901234567890123}',
+    )
     api.produce(
-        api.create(name), {"key": text, "value": None, "headers": {"a": "b", "none": None}, "timestamp": FIRST_TIMESTAMP},
-        {"keyBase64": "", "valueBase64": sasl.text(binary), "headers": [{"key": "a", "valueBase64": "/w=="}, {"key": "a", "value": ""}]})
+        api.create(name),
+        {"key": text, "value": None, "headers": {"a": "b", "none": None}, "timestamp": FIRST_TIMESTAMP},
+        {
+            "keyBase64": "",
+            "valueBase64": sasl.text(binary),
+            "headers": [{"key": "a", "valueBase64": "/w=="}, {"key": "a", "value": ""}],
+        },
+    )
     api.call("POST", f"/topics/{name}/records", b'{"records": [{"key": 7, "value": %s}]}' % exact)
     stored = consume(api.broker, name)
     assert stored[0]["timestamp"][1] == FIRST_TIMESTAMP and column(stored, "key", "value", "headers") == [
-        (text.encode(), None, [("a", b"b"), ("none", None)]), (b"", binary, [("a", b"\xff"), ("a", b"")]), (b"7", exact, None)]
+        (text.encode(), None, [("a", b"b"), ("none", None)]),
+        (b"", binary, [("a", b"\xff"), ("a", b"")]),
+        (b"7", exact, None),
+    ]
     for encoding in ("auto", "base64"):
         api.produce(api.create(name + encoding), *api.read(name, encoding=encoding))
         assert consume(api.broker, name + encoding) == stored
@@ -332,23 +425,40 @@ def test_records_with_schemas_are_exchanged_with_confluents_serializers(alone, p
     serialize, deserialize, order = serde(kind, Registry(alone.broker), {})
     context, topic = SerializationContext("orders", MessageField.VALUE), alone.create("orders")
     send(producer(alone.broker), topic, [{"value": serialize(order, context)}])
-    assert values(alone.search(topic, where=["total.cents=1250"], text="annabel")) == values(alone.read(topic)) == [ORDER]
+    assert (
+        values(alone.search(topic, where=["total.cents=1250"], text="annabel")) == values(alone.read(topic)) == [ORDER]
+    )
     if kind == "protobuf":
         # The API writes the first message of a schema, which is not the order there.
         topic = alone.create("first")
-        Registry(alone.broker).register("first-value", protobuf(
-            "package shop; message Order { string customer = 1; Money total = 2; } message Money { int32 cents = 1; }"))
-    assert "records[1]" in problem(alone.produce, topic, {"value": ORDER}, {"value": ORDER | {"total": "much"}})["detail"]
+        Registry(alone.broker).register(
+            "first-value",
+            protobuf(
+                "package shop; message Order { string customer = 1; Money total = 2; } message Money { int32 cents = 1; }"
+            ),
+        )
+    assert (
+        "records[1]" in problem(alone.produce, topic, {"value": ORDER}, {"value": ORDER | {"total": "much"}})["detail"]
+    )
     alone.produce(topic, {"value": ORDER}, {"value": None})
     assert [deserialize(value, context) for value in values(consume(alone.broker, topic))[-2:]] == [order, None]
 
 
 def test_nothing_is_written_if_a_record_is_malformed(api, name):
     api.create(name)
-    for record in ({}, 7, {"valueBase64": "?"}, *({"value": 1, member: -1} for member in ("partition", "headers", "colour")),
-                   {"value": 1, "timestamp": -2}):
+    for record in (
+        {},
+        7,
+        {"valueBase64": "?"},
+        *({"value": 1, member: -1} for member in ("partition", "headers", "colour")),
+        {"value": 1, "timestamp": -2},
+    ):
         assert "records[1]" in problem(api.produce, name, "good", record)["detail"]
-    assert refusal(api.produce, name, "good", {"value": 1, "partition": 1}) == refusal(api.produce, name, *["x"] * 10_001) == 400
+    assert (
+        refusal(api.produce, name, "good", {"value": 1, "partition": 1})
+        == refusal(api.produce, name, *["x"] * 10_001)
+        == 400
+    )
     assert transactions.ends([api.broker], name) == [0]
 
 
@@ -389,9 +499,14 @@ def check_readers(api, topic, partitions, limit, isolation="committed"):
 def test_pages_are_merged_by_time_and_end_where_the_topic_ended(api, name, order, direction):
     path, future = filled(api, name, 30, 3), "2200-01-01T00:00:00Z"
     for query, expected in [
-            ({"offset": 8}, range(24, 30)), ({"partition": [1, 1]}, range(1, 30, 3)), ({"offset": LARGEST}, []), ({"time": future}, []),
-            ({"time": FIRST_TIMESTAMP + 4, "until": FIRST_TIMESTAMP + 29}, range(4, 29)), ({"time": "1d", "until": future}, range(30)),
-            ({"time": FIRST_TIMESTAMP + 9, "until": 0}, [])]:
+        ({"offset": 8}, range(24, 30)),
+        ({"partition": [1, 1]}, range(1, 30, 3)),
+        ({"offset": LARGEST}, []),
+        ({"time": future}, []),
+        ({"time": FIRST_TIMESTAMP + 4, "until": FIRST_TIMESTAMP + 29}, range(4, 29)),
+        ({"time": "1d", "until": future}, range(30)),
+        ({"time": FIRST_TIMESTAMP + 9, "until": 0}, []),
+    ]:
         assert numbers(api.read(name, order=order, limit=7, **query))[::direction] == list(expected), query
     pages = [page for page in api.steps("GET", f"{path}/records", order=order, limit=7) if api.produce(name, "later")]
     assert numbers(records_of(pages))[::direction] == list(range(30)) and len(pages) == 5
@@ -401,9 +516,18 @@ def test_compressed_records_with_disordered_times_are_read_once(api, name):
     chance = random.Random(SEED)
     api.create(name, 4)
     for codec in CODECS:
-        send(producer(api.broker, **{"compression.type": codec}), name, [
-            {"value": codec * 50, "partition": chance.choice([0, 0, 0, 1, 3]), "timestamp": FIRST_TIMESTAMP + chance.randrange(20)}
-            for _ in range(60)])
+        send(
+            producer(api.broker, **{"compression.type": codec}),
+            name,
+            [
+                {
+                    "value": codec * 50,
+                    "partition": chance.choice([0, 0, 0, 1, 3]),
+                    "timestamp": FIRST_TIMESTAMP + chance.randrange(20),
+                }
+                for _ in range(60)
+            ],
+        )
     check_readers(api, name, 4, limit=37)
 
 
@@ -446,18 +570,40 @@ def test_large_records_and_many_partitions_are_read_once(api, name):
 
 
 def test_each_kind_of_condition_finds_its_records(api, name):
-    send(producer(api.broker), api.create(name), [
-        {"key": "k", "value": r'{"user": {"id": 7, "n\u0061me": "caf\u00e9 \ud83d\ude00"}, "url": "a\/b=c"}'},
-        {"key": "k2", "value": '{"user": [{"id": 70}, {"id": 7.0}], "name": "café", "ok": true}', "headers": [("h", "1"), ("h", "a=b")]},
-        {"key": b"\xff", "value": b"\xfe caf\xc3\xa9", "headers": [("h", None)]},
-        {"key": "", "value": '{"user.id": "7", "id": 9007199254740993, "ok": null}'},
-        {"value": None, "headers": [("why", "café")]}])
+    send(
+        producer(api.broker),
+        api.create(name),
+        [
+            {"key": "k", "value": r'{"user": {"id": 7, "n\u0061me": "caf\u00e9 \ud83d\ude00"}, "url": "a\/b=c"}'},
+            {
+                "key": "k2",
+                "value": '{"user": [{"id": 70}, {"id": 7.0}], "name": "café", "ok": true}',
+                "headers": [("h", "1"), ("h", "a=b")],
+            },
+            {"key": b"\xff", "value": b"\xfe caf\xc3\xa9", "headers": [("h", None)]},
+            {"key": "", "value": '{"user.id": "7", "id": 9007199254740993, "ok": null}'},
+            {"value": None, "headers": [("why", "café")]},
+        ],
+    )
     for conditions, offsets in [
-            ({"key": "k"}, [0]), ({"key": ""}, [3]), ({"keyBase64": "/w=="}, [2]), ({"text": "café"}, [0, 1, 2, 4]), ({"text": "CAF"}, []),
-            ({"text": "😀"}, [0]), ({"text": "k2"}, [1]), ({"text": ""}, [0, 1, 2, 3, 4]), ({"header": ["h"]}, [1, 2]),
-            ({"header": ["h=a=b", "h=1"]}, [1]), ({"where": ["user.id=7"]}, [0, 1, 3]), ({"where": ["user.name=café 😀", "url=a/b=c"]}, [0]),
-            ({"where": ["id=9007199254740992"]}, []), ({"where": ["ok=null"]}, [3]), ({"text": "café", "where": ["ok=true"]}, [1]),
-            ({"positions": []}, []), ({"positions": [{"partition": 0, "offset": each} for each in (3, 1, LARGEST)]}, [1, 3])]:
+        ({"key": "k"}, [0]),
+        ({"key": ""}, [3]),
+        ({"keyBase64": "/w=="}, [2]),
+        ({"text": "café"}, [0, 1, 2, 4]),
+        ({"text": "CAF"}, []),
+        ({"text": "😀"}, [0]),
+        ({"text": "k2"}, [1]),
+        ({"text": ""}, [0, 1, 2, 3, 4]),
+        ({"header": ["h"]}, [1, 2]),
+        ({"header": ["h=a=b", "h=1"]}, [1]),
+        ({"where": ["user.id=7"]}, [0, 1, 3]),
+        ({"where": ["user.name=café 😀", "url=a/b=c"]}, [0]),
+        ({"where": ["id=9007199254740992"]}, []),
+        ({"where": ["ok=null"]}, [3]),
+        ({"text": "café", "where": ["ok=true"]}, [1]),
+        ({"positions": []}, []),
+        ({"positions": [{"partition": 0, "offset": each} for each in (3, 1, LARGEST)]}, [1, 3]),
+    ]:
         assert column(api.search(name, **conditions), "offset") == offsets, conditions
 
 
@@ -465,15 +611,27 @@ def test_a_search_looks_into_records_with_schemas_and_counts_those_it_cannot_dec
     Registry(api.broker).register(f"{name}-key", avro(id=["null", "long"]))
     Registry(api.broker).register(f"{name}-value", protobuf("message Job { int64 attempts = 1; bytes payload = 2; }"))
     api.produce(
-        api.create(name), {"key": {"id": 1}, "value": {"attempts": 0}},
-        {"key": {"id": 2}, "value": {"attempts": 3, "payload": sasl.text(b"needle")}}, {"valueBase64": sasl.text(b"\0\0\1\0\0 unknown")})
-    searches = [{"key": '{"id": 2}'}, {"where": ["attempts=3"]}, {"text": "needle"}, {"where": ["attempts=0"]}, {"text": "unknown"}]
+        api.create(name),
+        {"key": {"id": 1}, "value": {"attempts": 0}},
+        {"key": {"id": 2}, "value": {"attempts": 3, "payload": sasl.text(b"needle")}},
+        {"valueBase64": sasl.text(b"\0\0\1\0\0 unknown")},
+    )
+    searches = [
+        {"key": '{"id": 2}'},
+        {"where": ["attempts=3"]},
+        {"text": "needle"},
+        {"where": ["attempts=0"]},
+        {"text": "unknown"},
+    ]
     assert [column(api.search(name, **each), "offset") for each in searches] == [[1], [1], [1], [0], [2]]
     assert api.post(f"/topics/{name}/search", where=["attempts=3"])["coverage"]["undecoded"] == 1
 
 
 def test_a_value_that_is_almost_json_is_found_or_counted_as_undecoded(api, name):
-    flawed = [b'{"state": "lost", "other": %s}' % each for each in (b"NaN", rb'"\ud83d"', b'"\xe9"', b'"\t"', b"[" * 600 + b"]" * 600)]
+    flawed = [
+        b'{"state": "lost", "other": %s}' % each
+        for each in (b"NaN", rb'"\ud83d"', b'"\xe9"', b'"\t"', b"[" * 600 + b"]" * 600)
+    ]
     send(producer(api.broker), api.create(name), [{"value": each} for each in (*flawed, '\ufeff{"state": "lost"}')])
     step = api.post(f"/topics/{name}/search", where=["state=lost"])
     assert len(step["records"]) + step["coverage"]["undecoded"] == step["coverage"]["records"] > 0
@@ -488,9 +646,18 @@ def test_a_key_is_found_in_its_own_partition_first_and_then_where_other_partitio
 @pytest.mark.parametrize("count", [6_000, pytest.param(90_000, marks=nightly)])
 def test_a_search_finds_every_planted_record_and_its_coverage_adds_up(api, name, count):
     planted = {0, count - 1, *random.Random(SEED).sample(range(count), 40)}
-    send(producer(api.broker), api.create(name, 3), [
-        {"key": str(n), "value": json.dumps({"filler": "x" * (n % 700), "state": "lost" if n in planted else "fine"}), "partition": n % 3}
-        for n in range(count)])
+    send(
+        producer(api.broker),
+        api.create(name, 3),
+        [
+            {
+                "key": str(n),
+                "value": json.dumps({"filler": "x" * (n % 700), "state": "lost" if n in planted else "fine"}),
+                "partition": n % 3,
+            }
+            for n in range(count)
+        ],
+    )
     steps, reached = list(api.steps("POST", f"/topics/{name}/search", where=["state=lost"], limit=9)), [0] * 3
     assert sorted(map(int, column(records_of(steps), "key"))) == sorted(planted)
     for coverage in column(steps, "coverage"):
@@ -525,14 +692,25 @@ def test_positions_in_a_deleted_topic_do_not_fit_its_successor(api, name, count)
         api.delete(path)
         filled(api, name, count)
         assert stream.ending() == 410 and stream.records == []
-    assert refusal(api.search, name, cursor=cursor) == refusal(api.read, name, cursor=cursor) == refusal(api.follow, name, stream.id) == 410
+    assert (
+        refusal(api.search, name, cursor=cursor)
+        == refusal(api.read, name, cursor=cursor)
+        == refusal(api.follow, name, stream.id)
+        == 410
+    )
     assert len(api.read(name)) == count
 
 
 def test_a_replay_copies_the_bytes_that_its_dry_run_has_counted(api, name):
     letters = [
-        {"key": b"\xff%d" % n, "value": b"%02d" % n * 20_000 if n else None, "headers": [("error", b"%d" % (n % 2)), ("none", None)],
-         "timestamp": FIRST_TIMESTAMP} for n in range(60)]
+        {
+            "key": b"\xff%d" % n,
+            "value": b"%02d" % n * 20_000 if n else None,
+            "headers": [("error", b"%d" % (n % 2)), ("none", None)],
+            "timestamp": FIRST_TIMESTAMP,
+        }
+        for n in range(60)
+    ]
     send(writer := producer(api.broker), api.create(name), letters)
     selection, began = {"target": api.create(name + "again"), "header": ["error=0"]}, int(time.time() * 1000)
     preview = list(api.steps("POST", f"/topics/{name}/replay", dryRun=True, **selection))
@@ -547,7 +725,11 @@ def test_a_replay_copies_the_bytes_that_its_dry_run_has_counted(api, name):
 
 def test_a_record_that_fits_only_compressed_is_found_and_replayed_but_not_shown(api, name):
     value = b"x" * 5_000_000 + b"needle"
-    send(producer(api.broker, **{"compression.type": "gzip", "message.max.bytes": 10_000_000}), api.create(name), [{"value": value}])
+    send(
+        producer(api.broker, **{"compression.type": "gzip", "message.max.bytes": 10_000_000}),
+        api.create(name),
+        [{"value": value}],
+    )
     assert api.search(name, text="needle")[0]["omitted"] >= len(value)
     assert api.replay(name, target=name) == 1 and values(consume(api.broker, name)).count(value) == 2
 

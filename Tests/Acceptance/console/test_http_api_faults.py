@@ -1,4 +1,5 @@
 """The HTTP API while brokers, disks and etcd fail, beside mirrors, and with records that are made to use up its memory."""
+
 import contextlib
 import http.client
 import json
@@ -72,7 +73,9 @@ def test_writers_streams_and_searches_go_on_when_leaders_change(cluster, fault):
                 assert status == 503
                 continue
             found = places(records_of(steps))
-            assert found == sorted(set(found)) and {each for each, _ in before - set(found)} <= set(steps[0]["coverage"]["unavailable"])
+            assert found == sorted(set(found)) and {each for each, _ in before - set(found)} <= set(
+                steps[0]["coverage"]["unavailable"]
+            )
 
     def goes_on():
         stream.take(len(written) + 30)
@@ -110,10 +113,18 @@ def test_readers_move_to_another_broker_which_says_what_is_unavailable(cluster):
     assert {path: refusal(other.get, path) for path in LISTS} == dict.fromkeys(LISTS)
     cluster.await_fence(lost.broker)
     with other.follow("t", earlier.id) as stream:
-        assert places(stream.take(3)) == places(first["records"] + other.search("t", cursor=first["cursor"])) == [(0, 0), (1, 0), (2, 0)]
+        assert (
+            places(stream.take(3))
+            == places(first["records"] + other.search("t", cursor=first["cursor"]))
+            == [(0, 0), (1, 0), (2, 0)]
+        )
     assert column(other.get("/cluster")["brokers"], "state") == ["fenced", "running", "running"]
     assert column([other.get("/topics/single")["partitions"][offline]], "leader", "awaitedBrokers") == [(None, [1])]
-    assert other.get("/topics/single/records")["unavailable"] == other.post("/topics/single/search")["coverage"]["unavailable"] == [offline]
+    assert (
+        other.get("/topics/single/records")["unavailable"]
+        == other.post("/topics/single/search")["coverage"]["unavailable"]
+        == [offline]
+    )
     failure = problem(other.produce, "single", *to_each("y"))
     assert failure["status"] == refusal(other.follow, "single") == refusal(other.replay, "single", target="t") == 503
     assert ["error" in each for each in failure["records"]] == [each == offline for each in range(3)]
@@ -147,7 +158,9 @@ def test_a_broker_that_alone_has_lost_etcd_does_not_serve_by_its_old_permissions
 
 
 def create_with_costly_schema(api, topic):
-    Registry(api.broker).register(f"{topic}-value", json_schema(allOf=[{"items": {"minimum": -number}} for number in range(20)]))
+    Registry(api.broker).register(
+        f"{topic}-value", json_schema(allOf=[{"items": {"minimum": -number}} for number in range(20)])
+    )
     return api.create(topic)
 
 
@@ -213,7 +226,9 @@ def test_a_full_disk_refuses_records_and_can_be_freed_by_the_api(make_broker, sm
     api.create("t")
     fill(disk / "ballast")
     assert refusal(lambda: [written.extend(api.produce("t", "x" * 900_000)) for _ in range(60)]) == 503
-    assert places(api.read("t")) == places(written) and "broker.directory.space" in column(api.items("/findings"), "code")
+    assert places(api.read("t")) == places(written) and "broker.directory.space" in column(
+        api.items("/findings"), "code"
+    )
     api.delete("/topics/old")
     (disk / "ballast").unlink()
     written += api.produce("t", "again")
@@ -222,7 +237,11 @@ def test_a_full_disk_refuses_records_and_can_be_freed_by_the_api(make_broker, sm
 
 def test_the_processes_that_convert_protobuf_are_replaced_and_end_with_the_broker(api):
     def children():
-        return [int(pid) for file in Path(f"/proc/{api.broker.pid}/task").glob("*/children") for pid in file.read_text().split()]
+        return [
+            int(pid)
+            for file in Path(f"/proc/{api.broker.pid}/task").glob("*/children")
+            for pid in file.read_text().split()
+        ]
 
     def await_end(pids, cause):
         descriptors = list(map(os.pidfd_open, pids))
@@ -236,14 +255,18 @@ def test_the_processes_that_convert_protobuf_are_replaced_and_end_with_the_broke
         for count in (1, 2, 3):
             await_end(pids := children(), lambda: [os.kill(pid, signal.SIGKILL) for pid in pids])
             api.produce("t", {"value": {"page": "home"}})
-            assert values(stream.take(count)) == values(api.search("t", where=["page=home"])) == [{"page": "home"}] * count
+            assert (
+                values(stream.take(count)) == values(api.search("t", where=["page=home"])) == [{"page": "home"}] * count
+            )
     assert children()
     await_end(children(), api.broker.kill)
 
 
 def test_a_stream_decodes_again_after_a_message_that_was_too_large_to_convert(api):
     fields = " ".join(f"int32 field_number_{n} = {n};" for n in range(1, 101))
-    Registry(api.broker).register("t-value", protobuf(f"message Job {{ repeated Part parts = 1; int32 id = 2; }} message Part {{ {fields} }}"))
+    Registry(api.broker).register(
+        "t-value", protobuf(f"message Job {{ repeated Part parts = 1; int32 id = 2; }} message Part {{ {fields} }}")
+    )
     with api.follow(api.create("t"), where="id=7") as stream:
         api.produce("t", {"value": {"parts": [{}] * 10_000}})
         wait_until(lambda: api.produce("t", {"value": {"id": 7}}) and stream.read_event())
@@ -255,7 +278,10 @@ def test_many_requests_leave_no_memory_and_no_descriptors(api):
             for path in LISTS:
                 api.get(path)
             assert api.read("t", limit=2) and api.search("t", limit=2) and api.replay("t", target="copy")
-            assert [refusal(api.produce, "copy", each) for each in ("x", {"value": "x", "timestamp": 2**62})] == [None, 400]
+            assert [refusal(api.produce, "copy", each) for each in ("x", {"value": "x", "timestamp": 2**62})] == [
+                None,
+                400,
+            ]
             assert refusal(api.get, "/groups/absent") == refusal(api.read, "absent") == 404
             assert refusal(lambda: api.follow("t", offset=0).take(3)) in (None, 429)
 
@@ -281,7 +307,9 @@ def test_a_request_that_is_passed_to_a_shard_leaves_nothing_behind(api, path):
             with connection.getresponse() as response:
                 assert response.read() and response.status < 500
 
-    url, request = (Registry(api.broker).url, ("DELETE", f"{path}/absent")) if path == "/config" else (api.url, ("GET", path))
+    url, request = (
+        (Registry(api.broker).url, ("DELETE", f"{path}/absent")) if path == "/config" else (api.url, ("GET", path))
+    )
     connection = http.client.HTTPConnection(url.removeprefix("http://"), timeout=120)
     repeat(2_000)
     with Memory(api.broker, path) as memory:
@@ -305,11 +333,15 @@ def test_records_that_grow_when_they_are_shown_take_bounded_memory(api, kind):
     else:
         schema = avro(states={"type": "array", "items": {"type": "enum", "name": "State", "symbols": ["S" * 1_000]}})
         number, items = Registry(api.broker).register("t-value", schema), 100 if kind == "page-of-symbols" else 100_000
-        records = [{"value": struct.pack(">bi", 0, number) + unsigned_varint(2 * items) + bytes(items + 1)}] * (100_000 // items)
+        records = [{"value": struct.pack(">bi", 0, number) + unsigned_varint(2 * items) + bytes(items + 1)}] * (
+            100_000 // items
+        )
     send(producer(api.broker, **{"compression.type": "gzip", "message.max.bytes": 64 * MIB}), api.create("t"), records)
     readers = [
-        lambda: api.get("/topics/t/records", limit=1_000)["records"], lambda: api.post("/topics/t/search", limit=1_000)["records"],
-        lambda: api.follow("t", offset=0).take(1)]
+        lambda: api.get("/topics/t/records", limit=1_000)["records"],
+        lambda: api.post("/topics/t/search", limit=1_000)["records"],
+        lambda: api.follow("t", offset=0).take(1),
+    ]
     with Memory(api.broker, kind) as memory:
         assert [read()[0]["offset"] for read in readers] == [0, 0, 0]
     assert memory.growth < 128 * MIB
@@ -317,7 +349,14 @@ def test_records_that_grow_when_they_are_shown_take_bounded_memory(api, kind):
 
 def test_a_body_of_many_small_parts_takes_bounded_memory(api):
     api.create("t")
-    for records, status in [([{"value": "x" * 380}] * 10_000, None), ([[0]] * 1_000_000, 400), ([{"value": [0] * 2_000_000}], 413)]:
+    for records, status in [
+        ([{"value": "x" * 380}] * 10_000, None),
+        ([[0]] * 1_000_000, 400),
+        ([{"value": [0] * 2_000_000}], 413),
+    ]:
         with Memory(api.broker, f"status {status}") as memory:
-            assert refusal(api.call, "POST", "/topics/t/records", json.dumps({"records": records}, separators=(",", ":"))) == status
+            assert (
+                refusal(api.call, "POST", "/topics/t/records", json.dumps({"records": records}, separators=(",", ":")))
+                == status
+            )
         assert memory.growth < 128 * MIB

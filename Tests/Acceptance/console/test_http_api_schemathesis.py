@@ -1,4 +1,5 @@
 """Requests that schemathesis makes from openapi.json, valid and invalid: none gets a 5xx, and each response is as described."""
+
 import copy
 import os
 
@@ -15,9 +16,19 @@ EXAMPLES = 50
 # Random strings would hardly ever get past the first check.
 MEANINGFUL = {
     **dict.fromkeys(["group", "id", "mirror", "user", "name", "pattern", "password", "filter"], ["real"]),
-    **dict.fromkeys(["topic", "target"], ["real", "typed"]), **dict.fromkeys(["time", "until"], ["0", "15m", str(2**63 - 1)]),
-    "subject": ["typed-value"], "broker": [1], "partition": [0, 1], "where": ["page=home"], "principal": ["User:real"], "host": ["::1"],
-    "from": [1, 2], "version": [1, 2], "keyBase64": ["/w=="], "valueBase64": ["AAAAAAE="]}
+    **dict.fromkeys(["topic", "target"], ["real", "typed"]),
+    **dict.fromkeys(["time", "until"], ["0", "15m", str(2**63 - 1)]),
+    "subject": ["typed-value"],
+    "broker": [1],
+    "partition": [0, 1],
+    "where": ["page=home"],
+    "principal": ["User:real"],
+    "host": ["::1"],
+    "from": [1, 2],
+    "version": [1, 2],
+    "keyBase64": ["/w=="],
+    "valueBase64": ["AAAAAAE="],
+}
 
 
 @pytest.fixture(scope="module")
@@ -36,13 +47,20 @@ def source(schemathesis, tmp_path_factory):
 @pytest.fixture
 def api(source, make_broker):
     """Of a broker that has something of every kind."""
-    broker = make_broker(settings=SETTINGS | AUTHORIZER | {
-        "super.users": "User:ANONYMOUS", "connection.failed.authentication.delay.ms": 0}).start()
+    broker = make_broker(
+        settings=SETTINGS
+        | AUTHORIZER
+        | {"super.users": "User:ANONYMOUS", "connection.failed.authentication.delay.ms": 0}
+    ).start()
     api = Api(broker)
     for schema in (avro(page="string"), avro(page="string", age=("int", 0))):
         Registry(broker).register("typed-value", schema)
     for topic in ("real", "typed"):
-        api.produce(api.create(topic, 2), {"value": {"page": "home"}, "headers": {"a": None}}, {"keyBase64": "/w==", "value": None})
+        api.produce(
+            api.create(topic, 2),
+            {"value": {"page": "home"}, "headers": {"a": None}},
+            {"keyBase64": "/w==", "value": None},
+        )
     open_transaction(broker, "real", "real", [{"value": "open"}])
     mirrors.commit(broker, "real", "real", 0)
     mirrors.create(source, broker, "mirrored", name="real")
@@ -68,12 +86,17 @@ def narrow(schema, name=None):
 def narrowed(method, path):
     description = copy.deepcopy(DESCRIPTION)
     operation = description["paths"][path][method.lower()]
-    operation["parameters"] = [each for each in operation.get("parameters", []) if each.get("name") not in ("cursor", "Last-Event-ID")]
+    operation["parameters"] = [
+        each for each in operation.get("parameters", []) if each.get("name") not in ("cursor", "Last-Event-ID")
+    ]
     for parameter in operation["parameters"]:
         narrow(parameter.get("schema", {}), parameter.get("name"))
     if "requestBody" in operation:
         components = description["components"]["schemas"]
-        for schema in (operation["requestBody"]["content"]["application/json"]["schema"], *map(components.get, ("NewRecord", "Position", "Acl"))):
+        for schema in (
+            operation["requestBody"]["content"]["application/json"]["schema"],
+            *map(components.get, ("NewRecord", "Position", "Acl")),
+        ):
             narrow(schema)
     return description
 
@@ -95,10 +118,18 @@ def test_generated_requests(schemathesis, api, operation):
         with session.request(**case.as_transport_kwargs(f"{api.url}/api/v1"), stream=True, timeout=120) as response:
             statuses.append(response.status_code)
             if response.headers.get("Content-Type") != "text/event-stream":
-                case.validate_response(response, checks=[
-                    schemathesis.checks.not_a_server_error, checks.content_type_conformance, checks.response_schema_conformance])
+                case.validate_response(
+                    response,
+                    checks=[
+                        schemathesis.checks.not_a_server_error,
+                        checks.content_type_conformance,
+                        checks.response_schema_conformance,
+                    ],
+                )
 
-    settings = hypothesis.settings(max_examples=EXAMPLES, deadline=None, database=None, suppress_health_check=list(hypothesis.HealthCheck))
+    settings = hypothesis.settings(
+        max_examples=EXAMPLES, deadline=None, database=None, suppress_health_check=list(hypothesis.HealthCheck)
+    )
     valid, invalid = schemathesis.GenerationMode.POSITIVE, schemathesis.GenerationMode.NEGATIVE
     for description, mode in [(narrowed(method, path), valid), (narrowed(method, path), invalid), (DESCRIPTION, valid)]:
         described = schemathesis.openapi.from_dict(description | {"security": []})[path][method]

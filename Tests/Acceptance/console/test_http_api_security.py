@@ -1,4 +1,5 @@
 """Who may use the HTTP API, from where, and with whose rights."""
+
 import contextlib
 import hmac
 import itertools
@@ -59,19 +60,47 @@ WITHOUT_RIGHTS = {
     "deleteAcl": (RULE, 403),
     "explainAccess": ({"principal": "User:hidden", "operation": "read", "type": "topic", "name": "hidden"}, 403),
     **dict.fromkeys(["listTopics", "listGroups", "listSubjects", "listTransactions"], ({}, EMPTY)),
-    **dict.fromkeys([
-        "listBrokerSettings", "getTopic", "deleteTopic", "listTopicSettings", "readRecords", "followRecords", "searchRecords", "getGroup",
-        "deleteGroup", "getGroupHistory", "getSchema", "abortTransaction", "listMirrors", "pauseMirror", "resumeMirror", "listUsers",
-        "deleteUser", "listAcls"], ({}, 403)),
+    **dict.fromkeys(
+        [
+            "listBrokerSettings",
+            "getTopic",
+            "deleteTopic",
+            "listTopicSettings",
+            "readRecords",
+            "followRecords",
+            "searchRecords",
+            "getGroup",
+            "deleteGroup",
+            "getGroupHistory",
+            "getSchema",
+            "abortTransaction",
+            "listMirrors",
+            "pauseMirror",
+            "resumeMirror",
+            "listUsers",
+            "deleteUser",
+            "listAcls",
+        ],
+        ({}, 403),
+    ),
 }
 
 
 def security(place):
     place.mkdir(exist_ok=True)
-    return AUTHORIZER | trusting(KEY, place) | {
-        "sasl.enabled.mechanisms": sasl.SHA256, "martlet.sasl.oauthbearer.groups.claim": "groups", "martlet.audit.file": place / "audit",
-        "martlet.http.listeners": "127.0.0.1:0,https://127.0.0.1:0", "connection.failed.authentication.delay.ms": 0, "martlet.shards": 3,
-        "sasl.oauthbearer.clock.skew.seconds": 0}
+    return (
+        AUTHORIZER
+        | trusting(KEY, place)
+        | {
+            "sasl.enabled.mechanisms": sasl.SHA256,
+            "martlet.sasl.oauthbearer.groups.claim": "groups",
+            "martlet.audit.file": place / "audit",
+            "martlet.http.listeners": "127.0.0.1:0,https://127.0.0.1:0",
+            "connection.failed.authentication.delay.ms": 0,
+            "martlet.shards": 3,
+            "sasl.oauthbearer.clock.skew.seconds": 0,
+        }
+    )
 
 
 @pytest.fixture(scope="module")
@@ -93,7 +122,9 @@ def shared(tmp_path_factory):
         Api(broker.start()).basic("admin").post("/acls", **RULE)
         yield broker
         assert broker.stop() == 0
-    assert not re.search(rf"{PASSWORD}|{sasl.ANY_TOKEN}|session\.[\w-]{{40}}", broker.log_text() + (place / "audit").read_text())
+    assert not re.search(
+        rf"{PASSWORD}|{sasl.ANY_TOKEN}|session\.[\w-]{{40}}", broker.log_text() + (place / "audit").read_text()
+    )
 
 
 @pytest.fixture
@@ -137,29 +168,45 @@ def log_in(api, user):
 
 def await_audit(cluster, message, user, **fields):
     wanted = ({"message": message, "principal": f"User:{user}"} | fields).items()
-    wait_until(lambda: any(
-        wanted <= json.loads(line).items() for broker in cluster for line in (broker.directory / "audit").read_text().split("\n")[:-1]))
+    wait_until(
+        lambda: any(
+            wanted <= json.loads(line).items()
+            for broker in cluster
+            for line in (broker.directory / "audit").read_text().split("\n")[:-1]
+        )
+    )
 
 
 def attempt(api, operation, name="hidden"):
     """The result or the problem."""
     method, path = OPERATIONS[operation]
     try:
-        return api.call(method, re.sub(r"{\w+}", name, path.replace("{broker}", "1")), **WITHOUT_RIGHTS[operation][0]) or {}
+        return (
+            api.call(method, re.sub(r"{\w+}", name, path.replace("{broker}", "1")), **WITHOUT_RIGHTS[operation][0])
+            or {}
+        )
     except Problem as refused:
         return refused.body
 
 
 def other_outcomes(api, status):
     """The operations that are not refused with this status."""
-    return {operation: result for operation in OPERATIONS if (result := attempt(api, operation)).get("status") != status}
+    return {
+        operation: result for operation in OPERATIONS if (result := attempt(api, operation)).get("status") != status
+    }
 
 
 def state(admin):
     return [
-        column(admin.items("/topics"), "topic", "partitions", "records"), admin.get("/topics/hidden")["config"], admin.items("/users"),
-        admin.items("/acls"), admin.items("/groups"), column(admin.items("/transactions"), "state", "producerEpoch"),
-        column(admin.items("/mirrors"), "state"), admin.basic("hidden").get("/session")]
+        column(admin.items("/topics"), "topic", "partitions", "records"),
+        admin.get("/topics/hidden")["config"],
+        admin.items("/users"),
+        admin.items("/acls"),
+        admin.items("/groups"),
+        column(admin.items("/transactions"), "state", "producerEpoch"),
+        column(admin.items("/mirrors"), "state"),
+        admin.basic("hidden").get("/session"),
+    ]
 
 
 # Rights
@@ -169,8 +216,14 @@ def state(admin):
 def test_a_redrive_leaves_what_its_user_may_not_send(shared, api, admin, name):
     letters = admin.create(f"dlq.{name}", **{"errors.deadletterqueue.group.enable": "true"})
     shared.call(
-        "config", "set", "--group", name, "share.auto.offset.reset=earliest", f"errors.deadletterqueue.topic.name={letters}",
-        client=shared.client("SASL_PLAINTEXT") | {"sasl.mechanism": sasl.SHA256, "sasl.password": PASSWORD})
+        "config",
+        "set",
+        "--group",
+        name,
+        "share.auto.offset.reset=earliest",
+        f"errors.deadletterqueue.topic.name={letters}",
+        client=shared.client("SASL_PLAINTEXT") | {"sasl.mechanism": sasl.SHA256, "sasl.password": PASSWORD},
+    )
     jobs = admin.post(f"/topics/{name}/jobs", group=name, limit=2, waitMs=20000)["records"]
     admin.post(f"/topics/{name}/acknowledgements", reject=column(jobs, "receipt"))
     wait_until(lambda: len(admin.read(letters)) == 2)
@@ -191,7 +244,12 @@ def test_a_redrive_leaves_what_its_user_may_not_send(shared, api, admin, name):
 
 def test_no_operation_is_served_without_a_valid_login(api, admin):
     before = state(admin)
-    for caller in (api, api.basic("admin", "wrong"), api.bearer("session.AAAA"), api.bearer(sasl.Key("ES256").token(sub="admin"))):
+    for caller in (
+        api,
+        api.basic("admin", "wrong"),
+        api.bearer("session.AAAA"),
+        api.bearer(sasl.Key("ES256").token(sub="admin")),
+    ):
         assert other_outcomes(caller, 401) == {}
     assert state(admin) == before
 
@@ -203,7 +261,9 @@ def test_a_user_without_rights_learns_and_changes_nothing(api, admin, operation)
     result = attempt(nobody, operation)
     if isinstance(expected, int):
         assert result.get("status") == expected, result
-        assert str(attempt(nobody, operation, "absent")).replace("absent", "hidden") == str(result), "it tells what exists"
+        assert str(attempt(nobody, operation, "absent")).replace("absent", "hidden") == str(result), (
+            "it tells what exists"
+        )
     else:
         assert "status" not in result and expected.items() <= result.items(), result
         assert not re.search(f"hidden|admin|{api.broker.data}", str(result))
@@ -214,11 +274,16 @@ def test_each_right_to_a_topic_opens_only_its_operations(api, admin, name):
     # Acknowledging takes a receipt, which the next test has.
     operations = [each for each, (_, path) in OPERATIONS.items() if "{topic}" in path and each != "acknowledgeJobs"]
     for right, expected in {
-            "describe": {"getTopic"}, "write": {"getTopic", "produce"}, "describe-configs": {"listTopicSettings"},
-            "read": {"getTopic", "readRecords", "searchRecords", "followRecords"}}.items():
+        "describe": {"getTopic"},
+        "write": {"getTopic", "produce"},
+        "describe-configs": {"listTopicSettings"},
+        "read": {"getTopic", "readRecords", "searchRecords", "followRecords"},
+    }.items():
         rule = grant(admin, name, right, name)
         results = {each: attempt(api.basic(name), each, name) for each in operations}
-        statuses = {each: result.get("status") if isinstance(result, dict) else None for each, result in results.items()}
+        statuses = {
+            each: result.get("status") if isinstance(result, dict) else None for each, result in results.items()
+        }
         assert statuses == {each: None if each in expected else 403 for each in operations}, right
         admin.delete("/acls", **rule)
     assert refusal(admin.delete, "/acls", **rule) == 404
@@ -255,13 +320,21 @@ def test_lists_have_only_what_the_user_may_describe(api, admin, name):
     grant(admin, name, "describe", "hidden", type="group")
     grant(admin, name, "describe", "hidden", type="transactional-id")
     assert column(user.items("/topics", internal="true"), "topic", "size") == [(name, user.get("/cluster")["size"])]
-    assert column(user.items("/groups"), "topics", "lag") == [([], None)] and user.get("/groups/hidden")["partitions"] == []
-    assert column(user.items("/transactions"), "partitions") == [[]] and refusal(user.post, "/transactions/hidden/abort") == 403
+    assert (
+        column(user.items("/groups"), "topics", "lag") == [([], None)]
+        and user.get("/groups/hidden")["partitions"] == []
+    )
+    assert (
+        column(user.items("/transactions"), "partitions") == [[]]
+        and refusal(user.post, "/transactions/hidden/abort") == 403
+    )
     assert set(column(user.items("/clients", internal="true"), "principal")) == {f"User:{name}"}
     grant(admin, name, "describe", "kafka-cluster", type="cluster")
     admin.read("hidden", isolation="uncommitted")
     assert admin.items("/clients", topic="hidden") and not user.items("/clients", topic="hidden")
-    assert {topic for each in user.items("/clients", internal="true") for topic in each["reads"] + each["writes"]} == {name}
+    assert {topic for each in user.items("/clients", internal="true") for topic in each["reads"] + each["writes"]} == {
+        name
+    }
 
 
 def test_a_record_does_not_reveal_a_schema_that_the_user_may_not_read(api, admin, name):
@@ -283,10 +356,18 @@ def test_the_audit_has_the_user_and_the_address(api, admin, name):
     grant(admin, name, "create", name + "*")
     user = Api(api.broker, source="127.0.0.7").sending({"X-Forwarded-For": "192.0.2.9"}).basic(name)
     user.create(name + "-own")
-    assert [refusal(user.read, name), refusal(user.delete, "/groups/hidden"), refusal(user.basic(name, "wrong").read, name)] == [403, 403, 401]
+    assert [
+        refusal(user.read, name),
+        refusal(user.delete, "/groups/hidden"),
+        refusal(user.basic(name, "wrong").read, name),
+    ] == [403, 403, 401]
     for message, fields in [
-            ("login", {}), ("login failed", {}), ("changed", {"change": f"create topic {name}-own"}),
-            ("refused", {"operation": "read", "resource": f"topic {name}"}), ("refused", {"resource": "group hidden"})]:
+        ("login", {}),
+        ("login failed", {}),
+        ("changed", {"change": f"create topic {name}-own"}),
+        ("refused", {"operation": "read", "resource": f"topic {name}"}),
+        ("refused", {"resource": "group hidden"}),
+    ]:
         await_audit([api.broker], message, name, host="127.0.0.7", listener="console", **fields)
 
 
@@ -294,23 +375,42 @@ def test_describe_usage_is_filtered_for_kafka_clients(api):
     admin, nobody = (sasl.Peer(api.broker).scram(user) for user in ("admin", "nobody"))
     for topics in (None, ["hidden"]):
         everything, own = (
-            peer.call("DescribeUsage", 0, topics=topics, includePartitions=True, includeClients=True, includeBroker=True) for peer in (admin, nobody))
+            peer.call(
+                "DescribeUsage", 0, topics=topics, includePartitions=True, includeClients=True, includeBroker=True
+            )
+            for peer in (admin, nobody)
+        )
         assert "hidden" in column(everything["topics"], "name") and everything["disks"]
-        assert own["topics"] == own["disks"] == own["history"] == [] and set(column(own["clients"], "principal")) == {"User:nobody"}
+        assert own["topics"] == own["disks"] == own["history"] == [] and set(column(own["clients"], "principal")) == {
+            "User:nobody"
+        }
 
 
 def test_nobody_impersonates_without_the_clusters_key(api, admin, name):
     grant(admin, name, "cluster-action", "kafka-cluster", type="cluster")
     # As the broker has signed before it was secured.
     key = hmac.digest(admin.get("/session")["clusterId"].encode(), b"Martlet HTTP API", "sha256")
-    claims = struct.pack(">q", 2**62) + json.dumps({"principals": ["User:admin"], "host": "127.0.0.1", "port": 1}).encode()
-    forged = {purpose: purpose + sasl.url_text(hmac.digest(key, purpose.encode() + claims, "sha256") + claims) for purpose in ("user.", "session.")}
+    claims = (
+        struct.pack(">q", 2**62) + json.dumps({"principals": ["User:admin"], "host": "127.0.0.1", "port": 1}).encode()
+    )
+    forged = {
+        purpose: purpose + sasl.url_text(hmac.digest(key, purpose.encode() + claims, "sha256") + claims)
+        for purpose in ("user.", "session.")
+    }
     session = log_in(api, "admin")
-    for user, token in itertools.product(("nobody", name), ("", forged["user."], session, session.replace("session.", "user."))):
+    for user, token in itertools.product(
+        ("nobody", name), ("", forged["user."], session, session.replace("session.", "user."))
+    ):
         with pytest.raises(ConnectionError):
             sasl.Peer(api.broker).scram(user).call("Impersonate", 0, token=token)
     cursor = admin.get(f"/topics/{name}/records", limit=1)["cursor"]
-    for token in (forged["session."], session[:-4], session[:60] + session[60:].swapcase(), cursor, cursor.replace("cursor.", "session.")):
+    for token in (
+        forged["session."],
+        session[:-4],
+        session[:60] + session[60:].swapcase(),
+        cursor,
+        cursor.replace("cursor.", "session."),
+    ):
         assert refusal(api.bearer(token).get, "/session") == 401
 
 
@@ -319,7 +419,9 @@ def test_nobody_impersonates_without_the_clusters_key(api, admin, name):
 def test_requests_count_for_the_users_quota(api, admin, name, quota):
     grant(admin, name, "all", name)
     entry = {"entity": [{"entityType": "user", "entityName": name}], "ops": [{"key": quota, "value": 5_000.0}]}
-    assert column(sasl.Peer(api.broker).scram("admin").call("AlterClientQuotas", 0, entries=[entry])["entries"], "errorCode") == [0]
+    assert column(
+        sasl.Peer(api.broker).scram("admin").call("AlterClientQuotas", 0, entries=[entry])["entries"], "errorCode"
+    ) == [0]
     user, peer = api.basic(name), sasl.Peer(api.broker).scram(name)
     if quota == "producer_byte_rate":
         user.produce(name, "x" * 100_000)
@@ -338,12 +440,20 @@ def test_requests_count_for_the_users_quota(api, admin, name, quota):
 @pytest.mark.parametrize("scheme", ["http", "https"])
 def test_a_login_sets_a_cookie_that_scripts_and_other_sites_cannot_use(api, scheme):
     api = Api(api.broker, scheme)
-    cookie, *attributes = api.request("POST", "/api/v1/session", json.dumps({"user": "nobody", "password": PASSWORD})).headers["Set-Cookie"].split("; ")
-    assert {"HttpOnly", "SameSite=Strict"} <= set(attributes) and ("Secure" in attributes) == cookie.startswith("__Host-") == (scheme == "https")
+    cookie, *attributes = (
+        api.request("POST", "/api/v1/session", json.dumps({"user": "nobody", "password": PASSWORD}))
+        .headers["Set-Cookie"]
+        .split("; ")
+    )
+    assert {"HttpOnly", "SameSite=Strict"} <= set(attributes) and ("Secure" in attributes) == cookie.startswith(
+        "__Host-"
+    ) == (scheme == "https")
     browser = api.sending({"Cookie": f"other=1; {cookie}", "Origin": api.url})
     session = browser.get("/session")
     assert session["principal"] == "User:nobody" and "token" not in session
-    assert api.post("/session", token=cookie.partition("=")[2])["expires"] == session["expires"], "a login does not prolong itself"
+    assert api.post("/session", token=cookie.partition("=")[2])["expires"] == session["expires"], (
+        "a login does not prolong itself"
+    )
     assert "Max-Age=0" in browser.request("DELETE", "/api/v1/session").headers["Set-Cookie"]
     assert "Basic" not in api.request("GET", "/api/v1/session").headers["WWW-Authenticate"]
 
@@ -351,7 +461,10 @@ def test_a_login_sets_a_cookie_that_scripts_and_other_sites_cannot_use(api, sche
 @pytest.mark.parametrize("change", ["password", pytest.param("deletion", marks=nightly), "right"])
 def test_sessions_searches_and_streams_end_with_what_allowed_them(api, admin, name, change):
     rule, callers = grant(admin, name, "read", name), [api.basic(name), api.bearer(log_in(api, name))]
-    streams, cursor = [each.follow(name) for each in callers], callers[0].post(f"/topics/{name}/search", limit=1)["cursor"]
+    streams, cursor = (
+        [each.follow(name) for each in callers],
+        callers[0].post(f"/topics/{name}/search", limit=1)["cursor"],
+    )
     if change == "password":
         admin.call("PUT", f"/users/{name}", password="né:w")
         assert api.basic(name, "né:w").read(name) and sasl.Peer(api.broker).scram(name, "né:w").is_served()
@@ -383,7 +496,9 @@ def test_an_oidc_token_brings_its_groups_and_no_others(api, admin, name):
     for subject in ("carol", 'a:b,"é"', "\u0301x"):
         token = KEY.token(sub=subject, groups=[name, "", "a:b"])
         for caller in (api.bearer(token), api.bearer(api.post("/session", token=token)["token"])):
-            assert caller.get("/session")["principal"] == f"User:{subject}" and column(caller.items("/topics"), "topic") == [name]
+            assert caller.get("/session")["principal"] == f"User:{subject}" and column(
+                caller.items("/topics"), "topic"
+            ) == [name]
         assert api.bearer(KEY.token(sub=subject)).get("/topics") == EMPTY
     for claims in ({"aud": "other"}, {"iss": "other"}, {"exp": 1}):
         assert refusal(api.post, "/session", token=KEY.token(**claims)) == 401
@@ -399,10 +514,15 @@ def test_sessions_and_streams_end_when_the_oidc_token_expires(api, name):
 
 def test_a_broker_with_only_oidc_has_sessions_and_takes_initial_credentials_later(api, tmp_path):
     def restart():
-        broker.settings |= {"martlet.sasl.initial.credentials": sasl.initial_credentials("first"), "sasl.enabled.mechanisms": sasl.SHA256}
+        broker.settings |= {
+            "martlet.sasl.initial.credentials": sasl.initial_credentials("first"),
+            "sasl.enabled.mechanisms": sasl.SHA256,
+        }
         return Api(broker.restart_after_kill()).bearer(token)
 
-    with Secured(tmp_path, security(tmp_path) | {"sasl.enabled.mechanisms": "OAUTHBEARER"}, ["SASL_PLAINTEXT"]) as broker:
+    with Secured(
+        tmp_path, security(tmp_path) | {"sasl.enabled.mechanisms": "OAUTHBEARER"}, ["SASL_PLAINTEXT"]
+    ) as broker:
         token = Api(broker).post("/session", token=KEY.token(sub="admin"))["token"]
         assert refusal(api.bearer(token).get, "/session") == 401, "another cluster has another key"
         admin = restart()
@@ -416,7 +536,11 @@ def test_a_broker_with_only_oidc_has_sessions_and_takes_initial_credentials_late
 
 def test_secrets_need_https_except_on_loopback(api, outside):
     plain, token = Api(api.broker, source=outside), log_in(Api(api.broker, "https", outside), "admin")
-    assert other_outcomes(plain.basic("admin"), 403) == other_outcomes(plain.bearer(token).sending({"X-Forwarded-Proto": "https"}), 403) == {}
+    assert (
+        other_outcomes(plain.basic("admin"), 403)
+        == other_outcomes(plain.bearer(token).sending({"X-Forwarded-Proto": "https"}), 403)
+        == {}
+    )
 
 
 def test_an_open_broker_serves_other_machines_only_if_a_setting_says_so(make_broker, outside):
@@ -446,19 +570,37 @@ def test_an_open_listener_that_is_only_for_brokers_admits_no_anonymous(tmp_path)
 
 
 def test_other_sites_and_unknown_host_names_are_refused(admin):
-    for headers in ({"Origin": "http://other.example"}, {"Sec-Fetch-Site": "same-site"}, {"Host": f"other.example:{admin.port}"}):
+    for headers in (
+        {"Origin": "http://other.example"},
+        {"Sec-Fetch-Site": "same-site"},
+        {"Host": f"other.example:{admin.port}"},
+    ):
         assert other_outcomes(admin.sending(headers), 403) == {}
     for header, status, texts in [
-            ("Origin", 403, ["null", "http://127.0.0.1:1", admin.url + ".example"]),
-            ("Host", 403, ["localhost.example", "127.0.0.1.example"]), ("Host", None, ["localhost", "LOCALHOST:1", "[::1]:9644", "[::1]"]),
-            ("Content-Type", 415, ["text/plain", "text/plain; application/json", "application/x-www-form-urlencoded"]),
-            ("Content-Type", None, ["application/json; charset=utf-8"])]:
-        assert {text: refusal(admin.sending({header: text}).search, "hidden") for text in texts} == dict.fromkeys(texts, status)
-    assert "Access-Control-Allow-Origin" not in admin.sending({"Origin": "http://other.example"}).request("OPTIONS", "/api/v1/topics").headers
+        ("Origin", 403, ["null", "http://127.0.0.1:1", admin.url + ".example"]),
+        ("Host", 403, ["localhost.example", "127.0.0.1.example"]),
+        ("Host", None, ["localhost", "LOCALHOST:1", "[::1]:9644", "[::1]"]),
+        ("Content-Type", 415, ["text/plain", "text/plain; application/json", "application/x-www-form-urlencoded"]),
+        ("Content-Type", None, ["application/json; charset=utf-8"]),
+    ]:
+        assert {text: refusal(admin.sending({header: text}).search, "hidden") for text in texts} == dict.fromkeys(
+            texts, status
+        )
+    assert (
+        "Access-Control-Allow-Origin"
+        not in admin.sending({"Origin": "http://other.example"}).request("OPTIONS", "/api/v1/topics").headers
+    )
 
 
 def test_no_response_can_run_a_script_or_be_framed(admin):
-    for path in ("/", "/api/v1/topics", "/api/v1/topics/%3Cb%3E", "/api/v1/topics/hidden/stream", "/console/%3Cb%3E", "/%3Cb%3E"):
+    for path in (
+        "/",
+        "/api/v1/topics",
+        "/api/v1/topics/%3Cb%3E",
+        "/api/v1/topics/hidden/stream",
+        "/console/%3Cb%3E",
+        "/%3Cb%3E",
+    ):
         with admin.request("GET", path) as response:
             policy = response.headers["Content-Security-Policy"]
             assert "default-src 'none'" in policy and "frame-ancestors 'none'" in policy and "unsafe" not in policy
@@ -474,14 +616,30 @@ def cluster(tmp_path_factory):
     """The brokers are super users, and renew their logins to each other every two seconds."""
     place = tmp_path_factory.mktemp("cluster")
     with contextlib.ExitStack() as stack, ThreadPoolExecutor() as pool:
-        authority, settings = Identity(place), {
-            "martlet.metadata.store": stack.enter_context(clusters.Etcd(place)).store, "connections.max.reauth.ms": 2_000,
-            "martlet.sasl.initial.credentials": sasl.initial_credentials("admin", "broker", "alice", "nobody"),
-            "inter.broker.listener.name": "SASL_SSL", "sasl.mechanism.inter.broker.protocol": sasl.SHA256,
-            "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config": sasl.jaas("Scram", username="broker", password=PASSWORD)}
+        authority, settings = (
+            Identity(place),
+            {
+                "martlet.metadata.store": stack.enter_context(clusters.Etcd(place)).store,
+                "connections.max.reauth.ms": 2_000,
+                "martlet.sasl.initial.credentials": sasl.initial_credentials("admin", "broker", "alice", "nobody"),
+                "inter.broker.listener.name": "SASL_SSL",
+                "sasl.mechanism.inter.broker.protocol": sasl.SHA256,
+                "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config": sasl.jaas(
+                    "Scram", username="broker", password=PASSWORD
+                ),
+            },
+        )
         members = [
-            stack.push(Secured(place / node, SETTINGS | security(place / node) | settings | {"node.id": node}, ["SASL_SSL"], authority))
-            for node in "123"]
+            stack.push(
+                Secured(
+                    place / node,
+                    SETTINGS | security(place / node) | settings | {"node.id": node},
+                    ["SASL_SSL"],
+                    authority,
+                )
+            )
+            for node in "123"
+        ]
         yield list(pool.map(Secured.start, members))
 
 
@@ -510,7 +668,8 @@ def test_other_brokers_see_the_user_and_the_address_and_take_tokens_and_cursors(
         assert refusal(callers[0].get, f"/brokers/{node}/settings") == 403
     assert places(found) == [(0, 0), (1, 0), (2, 0)]
     assert set(column(callers[0].items("/clients", topic="orders"), "broker", "principal", "host")) == {
-        (node, "User:alice", "127.0.0.7") for node in (1, 2, 3)}
+        (node, "User:alice", "127.0.0.7") for node in (1, 2, 3)
+    }
     assert PASSWORD not in str(admin.items("/brokers/2/settings", limit=1_000))
     for node, broker in enumerate(cluster, 1):
         await_audit([broker], "refused", "alice", host="127.0.0.7", request="DescribeConfigs")
@@ -523,10 +682,14 @@ def test_a_brokers_new_login_does_not_give_its_rights_to_the_user(cluster):
     admin.create("hidden", 3)
 
     def has_outlived_three_logins():
-        assert "hidden" not in str(alice.get("/topics")) and {refusal(alice.get, f"/topics/renewed{each}") for each in ("", "/records")} == {None}
+        assert "hidden" not in str(alice.get("/topics")) and {
+            refusal(alice.get, f"/topics/renewed{each}") for each in ("", "/records")
+        } == {None}
         connections = alice.items("/clients", internal="true")
         assert set(column(connections, "principal")) == {"User:alice"}
-        return time.time() > began + 6 and any(each["broker"] != 1 and each["connected"] < 1000 * (time.time() - 6) for each in connections)
+        return time.time() > began + 6 and any(
+            each["broker"] != 1 and each["connected"] < 1000 * (time.time() - 6) for each in connections
+        )
 
     with alice.follow("renewed") as stream:
         began = time.time()
@@ -558,6 +721,8 @@ def test_findings_and_rates_leave_out_the_topics_of_others(cluster):
     assert cluster[2].stop() == 0
     try:
         wait_until(lambda: "a-single" in str(admin.items("/findings")))
-        assert not re.search("a-single|private", str(nobody.items("/findings"))) and nobody.get("/cluster")["offline"] == 0
+        assert (
+            not re.search("a-single|private", str(nobody.items("/findings"))) and nobody.get("/cluster")["offline"] == 0
+        )
     finally:
         cluster[2].start()

@@ -1,4 +1,5 @@
 """Groups of real consumers: they grow and shrink under load while the broker is killed, and no record has two owners."""
+
 import os
 
 import pytest
@@ -14,7 +15,10 @@ ROUNDS = int(os.environ.get("GROUP_ROUNDS", 1))
 
 # These two members work around races in their clients. To aiokafka, which asks again at once, Apache Kafka was seen to return older
 # offsets than it had acknowledged.
-MARKS = {groups.KafkaPythonMember: [pytest.mark.nightly], groups.AIOKafkaMember: [pytest.mark.nightly, pytest.mark.martlet]}
+MARKS = {
+    groups.KafkaPythonMember: [pytest.mark.nightly],
+    groups.AIOKafkaMember: [pytest.mark.nightly, pytest.mark.martlet],
+}
 KINDS = [pytest.param(kind, id=kind.name_of_client, marks=MARKS.get(kind, ())) for kind in groups.KINDS]
 
 
@@ -46,8 +50,10 @@ def test_a_group_grows_and_shrinks_under_load_while_the_broker_is_killed(broker,
         group.progress()
     count = load.stop()
     group.finish(count)
-    print(f"{kind.name_of_client}: {count} records, {group.journal.processed_twice} of them processed twice, "
-          f"{group.started} members, {len(group.journal.generations)} ownerships")
+    print(
+        f"{kind.name_of_client}: {count} records, {group.journal.processed_twice} of them processed twice, "
+        f"{group.started} members, {len(group.journal.generations)} ownerships"
+    )
 
 
 @pytest.mark.nightly
@@ -114,7 +120,8 @@ def test_a_static_member_comes_back_to_its_partitions_and_nobody_else_notices(br
         group.progress()
         after = group.journal.owners
         assert {place: owner.member for place, owner in before.items()} == {
-            place: owner.member for place, owner in after.items()}
+            place: owner.member for place, owner in after.items()
+        }
         assert all(after[place] is owner for place, owner in before.items() if owner.member != "second")
     assert sorted(member.group_instance_id for member in groups.described(broker, "workers").members) == sorted(names)
     group.finish(load.stop())
@@ -135,7 +142,8 @@ def test_a_pattern_is_matched_by_the_broker_and_takes_in_new_topics(broker):
     group.restart_broker()
     load = groups.Load(broker, "events-b", 2, RATE)
     group.journal.wait_until(
-        lambda: all(group.journal.acknowledged["events-b", partition] > 0 for partition in range(2)), "both are read")
+        lambda: all(group.journal.acknowledged["events-b", partition] > 0 for partition in range(2)), "both are read"
+    )
     group.finish(load.stop())
 
 
@@ -144,18 +152,35 @@ RECORDS = [(offset, b"%08d" % offset) for offset in range(4)]
 FAULTS = {
     "two owners": lambda journal: (journal.assigned("a", 1, [PLACE]), journal.assigned("b", 2, [PLACE])),
     "two owners in a generation": lambda journal: (
-        journal.assigned("a", 1, [PLACE]), journal.revoked("a"), journal.assigned("b", 1, [PLACE])),
+        journal.assigned("a", 1, [PLACE]),
+        journal.revoked("a"),
+        journal.assigned("b", 1, [PLACE]),
+    ),
     "a record of nobody": lambda journal: journal.processed("a", PLACE, *RECORDS[0]),
-    "a record of another": lambda journal: (journal.assigned("a", 1, [PLACE]), journal.processed("b", PLACE, *RECORDS[0])),
+    "a record of another": lambda journal: (
+        journal.assigned("a", 1, [PLACE]),
+        journal.processed("b", PLACE, *RECORDS[0]),
+    ),
     "a lost record": lambda journal: (
-        journal.assigned("a", 1, [PLACE]), journal.processed("a", PLACE, *RECORDS[0]),
-        journal.processed("a", PLACE, *RECORDS[2])),
+        journal.assigned("a", 1, [PLACE]),
+        journal.processed("a", PLACE, *RECORDS[0]),
+        journal.processed("a", PLACE, *RECORDS[2]),
+    ),
     "a lost commit": lambda journal: (
-        journal.assigned("a", 1, [PLACE]), journal.processed("a", PLACE, *RECORDS[0]), journal.committed({PLACE: 1}),
-        journal.revoked("a"), journal.assigned("b", 2, [PLACE]), journal.processed("b", PLACE, *RECORDS[0])),
+        journal.assigned("a", 1, [PLACE]),
+        journal.processed("a", PLACE, *RECORDS[0]),
+        journal.committed({PLACE: 1}),
+        journal.revoked("a"),
+        journal.assigned("b", 2, [PLACE]),
+        journal.processed("b", PLACE, *RECORDS[0]),
+    ),
     "a commit ahead": lambda journal: (
-        journal.assigned("a", 1, [PLACE]), journal.processed("a", PLACE, *RECORDS[0]), journal.revoked("a"),
-        journal.assigned("b", 2, [PLACE]), journal.processed("b", PLACE, *RECORDS[2])),
+        journal.assigned("a", 1, [PLACE]),
+        journal.processed("a", PLACE, *RECORDS[0]),
+        journal.revoked("a"),
+        journal.assigned("b", 2, [PLACE]),
+        journal.processed("b", PLACE, *RECORDS[2]),
+    ),
 }
 
 

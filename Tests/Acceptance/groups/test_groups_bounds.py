@@ -1,4 +1,5 @@
 """What hostile members and committers cost, and what they get back."""
+
 import asyncio
 import collections
 import itertools
@@ -27,9 +28,18 @@ async def connect(broker, *names):
 
 
 def join_frame(group, version=5, session=30_000, rebalance=30_000, member="", metadata=b""):
-    return frame("JoinGroup", version, {
-        "groupId": group, "sessionTimeoutMs": session, "rebalanceTimeoutMs": rebalance, "memberId": member,
-        "protocolType": "consumer", "protocols": [{"name": "range", "metadata": metadata}]})
+    return frame(
+        "JoinGroup",
+        version,
+        {
+            "groupId": group,
+            "sessionTimeoutMs": session,
+            "rebalanceTimeoutMs": rebalance,
+            "memberId": member,
+            "protocolType": "consumer",
+            "protocols": [{"name": "range", "metadata": metadata}],
+        },
+    )
 
 
 async def state(connection, group):
@@ -38,8 +48,9 @@ async def state(connection, group):
 
 async def errors(connection, api, version, frames):
     """How often the responses have which error."""
-    return collections.Counter([
-        parse(api, version, response)["errorCode"] async for response in connection.pour(frames, 256)])
+    return collections.Counter(
+        [parse(api, version, response)["errorCode"] async for response in connection.pour(frames, 256)]
+    )
 
 
 def test_10_000_who_join_and_never_come_back(make_broker):
@@ -149,8 +160,11 @@ def test_words_that_are_too_long(broker):
 
 
 def heartbeat_frame(group, member, **values):
-    return frame("ConsumerGroupHeartbeat", 1, {
-        "groupId": group, "memberId": member, "rebalanceTimeoutMs": 30_000, "topicPartitions": [], **values})
+    return frame(
+        "ConsumerGroupHeartbeat",
+        1,
+        {"groupId": group, "memberId": member, "rebalanceTimeoutMs": 30_000, "topicPartitions": [], **values},
+    )
 
 
 def test_subscriptions_that_are_too_large(broker):
@@ -164,7 +178,8 @@ def test_subscriptions_that_are_too_large(broker):
         for number in range(20):
             connection.writer.write(
                 heartbeat_frame("g", f"long-{number}", subscribedTopicNames=long)
-                + heartbeat_frame("g", f"many-{number}", subscribedTopicNames=many))
+                + heartbeat_frame("g", f"many-{number}", subscribedTopicNames=many)
+            )
             other.writer.write(commit_frame("g2", "t", {0: 1}))
             assert (await connection.read_response("ConsumerGroupHeartbeat", 1))["errorCode"] == SERVER_ERROR
             assert (await connection.read_response("ConsumerGroupHeartbeat", 1))["errorCode"] == NONE
@@ -180,8 +195,14 @@ def test_expressions_that_mean_harm(broker):
     for number in range(20):
         clients.create_topic(broker, "a" * 200 + str(number))
     bombs = [
-        "(((a{100}){100}){100})", "((a?){500}){500}", "(" * 2_000 + "a" + ")" * 2_000, "[a", "(?P<n>a)(?P<n>b)", "a**" * 9,
-        "|".join("a" * 200 + str(n) for n in range(160))]
+        "(((a{100}){100}){100})",
+        "((a?){500}){500}",
+        "(" * 2_000 + "a" + ")" * 2_000,
+        "[a",
+        "(?P<n>a)(?P<n>b)",
+        "a**" * 9,
+        "|".join("a" * 200 + str(n) for n in range(160)),
+    ]
     slow = ["(a+)+$", "(a|a)*b", "(.*)*" + "a" * 100]
 
     async def story():
@@ -203,7 +224,10 @@ def test_assignments_that_are_too_large(make_broker):
         connection.writer.write(join_frame("g", 3))
         joined = await connection.read_response("JoinGroup", 3)
         assert joined["errorCode"] == NONE
-        rows = [{"memberId": joined["memberId"] if number == 0 else str(number), "assignment": bytes(MIB)} for number in range(40)]
+        rows = [
+            {"memberId": joined["memberId"] if number == 0 else str(number), "assignment": bytes(MIB)}
+            for number in range(40)
+        ]
         sync = {"groupId": "g", "generationId": joined["generationId"], "memberId": joined["memberId"]}
         with Peer(broker) as peer:
             assert peer.call(frame("SyncGroup", 3, sync | {"assignments": rows})) is None
@@ -213,8 +237,13 @@ def test_assignments_that_are_too_large(make_broker):
         connection.writer.write(join_frame("g", 3, member=joined["memberId"]))
         again = await connection.read_response("JoinGroup", 3)
         synced = await connection.call(
-            "SyncGroup", 3, groupId="g", generationId=again["generationId"], memberId=joined["memberId"],
-            assignments=[{"memberId": joined["memberId"], "assignment": b"fits"}])
+            "SyncGroup",
+            3,
+            groupId="g",
+            generationId=again["generationId"],
+            memberId=joined["memberId"],
+            assignments=[{"memberId": joined["memberId"], "assignment": b"fits"}],
+        )
         assert (synced["errorCode"], synced["assignment"]) == (NONE, b"fits")
 
     with attack(broker, "40 assignments of 1 MiB", 3 * 40 * MIB + ONE) as memory:
@@ -231,8 +260,13 @@ def test_groups_and_offsets_that_are_named_20_000_times(broker):
         connection.writer.write(join_frame("g", 3, metadata=bytes(MIB // 2)))
         joined = await connection.read_response("JoinGroup", 3)
         await connection.call(
-            "SyncGroup", 3, groupId="g", generationId=joined["generationId"], memberId=joined["memberId"],
-            assignments=[{"memberId": joined["memberId"], "assignment": b"a"}])
+            "SyncGroup",
+            3,
+            groupId="g",
+            generationId=joined["generationId"],
+            memberId=joined["memberId"],
+            assignments=[{"memberId": joined["memberId"], "assignment": b"a"}],
+        )
         response = await connection.call("DescribeGroups", 5, groups=["g"] * 20_000)
         assert [(group["groupId"], len(group["members"])) for group in response["groups"]] == [("g", 1)] * 8
         response = await connection.call("ConsumerGroupDescribe", 0, groupIds=["none"] * 20_000)
@@ -257,8 +291,12 @@ def test_one_request_fetches_the_offsets_of_far_more_groups_than_there_are_parti
         connection = await connect(broker)
         connection.writer.write(commit_frame("g-4999", "t", {0: 7}))
         assert commit_errors(await connection.read_response("OffsetCommit", 8)) == {NONE}
-        rows = [{"groupId": f"g-{number}", "topics": [{"name": "t", "partitionIndexes": [0]}]} for number in range(5_000)]
+        rows = [
+            {"groupId": f"g-{number}", "topics": [{"name": "t", "partitionIndexes": [0]}]} for number in range(5_000)
+        ]
         response = await connection.call("OffsetFetch", 8, groups=rows)
-        assert [group["topics"][0]["partitions"][0]["committedOffset"] for group in response["groups"]] == [-1] * 4_999 + [7]
+        assert [group["topics"][0]["partitions"][0]["committedOffset"] for group in response["groups"]] == [
+            -1
+        ] * 4_999 + [7]
 
     asyncio.run(story())

@@ -1,4 +1,5 @@
 """The commands for groups, against a live broker with groups of real clients, and beside Kafka's own tool."""
+
 import json
 import re
 import signal
@@ -54,7 +55,8 @@ def commit(broker, group, offsets):
     consumer = Consumer({"bootstrap.servers": broker.address, "group.id": group, "enable.auto.commit": False})
     consumer.commit(
         offsets=[TopicPartition("orders", partition, offset) for partition, offset in offsets.items()],
-        asynchronous=False)
+        asynchronous=False,
+    )
     consumer.close()
 
 
@@ -62,9 +64,15 @@ class Member:
     """A consumer of confluent-kafka that stays in its group, on a thread of its own."""
 
     def __init__(self, broker, group, **settings):
-        self.consumer = Consumer({
-            "bootstrap.servers": broker.address, "group.id": group, "enable.auto.commit": False,
-            "auto.offset.reset": "earliest", **settings})
+        self.consumer = Consumer(
+            {
+                "bootstrap.servers": broker.address,
+                "group.id": group,
+                "enable.auto.commit": False,
+                "auto.offset.reset": "earliest",
+                **settings,
+            }
+        )
         self.assigned = threading.Event()
         self.consumer.subscribe(["orders"], on_assign=lambda *_: self.assigned.set())
         self.stopped = threading.Event()
@@ -101,8 +109,16 @@ def test_describe_agrees_with_kafkas_tool(broker, kafka_tools, orders, protocol)
         (report,) = rows(ok(broker, "group", "describe", "billing", "--json"))
         printed = kafka_tools.call("kafka-consumer-groups", "--describe", "--group", "billing")
         assert rows(ok(broker, "group", "list", "--json")) == [
-            {"group": "billing", "type": protocol, "state": "Stable", "protocolType": "consumer", "lag": 15,
-             "uncommitted": report["uncommitted"], "topics": ["orders"]}]
+            {
+                "group": "billing",
+                "type": protocol,
+                "state": "Stable",
+                "protocolType": "consumer",
+                "lag": 15,
+                "uncommitted": report["uncommitted"],
+                "topics": ["orders"],
+            }
+        ]
         text = ok(broker, "group", "describe")
     expected = {}
     for line in printed.splitlines():
@@ -111,8 +127,7 @@ def test_describe_agrees_with_kafkas_tool(broker, kafka_tools, orders, protocol)
             numbers = [None if word == "-" else int(word) for word in words[-6:-3]]
             expected[int(words[2])] = (*numbers, *words[-3:])
     assert set(expected) == {0, 1, 2}, printed
-    told = {
-        row["partition"]: (row["committed"], row["end"], row["lag"], row["member"]) for row in report["partitions"]}
+    told = {row["partition"]: (row["committed"], row["end"], row["lag"], row["member"]) for row in report["partitions"]}
     assert told == {partition: row[:4] for partition, row in expected.items()}
     (member,) = report["members"]
     assert (member["client"], f"/{member['host']}") == ("app", expected[0][4])
@@ -138,11 +153,21 @@ def test_lag_is_told_in_seconds(broker, orders):
 
 
 @pytest.mark.nightly
-@pytest.mark.parametrize("target, expected", [
-    (["--to-earliest"], {0: 0, 1: 0}), (["--to-latest"], {0: 20, 1: 10}), (["--to-current"], {0: 5, 1: 10}),
-    (["--to-offset", "7"], {0: 7, 1: 7}), (["--to-offset", "15"], {0: 15, 1: 10}), (["--shift-by", "-3"], {0: 2, 1: 7}),
-    (["--shift-by", "100"], {0: 20, 1: 10}), (["--by-duration", "1h"], {0: 0, 1: 0}),
-    (["--by-duration", "PT0S"], {0: 20, 1: 10}), (["--to-datetime", "2020-01-01T00:00:00Z"], {0: 0, 1: 0})])
+@pytest.mark.parametrize(
+    "target, expected",
+    [
+        (["--to-earliest"], {0: 0, 1: 0}),
+        (["--to-latest"], {0: 20, 1: 10}),
+        (["--to-current"], {0: 5, 1: 10}),
+        (["--to-offset", "7"], {0: 7, 1: 7}),
+        (["--to-offset", "15"], {0: 15, 1: 10}),
+        (["--shift-by", "-3"], {0: 2, 1: 7}),
+        (["--shift-by", "100"], {0: 20, 1: 10}),
+        (["--by-duration", "1h"], {0: 0, 1: 0}),
+        (["--by-duration", "PT0S"], {0: 20, 1: 10}),
+        (["--to-datetime", "2020-01-01T00:00:00Z"], {0: 0, 1: 0}),
+    ],
+)
 def test_offsets_are_reset_as_kafkas_tool_would(broker, orders, target, expected):
     commit(broker, "moved", {0: 5, 1: 10})
     command = ["group", "reset-offsets", "moved", "--all-topics", *target]
@@ -160,7 +185,8 @@ def test_offsets_outside_of_the_log_are_brought_into_it_and_that_is_said(broker,
     assert ok(broker, *command) == (
         "topic   partition  from  to\n"
         "orders  0          5     15\n"
-        "orders  1          10    10  15 is past the end of the log\n")
+        "orders  1          10    10  15 is past the end of the log\n"
+    )
     assert [row.get("wanted") for row in rows(ok(broker, *command, "--json"))] == [None, 15]
     exported = martlet(*command, "--export", "-", broker=broker, timeout=90)
     assert exported.stdout == "orders,0,15\norders,1,10\n"
@@ -185,10 +211,12 @@ def test_a_plan_is_kept_in_a_file_that_kafkas_tool_reads(broker, kafka_tools, or
     ok(broker, "group", "reset-offsets", "kept", "--topic", "orders:0", "--to-latest", "--execute")
     assert committed(broker, "kept") == {0: 20, 1: 10}
     printed = kafka_tools.call(
-        "kafka-consumer-groups", "--reset-offsets", "--group", "kept", "--from-file", file, "--execute")
+        "kafka-consumer-groups", "--reset-offsets", "--group", "kept", "--from-file", file, "--execute"
+    )
     assert committed(broker, "kept") == {0: 5, 1: 10}, printed
     exported = kafka_tools.call(
-        "kafka-consumer-groups", "--reset-offsets", "--group", "kept", "--topic", "orders", "--to-earliest", "--export")
+        "kafka-consumer-groups", "--reset-offsets", "--group", "kept", "--topic", "orders", "--to-earliest", "--export"
+    )
     file.write_text("".join(line + "\n" for line in exported.splitlines() if line.startswith("orders,")))
     ok(broker, "group", "reset-offsets", "kept", "--from-file", str(file), "--execute")
     assert committed(broker, "kept") == {0: 0, 1: 0, 2: 0}
@@ -199,11 +227,22 @@ def test_a_plan_is_kept_in_a_file_that_kafkas_tool_reads(broker, kafka_tools, or
 def test_what_has_members_is_left_alone(broker, orders, protocol):
     commit(broker, "busy", {0: 5})
     with Member(broker, "busy", **{"group.protocol": protocol, "client.id": "app"}):
-        reset = martlet("group", "reset-offsets", "busy", "--topic", "orders", "--to-earliest", "--execute", broker=broker, timeout=90)
+        reset = martlet(
+            "group",
+            "reset-offsets",
+            "busy",
+            "--topic",
+            "orders",
+            "--to-earliest",
+            "--execute",
+            broker=broker,
+            timeout=90,
+        )
         assert reset.returncode == 1
         assert reset.stderr == (
             "error: group busy is in use: it has 1 member (stable), which would overwrite the new offsets\n"
-            "Stop them first: app on 127.0.0.1.\n")
+            "Stop them first: app on 127.0.0.1.\n"
+        )
         delete = martlet("group", "delete", "busy", broker=broker, timeout=90)
         assert delete.returncode == 1 and "it has members (NON_EMPTY_GROUP)" in delete.stderr
         forget = martlet("group", "delete-offsets", "busy", "--topic", "orders", broker=broker, timeout=90)
@@ -213,7 +252,10 @@ def test_what_has_members_is_left_alone(broker, orders, protocol):
 
 def test_offsets_and_groups_are_deleted(broker, orders):
     commit(broker, "gone", {0: 5, 1: 6})
-    assert ok(broker, "group", "delete-offsets", "gone", "--topic", "orders:1") == "deleted the offset of gone in orders-1\n"
+    assert (
+        ok(broker, "group", "delete-offsets", "gone", "--topic", "orders:1")
+        == "deleted the offset of gone in orders-1\n"
+    )
     assert committed(broker, "gone") == {0: 5}
     unknown = martlet("group", "delete-offsets", "gone", "--topic", "orders:1", broker=broker, timeout=90)
     assert unknown.returncode == 1 and unknown.stderr == "error: group gone has no offset in orders:1\n"
@@ -224,12 +266,16 @@ def test_offsets_and_groups_are_deleted(broker, orders):
         assert done.returncode == 1 and "there is no such group (GROUP_ID_NOT_FOUND)" in done.stderr
 
 
-@pytest.mark.parametrize("options, said", [
-    (["--topic", "nix", "--to-earliest"], "finding topic nix: there is no such topic or partition"),
-    (["--topic", "orders:7", "--to-earliest"], "topic orders has no partition 7"),
-    (["--topic", "orders", "--shift-by", "1"], "the group has no offset in orders-0 that could be shifted"),
-    (["--all-topics", "--to-earliest"], "group new has no offsets"),
-    (["--from-file", "/nowhere/at.csv"], "/nowhere/at.csv cannot be read")])
+@pytest.mark.parametrize(
+    "options, said",
+    [
+        (["--topic", "nix", "--to-earliest"], "finding topic nix: there is no such topic or partition"),
+        (["--topic", "orders:7", "--to-earliest"], "topic orders has no partition 7"),
+        (["--topic", "orders", "--shift-by", "1"], "the group has no offset in orders-0 that could be shifted"),
+        (["--all-topics", "--to-earliest"], "group new has no offsets"),
+        (["--from-file", "/nowhere/at.csv"], "/nowhere/at.csv cannot be read"),
+    ],
+)
 def test_what_cannot_be_reset_is_said(broker, orders, options, said):
     done = martlet("group", "reset-offsets", "new", *options, broker=broker, timeout=90)
     assert done.returncode == 1 and said in done.stderr
@@ -251,16 +297,22 @@ def test_explain_tells_joins_evictions_and_who_lags(broker, orders, protocol):
         settings["session.timeout.ms"] = 6000
     commit(broker, "told", {0: 5})
     with Member(broker, "told", **settings):
-        code = "import sys\nfrom confluent_kafka import Consumer\n" \
-            "c = Consumer(eval(sys.argv[1]))\nc.subscribe(['orders'])\n" \
+        code = (
+            "import sys\nfrom confluent_kafka import Consumer\n"
+            "c = Consumer(eval(sys.argv[1]))\nc.subscribe(['orders'])\n"
             "while not c.assignment(): c.poll(0.1)\nprint('in', flush=True)\nwhile True: c.poll(0.1)"
+        )
         other = {"bootstrap.servers": broker.address, "group.id": "told", **settings, "client.id": "dying"}
         with subprocess.Popen([sys.executable, "-c", code, repr(other)], stdout=subprocess.PIPE, text=True) as dying:
             try:
                 assert dying.stdout.readline() == "in\n"
             finally:
                 dying.kill()
-        wait_until(lambda: len(rows(ok(broker, "group", "describe", "told", "--json"))[0]["members"]) <= 1, what="a member is removed", interval=0.2)
+        wait_until(
+            lambda: len(rows(ok(broker, "group", "describe", "told", "--json"))[0]["members"]) <= 1,
+            what="a member is removed",
+            interval=0.2,
+        )
         text = ok(broker, "group", "explain", "told")
         events = rows(ok(broker, "group", "explain", "told", "--json"))
     assert re.match(rf"told is [a-z ]+: 1 member.* \({protocol}\)\n", text), text
@@ -294,7 +346,8 @@ def test_explain_names_whom_a_rebalance_waits_for(broker, orders, protocol):
         joining.poll(0.1)
         told = rows(ok(broker, "group", "explain", "slow", "--json"))
         return [
-            row for row in told if row["event"] == "awaited" and row["task"].startswith(("to join again", "to give up"))]
+            row for row in told if row["event"] == "awaited" and row["task"].startswith(("to join again", "to give up"))
+        ]
 
     wait_until(awaited)
     (waits,) = awaited()
@@ -350,8 +403,13 @@ def test_settings_of_a_group_agree_with_kafkas_tool(broker, kafka_tools):
     kafka_tools.call("kafka-configs", *group, "--alter", "--delete-config", "consumer.session.timeout.ms")
     (setting,) = rows(ok(broker, "config", "get", "--group", "slow", "--json"))
     assert (setting["name"], setting["value"], setting["source"]) == (
-        "consumer.heartbeat.interval.ms", "6000", "DYNAMIC_GROUP_CONFIG")
-    all_of_them = {row["name"]: row["value"] for row in rows(ok(broker, "config", "get", "--group", "slow", "--all", "--json"))}
+        "consumer.heartbeat.interval.ms",
+        "6000",
+        "DYNAMIC_GROUP_CONFIG",
+    )
+    all_of_them = {
+        row["name"]: row["value"] for row in rows(ok(broker, "config", "get", "--group", "slow", "--all", "--json"))
+    }
     everything = kafka_tools.call("kafka-configs", *group, "--describe", "--all")
     for name, value in all_of_them.items():
         assert f"{name}={value} " in everything, everything
@@ -364,13 +422,30 @@ class Process:
 
     def __init__(self, broker, *options):
         self.process = subprocess.Popen(
-            [BINARY, "consume", "orders", "--group", "shared", "--bootstrap", broker.address, "--from",
-             "beginning", "--format", "{partition} {offset}", *options],
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+            [
+                BINARY,
+                "consume",
+                "orders",
+                "--group",
+                "shared",
+                "--bootstrap",
+                broker.address,
+                "--from",
+                "beginning",
+                "--format",
+                "{partition} {offset}",
+                *options,
+            ],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         self.lines, self.said = [], []
         self.readers = [
             threading.Thread(target=self.read, args=(stream, lines), daemon=True)
-            for stream, lines in ((self.process.stdout, self.lines), (self.process.stderr, self.said))]
+            for stream, lines in ((self.process.stdout, self.lines), (self.process.stderr, self.said))
+        ]
         for reader in self.readers:
             reader.start()
 
@@ -449,9 +524,13 @@ def test_a_member_ends_at_the_end_and_goes_on_there(broker, orders):
 @pytest.mark.nightly
 def test_an_output_that_fails_commits_nothing(broker, orders):
     with open("/dev/full", "w") as full:
-        done = martlet("consume", "orders", "--group", "lost", "--from", "beginning", "--until-end", broker=broker, stdout=full)
+        done = martlet(
+            "consume", "orders", "--group", "lost", "--from", "beginning", "--until-end", broker=broker, stdout=full
+        )
     assert done.returncode == 1 and "No space left on device" in done.stderr
-    assert len(ok(broker, "consume", "orders", "--group", "lost", "--from", "beginning", "--until-end").splitlines()) == 30
+    assert (
+        len(ok(broker, "consume", "orders", "--group", "lost", "--from", "beginning", "--until-end").splitlines()) == 30
+    )
 
 
 def test_help_and_completion_know_the_commands(broker):

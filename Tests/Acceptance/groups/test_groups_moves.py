@@ -1,4 +1,5 @@
 """What moves when members come and go: no more than has to, and nobody stops for what stays."""
+
 import asyncio
 import struct
 
@@ -40,7 +41,9 @@ class Story:
                 assert await member.step(self.connection) == NONE
                 self.check_exclusive()
             described = (await self.connection.call("ConsumerGroupDescribe", 1, groupIds=[self.assignor]))["groups"][0]
-            if described["groupState"] == "Stable" and {member.generation for member in self.members} == {described["groupEpoch"]}:
+            if described["groupState"] == "Stable" and {member.generation for member in self.members} == {
+                described["groupEpoch"]
+            }:
                 break
         assert described["groupState"] == "Stable"
         after = {member: set(member.owned) for member in self.members}
@@ -109,7 +112,12 @@ def test_only_what_must_move_moves(make_broker, assignor):
 
 def subscription(owned, generation):
     """Of version 3: what the member owns, and since when."""
-    values = {"topics": ["t"], "ownedPartitions": [{"topic": "t", "partitions": owned}], "generationId": generation, "rackId": "rack-1"}
+    values = {
+        "topics": ["t"],
+        "ownedPartitions": [{"topic": "t", "partitions": owned}],
+        "generationId": generation,
+        "rackId": "rack-1",
+    }
     return struct.pack(">h", 3) + CODEC.encode("ConsumerProtocolSubscription", 3, values)
 
 
@@ -122,8 +130,15 @@ class Cooperative:
     async def join(self):
         metadata = subscription(self.owned, self.generation)
         joined = await self.connection.call(
-            "JoinGroup", 9, groupId="g", memberId=self.id, sessionTimeoutMs=30_000, rebalanceTimeoutMs=30_000,
-            protocolType="consumer", protocols=[{"name": "cooperative-sticky", "metadata": metadata}])
+            "JoinGroup",
+            9,
+            groupId="g",
+            memberId=self.id,
+            sessionTimeoutMs=30_000,
+            rebalanceTimeoutMs=30_000,
+            protocolType="consumer",
+            protocols=[{"name": "cooperative-sticky", "metadata": metadata}],
+        )
         if joined["errorCode"] == MEMBER_ID_REQUIRED:
             self.id = joined["memberId"]
             return await self.join()
@@ -134,13 +149,22 @@ class Cooperative:
     async def sync(self, assignments=None):
         rows = [{"memberId": member, "assignment": assignment} for member, assignment in (assignments or {}).items()]
         synced = await self.connection.call(
-            "SyncGroup", 5, groupId="g", memberId=self.id, generationId=self.generation, protocolType="consumer",
-            protocolName="cooperative-sticky", assignments=rows)
+            "SyncGroup",
+            5,
+            groupId="g",
+            memberId=self.id,
+            generationId=self.generation,
+            protocolType="consumer",
+            protocolName="cooperative-sticky",
+            assignments=rows,
+        )
         assert synced["errorCode"] == NONE
         return synced["assignment"]
 
     async def heartbeat(self):
-        response = await self.connection.call("Heartbeat", 4, groupId="g", memberId=self.id, generationId=self.generation)
+        response = await self.connection.call(
+            "Heartbeat", 4, groupId="g", memberId=self.id, generationId=self.generation
+        )
         return response["errorCode"]
 
 
@@ -166,7 +190,9 @@ def test_a_cooperative_rebalance_of_two_generations(make_broker):
         joined = await first.join()
         await joining
         assert {row["memberId"]: row["metadata"] for row in joined["members"]} == {
-            first.id: subscription([0, 1, 2, 3], generation), second.id: subscription([], -1)}
+            first.id: subscription([0, 1, 2, 3], generation),
+            second.id: subscription([], -1),
+        }
         synced = asyncio.create_task(second.sync())
         assert await first.sync({first.id: b"half", second.id: b""}) == b"half"
         assert await synced == b""

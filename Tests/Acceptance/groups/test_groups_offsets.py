@@ -1,4 +1,5 @@
 """Committed offsets whose records, or whose topic, are gone."""
+
 import time
 
 import pytest
@@ -17,8 +18,9 @@ PROTOCOLS = ["classic", "consumer"]
 
 @pytest.fixture
 def broker(make_broker):
-    return make_broker(settings={
-        **groups.SETTINGS, "log.retention.check.interval.ms": 500, "log.initial.task.delay.ms": 100}).start()
+    return make_broker(
+        settings={**groups.SETTINGS, "log.retention.check.interval.ms": 500, "log.initial.task.delay.ms": 100}
+    ).start()
 
 
 def settings(broker, **more):
@@ -30,7 +32,9 @@ def commit(broker, offsets):
 
 
 def committed(broker):
-    return groups.committed(broker, "g", [(topic, partition) for topic in ("orders", "payments") for partition in (0, 1)])
+    return groups.committed(
+        broker, "g", [(topic, partition) for topic in ("orders", "payments") for partition in (0, 1)]
+    )
 
 
 def write(broker, topic, values, **more):
@@ -123,8 +127,13 @@ def test_an_offset_before_the_log_is_kept_and_the_client_decides(trimmed, policy
 @pytest.mark.parametrize("policy, expected", [("earliest", [b"8", b"9"]), ("none", KafkaError)])
 def test_so_it_is_for_kafka_python(trimmed, policy, expected):
     consumer = KafkaConsumer(
-        "orders", bootstrap_servers=trimmed.address, group_id="g", enable_auto_commit=False, auto_offset_reset=policy,
-        consumer_timeout_ms=60_000)
+        "orders",
+        bootstrap_servers=trimmed.address,
+        group_id="g",
+        enable_auto_commit=False,
+        auto_offset_reset=policy,
+        consumer_timeout_ms=60_000,
+    )
     if expected is KafkaError:
         with pytest.raises(KafkaError, match="offset|Offset"):
             next(consumer)

@@ -1,4 +1,5 @@
 """Requests to groups that are wrong by themselves: they are told so whether or not there is a coordinator."""
+
 import asyncio
 
 import pytest
@@ -10,11 +11,18 @@ UNSUPPORTED_VERSION, INVALID_REQUEST, UNSUPPORTED_ASSIGNOR = 35, 42, 112
 MEMBER = {"memberId": "m", "generationId": 1}
 PROTOCOL = {"protocolType": "consumer", "protocolName": "range"}
 JOIN = {
-    "sessionTimeoutMs": 10_000, "rebalanceTimeoutMs": 10_000, "protocolType": "consumer",
-    "protocols": [{"name": "range", "metadata": b""}]}
+    "sessionTimeoutMs": 10_000,
+    "rebalanceTimeoutMs": 10_000,
+    "protocolType": "consumer",
+    "protocols": [{"name": "range", "metadata": b""}],
+}
 CONSUME = {
-    "memberId": "m", "memberEpoch": 0, "rebalanceTimeoutMs": 1_000, "subscribedTopicNames": ["t"],
-    "topicPartitions": []}
+    "memberId": "m",
+    "memberEpoch": 0,
+    "rebalanceTimeoutMs": 1_000,
+    "subscribedTopicNames": ["t"],
+    "topicPartitions": [],
+}
 
 # API, version and values, the error for a group without a name, and that for the group g while nobody coordinates groups.
 REQUESTS = [
@@ -69,8 +77,7 @@ def test_a_request_is_checked_before_its_coordinator_is_looked_for(broker):
         await check(connection, "", 0)
         await check(connection, "g", 1)
         offsets = [{"name": "absent", "partitions": [{"partitionIndex": 0, "committedOffset": 1}]}]
-        committed = await connection.call(
-            "OffsetCommit", 8, groupId="", generationIdOrMemberEpoch=-1, topics=offsets)
+        committed = await connection.call("OffsetCommit", 8, groupId="", generationIdOrMemberEpoch=-1, topics=offsets)
         assert errors(committed) == {3}, "a topic that is not there comes first, too"
         connection.close()
 

@@ -1,4 +1,5 @@
 """Groups in number: 1,000 members over a kill, with a million commits to load."""
+
 import asyncio
 import contextlib
 import os
@@ -37,8 +38,10 @@ async def all_stable(broker, members, since):
 
     def are_well():
         return all(
-            member.well_at > since and member.generation == same[0].generation > 0 for same in by_group.values()
-            for member in same)
+            member.well_at > since and member.generation == same[0].generation > 0
+            for same in by_group.values()
+            for member in same
+        )
 
     connection = await groups.Connection.open(broker)
     deadline = time.monotonic() + 60
@@ -70,6 +73,7 @@ async def committed(broker, group):
     connection.close()
     return [row["committedOffset"] for topic in response["groups"][0]["topics"] for row in topic["partitions"]]
 
+
 pytestmark = pytest.mark.nightly
 
 
@@ -88,8 +92,10 @@ async def kill_and_start(broker, members, what):
     seconds = await all_stable(broker, members, killed)
     assert sum(member.joins for member in members) == joins, "nobody had to join anew"
     cpu = cpu_seconds(broker)
-    print(f"STABLE {seconds:.2f} s after the kill, {seconds - started + killed:.2f} s after the start, {cpu:.2f} s of CPU: "
-          f"{GROUPS} groups of {MEMBERS}, {what}")
+    print(
+        f"STABLE {seconds:.2f} s after the kill, {seconds - started + killed:.2f} s after the start, {cpu:.2f} s of CPU: "
+        f"{GROUPS} groups of {MEMBERS}, {what}"
+    )
     return cpu
 
 

@@ -1,4 +1,5 @@
 """Offset commits that a client sends without waiting share syncs, and keep their order."""
+
 import socket
 
 import pytest
@@ -60,7 +61,9 @@ def test_responses_and_offsets_keep_their_order(broker, connection, has_quota):
     expected = []
     for offset in range(1, 41):
         for group in GROUPS:
-            expected.append((send_commit(connection, group, offset, metadata="m" * (4090 if offset % 7 == 0 else 0)), 0))
+            expected.append(
+                (send_commit(connection, group, offset, metadata="m" * (4090 if offset % 7 == 0 else 0)), 0)
+            )
         expected.append((send_commit(connection, GROUPS[0], offset, topic="missing"), UNKNOWN_TOPIC_OR_PARTITION))
     send_offset_fetch(connection, GROUPS[-1])
     assert [receive_commit(connection) for _ in expected] == expected
@@ -101,7 +104,9 @@ def test_a_connection_closes_only_after_the_responses_to_its_commits(connection,
     if end == "half closed":
         connection.socket.shutdown(socket.SHUT_WR)
     else:
-        header = CODEC.request_header("OffsetCommit", 2 if end == "malformed" else 99, connection.correlation + 1, "raw")
+        header = CODEC.request_header(
+            "OffsetCommit", 2 if end == "malformed" else 99, connection.correlation + 1, "raw"
+        )
         connection.socket.sendall(sized(header + b"\x7f"))
     cork(connection, False)
     assert [receive_commit(connection) for _ in expected] == expected

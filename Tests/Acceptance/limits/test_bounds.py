@@ -1,4 +1,5 @@
 """What a hostile peer costs: memory stays within limits, and a bystander's records are right in the end."""
+
 import contextlib
 import itertools
 import os
@@ -122,10 +123,14 @@ def test_tagged_fields_without_end(broker):
 
 
 def test_envelopes_of_a_client_without_rights(make_broker):
-    broker = make_broker(settings={"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}).start()
+    broker = make_broker(
+        settings={"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+    ).start()
     # The command that creates a mirror, with empty settings.
     command = b"\1\1\1\1" + count(999_000, True) + b"\1\0\0" * 999_000 + b"\1\0"
-    envelope = sized(REQUESTS[58].header(0) + b"\1\0\1\1" + unsigned_varint(10_000) + unsigned_varint(len(command)) + command)
+    envelope = sized(
+        REQUESTS[58].header(0) + b"\1\0\1\1" + unsigned_varint(10_000) + unsigned_varint(len(command)) + command
+    )
     with Memory(broker, "envelopes without rights") as memory, Peer(broker) as peer:
         for _ in range(6):
             assert peer.call(envelope)
@@ -138,8 +143,11 @@ def test_envelopes_of_a_client_without_rights(make_broker):
 # The buffers of the codecs in the heaps of a shard's worker threads, beside the shard's own. They go within seconds.
 WORKERS = 24 * MIB
 TOPICS = {
-    "kept": {}, "repacked": {"compression.type": "gzip"}, "unpacked": {"compression.type": "uncompressed"},
-    "compacted": {"cleanup.policy": "compact"}}
+    "kept": {},
+    "repacked": {"compression.type": "gzip"},
+    "unpacked": {"compression.type": "uncompressed"},
+    "compacted": {"cleanup.policy": "compact"},
+}
 
 
 def throw_bombs(broker, topic):
@@ -168,11 +176,17 @@ def test_bombs_with_the_limit_that_is_the_default(make_broker):
 
 
 def test_bombs_that_were_stored_unseen_do_not_harm_the_cleaner(make_broker):
-    broker = make_broker(settings={
-        "martlet.produce.verify.compressed": "false", "martlet.produce.maximum.decompressed.bytes": 12 * MIB,
-        "log.cleaner.backoff.ms": 100, "log.initial.task.delay.ms": 100}).start()
-    clients.create_topic(broker, "bombed", **{
-        "cleanup.policy": "compact", "segment.bytes": MIB, "min.cleanable.dirty.ratio": "0.01"})
+    broker = make_broker(
+        settings={
+            "martlet.produce.verify.compressed": "false",
+            "martlet.produce.maximum.decompressed.bytes": 12 * MIB,
+            "log.cleaner.backoff.ms": 100,
+            "log.initial.task.delay.ms": 100,
+        }
+    ).start()
+    clients.create_topic(
+        broker, "bombed", **{"cleanup.policy": "compact", "segment.bytes": MIB, "min.cleanable.dirty.ratio": "0.01"}
+    )
     with attack(broker, "bombs in a compacted topic"):
         with Peer(broker) as peer:
             for codec, make in hostile.BOMBS.values():
@@ -199,16 +213,21 @@ def test_offsets_of_100_000_partitions(broker):
     rows = b"".join(struct.pack(">iiq", number % 2_000, -1, -1) for number in range(100_000))
     with attack(broker, "offsets of 100,000 partitions"):
         for number, is_served in ((100_000, False), (2_900, True)):
-            body = struct.pack(">ibih", -1, 0, 1, 4) + b"wide" + count(number, False) + rows[:16 * number]
+            body = struct.pack(">ibih", -1, 0, 1, 4) + b"wide" + count(number, False) + rows[: 16 * number]
             with Peer(broker) as peer:
                 assert (peer.call(sized(request.header(4) + body)) is not None) == is_served
 
 
 def describe_configs(kind, name, number):
     row = bytes([kind]) + unsigned_varint(len(name) + 1) + name + b"\0\0"
-    return REQUESTS[CONFIGS].frame(4, {
-        ("resources",): count(number, True) + row * number, ("includeSynonyms",): b"\1",
-        ("includeDocumentation",): b"\1"})
+    return REQUESTS[CONFIGS].frame(
+        4,
+        {
+            ("resources",): count(number, True) + row * number,
+            ("includeSynonyms",): b"\1",
+            ("includeDocumentation",): b"\1",
+        },
+    )
 
 
 def test_settings_of_100_000_resources(broker):
@@ -223,18 +242,26 @@ def test_settings_of_100_000_resources(broker):
 def test_10_000_topics_in_one_request(broker):
     """They are made. What a partition costs is no matter of the request, which costs as much when it is refused."""
     request = REQUESTS[CREATE_TOPICS]
-    rows = b"".join(unsigned_varint(7) + b"t%05d" % number + struct.pack(">ih", 1, 1) + b"\1\1\0" for number in range(10_000))
+    rows = b"".join(
+        unsigned_varint(7) + b"t%05d" % number + struct.pack(">ih", 1, 1) + b"\1\1\0" for number in range(10_000)
+    )
     for is_only_checked, most in ((True, ONE), (False, 100 * MIB)):
-        frame = request.frame(7, {
-            ("topics",): count(10_000, True) + rows, ("timeoutMs",): struct.pack(">i", 60_000),
-            ("validateOnly",): bytes([is_only_checked])})
+        frame = request.frame(
+            7,
+            {
+                ("topics",): count(10_000, True) + rows,
+                ("timeoutMs",): struct.pack(">i", 60_000),
+                ("validateOnly",): bytes([is_only_checked]),
+            },
+        )
         with attack(broker, f"10,000 topics, only checked: {is_only_checked}", most), Peer(broker) as peer:
             assert peer.call(frame)
 
 
 def test_100_000_producers(make_broker):
-    broker = make_broker(settings={
-        "producer.id.expiration.ms": 1_000, "producer.id.expiration.check.interval.ms": 100}).start()
+    broker = make_broker(
+        settings={"producer.id.expiration.ms": 1_000, "producer.id.expiration.check.interval.ms": 100}
+    ).start()
     clients.create_topic(broker, "t")
     wanted = REQUESTS[INIT_PRODUCER].frame(4)
     with attack(broker, "100,000 producers", 40 * MIB) as memory, Peer(broker) as peer:
@@ -254,16 +281,22 @@ def fetch(topics, partitions=1):
     """Opens a session for these topics, which need not exist."""
     row = struct.pack(">iqiq", -1, 0, -1, -1) + struct.pack(">i", MIB) + b"\0"
     rows = count(partitions, True) + b"".join(struct.pack(">i", number) + row for number in range(partitions)) + b"\0"
-    return REQUESTS[FETCH].frame(12, {
-        ("topics",): count(len(topics), True) + b"".join(unsigned_varint(len(name) + 1) + name + rows for name in topics),
-        ("sessionEpoch",): bytes(4)})
+    return REQUESTS[FETCH].frame(
+        12,
+        {
+            ("topics",): count(len(topics), True)
+            + b"".join(unsigned_varint(len(name) + 1) + name + rows for name in topics),
+            ("sessionEpoch",): bytes(4),
+        },
+    )
 
 
 def test_fetch_sessions_without_number(broker):
     frames = {
         "of 900 partitions": (fetch([b"none"], 900), 400),
         "of long names": (fetch([b"%010000d" % number for number in range(100)]), 200),
-        "of one partition": (fetch([b"none"]), 10_000)}
+        "of one partition": (fetch([b"none"]), 10_000),
+    }
     with attack(broker, "fetch sessions"), Peer(broker) as peer:
         for what, (frame, number) in frames.items():
             for _ in range(number):
@@ -291,7 +324,11 @@ def test_fetches_of_2_gib_that_nobody_reads(broker):
 
 def test_responses_that_nobody_reads(broker):
     clients.create_topic(broker, "wide", 2_000)
-    frames = {"metadata": EVERY_TOPIC, "versions": REQUESTS[VERSIONS].frame(3), "settings": describe_configs(4, b"1", 1)}
+    frames = {
+        "metadata": EVERY_TOPIC,
+        "versions": REQUESTS[VERSIONS].frame(3),
+        "settings": describe_configs(4, b"1", 1),
+    }
     with attack(broker, "10,000 requests, no response read"):
         for frame in frames.values():
             peers, (peer,) = many_peers(broker, 1)
@@ -348,9 +385,12 @@ def test_20_000_connections_come_and_go(broker):
 
 
 def test_peers_that_send_nothing_or_too_slowly_are_cut_off(make_broker):
-    broker = make_broker(settings={
-        "martlet.connection.first.request.timeout.ms": 1_000,
-        "martlet.connection.request.progress.timeout.ms": 1_000}).start()
+    broker = make_broker(
+        settings={
+            "martlet.connection.first.request.timeout.ms": 1_000,
+            "martlet.connection.request.progress.timeout.ms": 1_000,
+        }
+    ).start()
     with attack(broker, "slow peers"), Peer(broker) as healthy:
         assert healthy.call(ASK_VERSIONS)
         silent = [Peer(broker) for _ in range(100)]
@@ -381,8 +421,11 @@ def test_names_that_are_paths(broker, tmp_path):
     with attack(broker, "names"), Peer(broker) as peer:
         for name in bad + good:
             row = unsigned_varint(len(name) + 1) + name + struct.pack(">ih", 1, 1) + b"\1\1\0"
-            response = peer.call(REQUESTS[CREATE_TOPICS].frame(7, {
-                ("topics",): count(1, True) + row, ("timeoutMs",): struct.pack(">i", 60_000)}))
+            response = peer.call(
+                REQUESTS[CREATE_TOPICS].frame(
+                    7, {("topics",): count(1, True) + row, ("timeoutMs",): struct.pack(">i", 60_000)}
+                )
+            )
             error = wire.parse("CreateTopics", 7, response)["topics"][0]["errorCode"]
             assert error == (NONE if name in good else INVALID_TOPIC), name
             # Asking for it may make it, too.

@@ -1,4 +1,5 @@
 """Frames made to hurt, from several clients at once, beside others whose data has to stay right."""
+
 import json
 import os
 import subprocess
@@ -22,21 +23,30 @@ BYSTANDER = "bystander-of-the-fuzzer"
 BYSTANDER_RATE = 150
 # All that changed settings of the broker could do to a topic, its own settings keep off.
 BYSTANDER_SETTINGS = {
-    "retention.ms": "-1", "retention.bytes": "-1", "cleanup.policy": "delete", "max.message.bytes": "1048588",
-    "message.timestamp.type": "CreateTime", "message.timestamp.before.max.ms": str((1 << 63) - 1),
-    "message.timestamp.after.max.ms": str((1 << 63) - 1), "compression.type": "producer", "min.insync.replicas": "1",
+    "retention.ms": "-1",
+    "retention.bytes": "-1",
+    "cleanup.policy": "delete",
+    "max.message.bytes": "1048588",
+    "message.timestamp.type": "CreateTime",
+    "message.timestamp.before.max.ms": str((1 << 63) - 1),
+    "message.timestamp.after.max.ms": str((1 << 63) - 1),
+    "compression.type": "producer",
+    "min.insync.replicas": "1",
     "flush.messages": "1",
 }
 
 
 @pytest.mark.martlet
 @pytest.mark.timeout(FRAMES / SLOWEST + 300)
-@pytest.mark.parametrize("count", [pytest.param(5_000, id="few"), pytest.param(FRAMES, id="many", marks=pytest.mark.nightly)])
+@pytest.mark.parametrize(
+    "count", [pytest.param(5_000, id="few"), pytest.param(FRAMES, id="many", marks=pytest.mark.nightly)]
+)
 def test_no_frame_hurts_a_bystander(make_broker, tmp_path, count):
     directories = [tmp_path / "one", tmp_path / "two"]
     # The senders use the same producer ids on many connections, of which the broker would close the older ones.
-    broker = make_broker(settings={
-        "log.dirs": ",".join(map(str, directories)), "martlet.transaction.connection.fencing.enable": "false"}).start()
+    broker = make_broker(
+        settings={"log.dirs": ",".join(map(str, directories)), "martlet.transaction.connection.fencing.enable": "false"}
+    ).start()
     pid = broker.pid
     keep_quotas_off(broker)
     stop = threading.Event()
@@ -57,7 +67,8 @@ def test_no_frame_hurts_a_bystander(make_broker, tmp_path, count):
     sent = sum(bystander.progress.sent for bystander in bystanders)
     print(
         f"seed {SEED}: {counts['frames']} frames, {counts}; {sent} records beside them, "
-        f"at most {memory.peak >> 20} MiB, {memory.last >> 20} MiB at the end")
+        f"at most {memory.peak >> 20} MiB, {memory.last >> 20} MiB at the end"
+    )
     assert memory.peak < MAXIMUM_RESIDENT_BYTES
     assert "fatal" not in broker.log_text().lower()
     assert broker.stop() == 0
@@ -69,16 +80,36 @@ def send_frames(broker, total, directories, folder):
     senders = [
         subprocess.Popen(
             [
-                sys.executable, "-B", "-m", "testkit.frames", broker.host, str(broker.port), "--seed", str(SEED + number), "--frames",
-                str(share), "--last", folder / f"last-{number}.hex", "--paths", *directories, "/nowhere"],
-            cwd=TESTS, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        for number in range(SENDERS)]
+                sys.executable,
+                "-B",
+                "-m",
+                "testkit.frames",
+                broker.host,
+                str(broker.port),
+                "--seed",
+                str(SEED + number),
+                "--frames",
+                str(share),
+                "--last",
+                folder / f"last-{number}.hex",
+                "--paths",
+                *directories,
+                "/nowhere",
+            ],
+            cwd=TESTS,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
+        for number in range(SENDERS)
+    ]
     counts = {}
     for number, sender in enumerate(senders):
         output, errors = sender.communicate(timeout=total / SLOWEST + 60)
         assert sender.returncode == 0, (
             f"MARTLET_SEED={SEED} failed in sender {number}; its last frames are in {folder}/last-{number}.hex, for "
-            f"python -m testkit.frames --replay:\n{output}{errors}")
+            f"python -m testkit.frames --replay:\n{output}{errors}"
+        )
         for name, count in json.loads(output).items():
             counts[name] = counts.get(name, 0) + count
     return counts

@@ -1,4 +1,5 @@
 """Clients that are held to their quotas, by what they send and read themselves."""
+
 import re
 import time
 
@@ -14,8 +15,15 @@ WINDOW = 10
 
 def set_quota(tools, client, **quotas):
     output = tools.call(
-        "kafka-configs", "--entity-type", "clients", "--entity-name", client, "--alter", "--add-config",
-        ",".join(f"{key}={value}" for key, value in quotas.items()))
+        "kafka-configs",
+        "--entity-type",
+        "clients",
+        "--entity-name",
+        client,
+        "--alter",
+        "--add-config",
+        ",".join(f"{key}={value}" for key, value in quotas.items()),
+    )
     assert "Completed updating config" in output, output
 
 
@@ -26,9 +34,22 @@ def test_a_perf_test_keeps_to_its_quota(kafka_tools, broker):
     set_quota(kafka_tools, "perf-client", producer_byte_rate=quota)
     start = time.monotonic()
     output = kafka_tools.run(
-        "kafka-producer-perf-test", "--bootstrap-server", broker.address, "--topic", "perf", "--num-records", count,
-        "--record-size", size, "--throughput", "-1", "--print-metrics", "--command-property", "client.id=perf-client",
-        timeout=120)
+        "kafka-producer-perf-test",
+        "--bootstrap-server",
+        broker.address,
+        "--topic",
+        "perf",
+        "--num-records",
+        count,
+        "--record-size",
+        size,
+        "--throughput",
+        "-1",
+        "--print-metrics",
+        "--command-property",
+        "client.id=perf-client",
+        timeout=120,
+    )
     elapsed = time.monotonic() - start
     assert f"{count} records sent" in output, output
     # A window's worth may come at once, and one batch more than fits.
@@ -43,9 +64,15 @@ def test_confluent_reports_the_throttle_and_keeps_to_it(kafka_tools, broker):
     quota, size = 100_000, 1_000
     set_quota(kafka_tools, "c", producer_byte_rate=quota, consumer_byte_rate=quota)
     throttles = []
-    producer = Producer({
-        "bootstrap.servers": broker.address, "client.id": "c", "linger.ms": 5, "batch.size": 20_000,
-        "throttle_cb": lambda event: throttles.append(event.throttle_time)})
+    producer = Producer(
+        {
+            "bootstrap.servers": broker.address,
+            "client.id": "c",
+            "linger.ms": 5,
+            "batch.size": 20_000,
+            "throttle_cb": lambda event: throttles.append(event.throttle_time),
+        }
+    )
     start = time.monotonic()
     for _ in range(2_000):
         producer.produce("slow", bytes(size), partition=0)
@@ -55,9 +82,16 @@ def test_confluent_reports_the_throttle_and_keeps_to_it(kafka_tools, broker):
     assert 2_000 * size <= quota * (elapsed + WINDOW + 1), elapsed
 
     throttles.clear()
-    consumer = Consumer({
-        "bootstrap.servers": broker.address, "client.id": "c", "group.id": "g", "enable.auto.commit": False,
-        "max.partition.fetch.bytes": 100_000, "throttle_cb": lambda event: throttles.append(event.throttle_time)})
+    consumer = Consumer(
+        {
+            "bootstrap.servers": broker.address,
+            "client.id": "c",
+            "group.id": "g",
+            "enable.auto.commit": False,
+            "max.partition.fetch.bytes": 100_000,
+            "throttle_cb": lambda event: throttles.append(event.throttle_time),
+        }
+    )
     consumer.assign([TopicPartition("slow", 0, 0)])
     start = time.monotonic()
     read = 0
@@ -72,7 +106,9 @@ def test_confluent_reports_the_throttle_and_keeps_to_it(kafka_tools, broker):
 
 
 def test_a_change_reaches_a_running_producer(broker):
-    throttle_a_running_producer(broker, lambda: call(broker, "quota", "set", "producer_byte_rate=1000", "--client-id", "live"))
+    throttle_a_running_producer(
+        broker, lambda: call(broker, "quota", "set", "producer_byte_rate=1000", "--client-id", "live")
+    )
 
 
 @pytest.mark.nightly
@@ -83,9 +119,13 @@ def test_so_does_a_change_by_kafkas_tool(kafka_tools, broker):
 def throttle_a_running_producer(broker, limit):
     clients.create_topic(broker, "live")
     throttles = []
-    producer = Producer({
-        "bootstrap.servers": broker.address, "client.id": "live",
-        "throttle_cb": lambda event: throttles.append(event.throttle_time)})
+    producer = Producer(
+        {
+            "bootstrap.servers": broker.address,
+            "client.id": "live",
+            "throttle_cb": lambda event: throttles.append(event.throttle_time),
+        }
+    )
 
     def send(count):
         for _ in range(count):
@@ -104,8 +144,12 @@ def throttle_a_running_producer(broker, limit):
 @pytest.mark.nightly
 def test_quotas_are_described(kafka_tools):
     for kind, name, quota in (
-            ("ips", "10.1.2.3", "connection_creation_rate=5"), ("users", "u", "controller_mutation_rate=2.5"),
-            ("clients", "c", "request_percentage=40.0")):
-        kafka_tools.call("kafka-configs", "--entity-type", kind, "--entity-name", name, "--alter", "--add-config", quota)
+        ("ips", "10.1.2.3", "connection_creation_rate=5"),
+        ("users", "u", "controller_mutation_rate=2.5"),
+        ("clients", "c", "request_percentage=40.0"),
+    ):
+        kafka_tools.call(
+            "kafka-configs", "--entity-type", kind, "--entity-name", name, "--alter", "--add-config", quota
+        )
         described = kafka_tools.call("kafka-configs", "--entity-type", kind, "--entity-name", name, "--describe")
         assert quota in described, described

@@ -1,4 +1,5 @@
 """`martlet import` from an Apache Kafka that has users, ACLs, quotas and settings."""
+
 import re
 from types import SimpleNamespace
 
@@ -22,17 +23,21 @@ class KafkaWithLogins(brokers.Kafka):
         self.logins = SimpleNamespace(host=self.host, port=reserve_port())
         listeners = f"PLAINTEXT://{self.address},SASL_PLAINTEXT://{self.host}:{self.logins.port}"
         self.settings |= {
-            "listeners": f"{listeners},CONTROLLER://127.0.0.1:{self.controller_port}", "advertised.listeners": listeners,
+            "listeners": f"{listeners},CONTROLLER://127.0.0.1:{self.controller_port}",
+            "advertised.listeners": listeners,
             "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
-            "sasl.enabled.mechanisms": sasl.SHA256, "delegation.token.secret.key": "secret",
-            "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config": sasl.jaas("Scram")}
+            "sasl.enabled.mechanisms": sasl.SHA256,
+            "delegation.token.secret.key": "secret",
+            "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config": sasl.jaas("Scram"),
+        }
         super().write_configuration()
 
     def login(self, user):
         path = self.directory / f"{user}.properties"
         path.write_text(
             f"bootstrap.servers={self.host}:{self.logins.port}\nsecurity.protocol=SASL_PLAINTEXT\n"
-            f"sasl.mechanism={sasl.SHA256}\nsasl.username={user}\nsasl.password={sasl.PASSWORD}\n")
+            f"sasl.mechanism={sasl.SHA256}\nsasl.username={user}\nsasl.password={sasl.PASSWORD}\n"
+        )
         return path
 
 
@@ -46,9 +51,17 @@ def logs_in(kafka, user):
 @pytest.fixture(scope="module")
 def kafka(tmp_path_factory):
     selection.need("KAFKA_HOME")
-    settings = mirrors.SETTINGS | AUTHORIZER | {
-        "super.users": "User:ANONYMOUS;User:admin", "message.max.bytes": 2_000_000, "num.partitions": 4, "num.io.threads": 4,
-        "metrics.num.samples": 3}
+    settings = (
+        mirrors.SETTINGS
+        | AUTHORIZER
+        | {
+            "super.users": "User:ANONYMOUS;User:admin",
+            "message.max.bytes": 2_000_000,
+            "num.partitions": 4,
+            "num.io.threads": 4,
+            "metrics.num.samples": 3,
+        }
+    )
     with KafkaWithLogins(tmp_path_factory.mktemp("kafka"), settings) as kafka:
         for user in "admin", "alice", "bob":
             assert sasl.Peer(kafka).alter_user(user) == 0
@@ -73,14 +86,17 @@ def acls(broker):
     filters = dict(resourceNameFilter=None, principalFilter=None, hostFilter=None)
     return {
         (resource["resourceType"], resource["resourceName"], resource["patternType"], *rule.values())
-        for resource in transactions.call(broker, "DescribeAcls", 1, **wanted, **filters)["resources"] for rule in resource["acls"]}
+        for resource in transactions.call(broker, "DescribeAcls", 1, **wanted, **filters)["resources"]
+        for rule in resource["acls"]
+    }
 
 
 def quotas(broker):
     return {
         (entry["entity"][0]["entityType"], entry["entity"][0]["entityName"], row["key"]): row["value"]
         for entry in transactions.call(broker, "DescribeClientQuotas", 0, components=[], strict=False)["entries"]
-        for row in entry["values"]}
+        for row in entry["values"]
+    }
 
 
 def test_the_check_list_says_what_to_do_and_changes_nothing(kafka, broker):
@@ -103,11 +119,18 @@ def test_the_check_list_says_what_to_do_and_changes_nothing(kafka, broker):
     assert re.findall(r"martlet user add (\w+)", found.pop("user.password")) == ["admin", "alice"]
     assert re.findall(r"martlet user add (\w+)", found.pop("user.unknown")) == ["carol"]
     expected = {
-        "topic.exists": "martlet topic delete taken", "topic.settings": "orders: flush.messages",
-        "acl.unenforced": "authorizer.class.name=", "login.tokens": f"{kafka.token} of User:alice",
-        "transaction.open": "writer: Ongoing", "group.members": "busy", "settings.file": "num.partitions=4",
-        "settings.withheld": "message.max.bytes=2000000", "settings.without.effect": "metrics.num.samples",
-        "schema.listener": "martlet.registry.listeners", "settings.taken": "consumer.session.timeout.ms=50000 for group busy"}
+        "topic.exists": "martlet topic delete taken",
+        "topic.settings": "orders: flush.messages",
+        "acl.unenforced": "authorizer.class.name=",
+        "login.tokens": f"{kafka.token} of User:alice",
+        "transaction.open": "writer: Ongoing",
+        "group.members": "busy",
+        "settings.file": "num.partitions=4",
+        "settings.withheld": "message.max.bytes=2000000",
+        "settings.without.effect": "metrics.num.samples",
+        "schema.listener": "martlet.registry.listeners",
+        "settings.taken": "consumer.session.timeout.ms=50000 for group busy",
+    }
     assert {code: text for code, text in expected.items() if text in found.get(code, "")} == expected
     assert found.keys() == expected.keys()
     assert list(AdminClient({"bootstrap.servers": broker.address}).list_topics(timeout=60).topics) == ["taken"]

@@ -1,4 +1,5 @@
 """The check-list of `martlet import` predicts the import, and names all that it leaves out. The source is Martlet here."""
+
 import pytest
 
 from testkit import clients, mirrors, registries, secured, transactions
@@ -41,7 +42,10 @@ def test_each_topic_is_mirrored_or_named(source, target):
 
 def test_a_schema_that_cannot_be_parsed_is_named(source, target):
     store_schemas(
-        source, registries.stored("good-value", 1, registries.avro()), registries.stored("bad-value", 2, {"schema": '"no.such.Type"'}))
+        source,
+        registries.stored("good-value", 1, registries.avro()),
+        registries.stored("bad-value", 2, {"schema": '"no.such.Type"'}),
+    )
     remarks = findings(call(target, "import", "--from", source.address, "--dry-run"))["mirror.remarks"]
     assert "version 1 of 'bad-value'" in remarks and "good-value" not in remarks
     assert registries.Registry(target).get("/subjects") == [] and call(target, "topic", "list") == ""
@@ -53,16 +57,23 @@ def test_what_stops_the_import_is_an_error_of_the_dry_run(source, target, obstac
     store_schemas(target, registries.stored("ours-value", 1, registries.avro("Ours")))
     options, reason = {
         "ids that clash": (["--schema-context", "."], "the id 1 means two things"),
-        "a registry that is away": (["--from-registry", f"http://127.0.0.1:{reserve_port()}"], "schemas cannot be read"),
+        "a registry that is away": (
+            ["--from-registry", f"http://127.0.0.1:{reserve_port()}"],
+            "schemas cannot be read",
+        ),
         "a wrong name": (["--name", "a b"], "A mirror's name has"),
     }[obstacle]
-    listed, forced = (run(target, "import", "--from", source.address, *options, last) for last in ("--dry-run", "--force"))
+    listed, forced = (
+        run(target, "import", "--from", source.address, *options, last) for last in ("--dry-run", "--force")
+    )
     assert listed.returncode == forced.returncode == 1
     assert reason in findings(listed.stdout)["mirror.problem"] and reason in forced.stderr
 
 
 def test_a_topic_that_may_not_be_read_is_an_error(make_broker, target):
-    source = make_broker("source", settings=mirrors.SETTINGS | secured.AUTHORIZER | {"allow.everyone.if.no.acl.found": "true"}).start()
+    source = make_broker(
+        "source", settings=mirrors.SETTINGS | secured.AUTHORIZER | {"allow.everyone.if.no.acl.found": "true"}
+    ).start()
     for topic in "open", "closed":
         clients.create_topic(source, topic)
     for operation in "describe", "describe-configs":

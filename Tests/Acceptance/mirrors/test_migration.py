@@ -1,4 +1,5 @@
 """The move of docs/MIGRATION.md: an Apache Kafka with running clients goes to Martlet, and back."""
+
 import contextlib
 import itertools
 import threading
@@ -14,8 +15,10 @@ from testkit.waiting import wait_until
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 PARTITIONS = 2
 TOPICS = {
-    "plain": {}, "transactional": {},
-    "compacted": {"cleanup.policy": "compact", "segment.ms": "200", "min.cleanable.dirty.ratio": "0"}}
+    "plain": {},
+    "transactional": {},
+    "compacted": {"cleanup.policy": "compact", "segment.ms": "200", "min.cleanable.dirty.ratio": "0"},
+}
 SETTINGS = mirrors.SETTINGS | {"log.cleaner.backoff.ms": 100, "log.initial.task.delay.ms": 100}
 
 
@@ -29,7 +32,11 @@ def kafka(tmp_path_factory):
 @pytest.fixture(params=["one broker", "three brokers"])
 def martlet(request, tmp_path):
     is_alone = request.param == "one broker"
-    with brokers.Martlet(tmp_path, SETTINGS) if is_alone else clusters.Cluster(tmp_path, {"offsets.topic.num.partitions": 3}) as target:
+    with (
+        brokers.Martlet(tmp_path, SETTINGS)
+        if is_alone
+        else clusters.Cluster(tmp_path, {"offsets.topic.num.partitions": 3}) as target
+    ):
         yield target
 
 
@@ -42,8 +49,11 @@ class Application:
 
     def write(self, cluster, topic, stopped):
         is_transactional = topic == "transactional"
-        producer = Producer(transactions.QUICK_RETRIES | {"bootstrap.servers": cluster.address, "enable.idempotence": True} | (
-            {"transactional.id": "writer"} if is_transactional else {}))
+        producer = Producer(
+            transactions.QUICK_RETRIES
+            | {"bootstrap.servers": cluster.address, "enable.idempotence": True}
+            | ({"transactional.id": "writer"} if is_transactional else {})
+        )
         producer.list_topics(topic)
         if is_transactional:
             producer.init_transactions(transactions.PATIENCE_SECONDS)
@@ -55,11 +65,15 @@ class Application:
                 partition = number % PARTITIONS
                 # Every other record of the compacted topic is soon replaced, and is not counted.
                 is_replaced = topic == "compacted" and number % 4 < 2
-                producer.produce(topic, "replaced" if is_replaced else str(number), "same" if is_replaced else str(number), partition)
+                producer.produce(
+                    topic, "replaced" if is_replaced else str(number), "same" if is_replaced else str(number), partition
+                )
                 self.written[topic][partition] += [str(number)] * (not is_aborted and not is_replaced)
             assert producer.flush(transactions.PATIENCE_SECONDS) == 0
             if is_transactional:
-                (producer.abort_transaction if is_aborted else producer.commit_transaction)(transactions.PATIENCE_SECONDS)
+                (producer.abort_transaction if is_aborted else producer.commit_transaction)(
+                    transactions.PATIENCE_SECONDS
+                )
 
     def consume(self, cluster, topic, stopped, reset):
         consumer = transactions.consumer(cluster, f"{topic}-readers", **{"auto.offset.reset": reset})
@@ -110,15 +124,23 @@ def test_to_martlet_and_back(kafka, martlet):
         clients.create_topic(kafka, topic, PARTITIONS, **settings)
 
     with application.running(kafka, reset="earliest"):
-        wait_until(lambda: call(kafka, "consume", "compacted", "--from", "beginning", "--until-end").count("replaced")
-                   < sum(map(len, application.written["compacted"])) // 2, seconds=120)
+        wait_until(
+            lambda: (
+                call(kafka, "consume", "compacted", "--from", "beginning", "--until-end").count("replaced")
+                < sum(map(len, application.written["compacted"])) // 2
+            ),
+            seconds=120,
+        )
         call(martlet, "import", "--from", kafka.address)
         application.wait_for_more(application.read)
     call(martlet, "mirror", "promote", "import", "--quiet", "1")
     assert "no difference" in call(martlet, "mirror", "verify", "import")
     for topic, partition in itertools.product(["plain", "transactional"], range(PARTITIONS)):
         *copied, (end, _) = mirrors.batches(servers, topic, partition).items()
-        assert (dict(copied), end) == (mirrors.batches([kafka], topic, partition), transactions.ends([kafka], topic, PARTITIONS)[partition])
+        assert (dict(copied), end) == (
+            mirrors.batches([kafka], topic, partition),
+            transactions.ends([kafka], topic, PARTITIONS)[partition],
+        )
 
     back = ["mirror", "run", "--name", f"back-{len(servers)}", "--from", martlet.address, "*", "--until-end"]
     with application.running(martlet):
@@ -130,8 +152,14 @@ def test_to_martlet_and_back(kafka, martlet):
     stopped = threading.Event()
     readers = [clients.Background(application.consume, kafka, topic, stopped, "error") for topic in TOPICS]
     try:
-        wait_until(lambda: all(
-            read[-1:] == written[-1:] for topic in TOPICS for read, written in zip(application.read[topic], application.written[topic])), seconds=120)
+        wait_until(
+            lambda: all(
+                read[-1:] == written[-1:]
+                for topic in TOPICS
+                for read, written in zip(application.read[topic], application.written[topic])
+            ),
+            seconds=120,
+        )
     finally:
         stopped.set()
         for each in readers:

@@ -1,4 +1,5 @@
 """A mirror between two brokers: what it fetches, the switch, and a source that changes its past."""
+
 import shutil
 import signal
 import urllib.request
@@ -74,8 +75,15 @@ def test_a_mirrored_topic_is_read_only_and_early_producers_lose_nothing(source, 
     assert "still mirrored" in run(target, "mirror", "delete", "m").stderr
 
     values, errors = [f"new {number}" for number in range(2000)], []
-    producer = Producer(transactions.QUICK_RETRIES | {
-        "bootstrap.servers": target.address, "enable.idempotence": True, "batch.num.messages": 10, "client.id": "early"})
+    producer = Producer(
+        transactions.QUICK_RETRIES
+        | {
+            "bootstrap.servers": target.address,
+            "enable.idempotence": True,
+            "batch.num.messages": 10,
+            "client.id": "early",
+        }
+    )
     for value in values:
         producer.produce("t", value, on_delivery=lambda error, _: error and errors.append(error))
     wait_until(lambda: "a producer waits for a topic that is still mirrored" in target.log_text(), seconds=120)
@@ -120,7 +128,9 @@ def test_the_producers_of_the_source_count_for_nothing(source, target, restart):
         target.start()
     assert write(target, "t", "the same sequence", producer=(7, 0, 0)) == 3
     assert write(target, "t", "a lower epoch", producer=(8, 0, 0)) == 4
-    assert write(target.restart_after_kill(), "t", "the same sequence", producer=(7, 0, 0)) == 3, "its own are recognised"
+    assert write(target.restart_after_kill(), "t", "the same sequence", producer=(7, 0, 0)) == 3, (
+        "its own are recognised"
+    )
     assert transactions.read(target, "t") == [["copied", "copied too", "the same sequence", "a lower epoch"]]
 
 
@@ -150,9 +160,19 @@ def test_without_the_source_open_transactions_are_aborted_and_what_is_missing_is
     copy(source, target)
     # A marker in only one partition is what a mirrored topic has if the source is lost in the middle of a commit.
     state = transactions.described(source, "writer")
-    transactions.call(source, "WriteTxnMarkers", 1, markers=[{
-        "producerId": state["producerId"], "producerEpoch": state["producerEpoch"], "transactionResult": True,
-        "topics": [{"name": "two", "partitionIndexes": [0]}]}])
+    transactions.call(
+        source,
+        "WriteTxnMarkers",
+        1,
+        markers=[
+            {
+                "producerId": state["producerId"],
+                "producerEpoch": state["producerEpoch"],
+                "transactionResult": True,
+                "topics": [{"name": "two", "partitionIndexes": [0]}],
+            }
+        ],
+    )
     mirrors.wait_for_end([source], target)
     source.kill()
     mirrors.wait_for(target, lambda row: row["state"] == "waiting" and row["behindMs"] > 2500)
@@ -188,7 +208,10 @@ def test_offsets_of_groups(source, target):
     member.subscribe(["t"])
     assert member.poll(60).offset() == 2
     move(3)
-    wait_until(lambda: "the offsets of group g are not mirrored: it has members here" in mirrors.status(target)["remarks"], seconds=120)
+    wait_until(
+        lambda: "the offsets of group g are not mirrored: it has members here" in mirrors.status(target)["remarks"],
+        seconds=120,
+    )
     assert has("g", 2)
     member.close()
     mirrors.commit(target, "g", "t", 5)
@@ -217,7 +240,10 @@ def test_a_mirror_begins_at_the_start_of_the_source_and_goes_on_behind_a_gap(sou
     assert "t-0: the source deleted offsets 7 to 9 before they were mirrored" in call(target, "mirror", "status")
     assert write(source, "t", "behind") == 10
     mirrors.wait_for_end([source], target.restart_after_kill())
-    assert call(target, "consume", "t", "--from", "beginning", "--until-end", "--isolation", "read_committed") == "e\nf\nbehind\n"
+    assert (
+        call(target, "consume", "t", "--from", "beginning", "--until-end", "--isolation", "read_committed")
+        == "e\nf\nbehind\n"
+    )
     call(target, "mirror", "alter", "m", "--follow-deletions")
     wait_until(lambda: mirrors.start(target, "t") == 10, seconds=120)
 
@@ -242,7 +268,9 @@ def test_a_topic_that_is_made_anew_halts_until_it_is_mirrored_anew(source, targe
 
 
 @pytest.mark.nightly
-@pytest.mark.parametrize("instead, reason", [([], "the source ends at offset 1"), (["x", "y"], "other records before offset 2")])
+@pytest.mark.parametrize(
+    "instead, reason", [([], "the source ends at offset 1"), (["x", "y"], "other records before offset 2")]
+)
 def test_records_that_the_source_takes_back_halt_the_partition(source, target, instead, reason):
     clients.create_topic(source, "two")
     write(source, "t", "kept")
@@ -258,7 +286,9 @@ def test_records_that_the_source_takes_back_halt_the_partition(source, target, i
     for value in instead:
         write(source, "t", value)
     write(source, "two", "goes on")
-    halted, other = mirrors.wait_for(target.start(), lambda row: row["state"] == "halted" or row["verifiedOffset"] == 1)["partitions"]
+    halted, other = mirrors.wait_for(
+        target.start(), lambda row: row["state"] == "halted" or row["verifiedOffset"] == 1
+    )["partitions"]
     assert reason in halted["problem"] and other["state"] == "copying"
     mirrors.promote(target, "t", "--now")
     write(target, "t", "own")
@@ -268,7 +298,12 @@ def test_records_that_the_source_takes_back_halt_the_partition(source, target, i
 
 def test_a_transaction_whose_end_the_source_has_compacted_away_halts(make_broker, target):
     source = make_broker("source", settings=mirrors.SETTINGS | {"log.cleaner.backoff.ms": 20}).start()
-    compacted = {"cleanup.policy": "compact", "segment.ms": "1", "delete.retention.ms": "0", "min.cleanable.dirty.ratio": "0"}
+    compacted = {
+        "cleanup.policy": "compact",
+        "segment.ms": "1",
+        "delete.retention.ms": "0",
+        "min.cleanable.dirty.ratio": "0",
+    }
     clients.create_topic(source, "t", **compacted)
     writer = Confluent(source, "writer")
 
@@ -285,14 +320,21 @@ def test_a_transaction_whose_end_the_source_has_compacted_away_halts(make_broker
         begin("committed")
         writer.commit()
     call(target, "mirror", "resume", "m")
-    assert "end of the transaction at offset 0" in mirrors.wait_for(target, state_is("halted"))["partitions"][0]["problem"]
+    assert (
+        "end of the transaction at offset 0" in mirrors.wait_for(target, state_is("halted"))["partitions"][0]["problem"]
+    )
     assert transactions.read(target, "t") == [[]]
 
 
 @pytest.mark.nightly
 def test_so_does_one_that_a_slow_mirror_reaches_too_late(make_broker, target):
     source = make_broker("source", settings=mirrors.SETTINGS | {"log.cleaner.backoff.ms": 20}).start()
-    compacted = {"cleanup.policy": "compact", "segment.ms": "1", "delete.retention.ms": "0", "min.cleanable.dirty.ratio": "0"}
+    compacted = {
+        "cleanup.policy": "compact",
+        "segment.ms": "1",
+        "delete.retention.ms": "0",
+        "min.cleanable.dirty.ratio": "0",
+    }
     clients.create_topic(source, "t", **compacted)
     mirrors.create(source, target, "t", "--throttle", "10K")
     writer = Confluent(source, "writer")
@@ -315,9 +357,20 @@ def test_mirrors_both_ways_make_no_loop(source, target):
     mirrors.create(source, target, "*", "--prefix", "east-")
     mirrors.create(target, source, "*", "--prefix", "west-")
     for broker, came in [(source, "east-t"), (target, "west-t")]:
-        wait_until(lambda: mirrors.status(broker)["remarks"] == [f"topic {came} is not mirrored: it has come from this cluster"], seconds=120)
-    assert [row["topic"] for broker in (source, target) for row in mirrors.status(broker)["partitions"]] == ["west-t", "east-t"]
-    assert "is this cluster itself" in run(target, "mirror", "create", "--from", target.address, "--prefix", "x", "t").stderr
+        wait_until(
+            lambda: (
+                mirrors.status(broker)["remarks"] == [f"topic {came} is not mirrored: it has come from this cluster"]
+            ),
+            seconds=120,
+        )
+    assert [row["topic"] for broker in (source, target) for row in mirrors.status(broker)["partitions"]] == [
+        "west-t",
+        "east-t",
+    ]
+    assert (
+        "is this cluster itself"
+        in run(target, "mirror", "create", "--from", target.address, "--prefix", "x", "t").stderr
+    )
 
 
 @pytest.mark.nightly

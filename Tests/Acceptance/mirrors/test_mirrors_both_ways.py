@@ -1,4 +1,5 @@
 """Two clusters that mirror each other do not undo each other's changes."""
+
 import pytest
 
 from testkit import clients, mirrors, registries, secured
@@ -53,5 +54,7 @@ def test_a_registry_is_not_mirrored_back_over_its_source(east, west):
     original.call("PUT", "/config/kept", {"compatibility": "FULL"})
     original.call("DELETE", "/subjects/deleted")
     call(east, "mirror", "alter", "west", "--schema-context", ".")
-    wait_until(lambda: "would undo the other cluster's changes" in (mirrors.status(east, "west")["problem"] or ""), seconds=120)
+    wait_until(
+        lambda: "would undo the other cluster's changes" in (mirrors.status(east, "west")["problem"] or ""), seconds=120
+    )
     assert original.get("/config/kept")["compatibilityLevel"] == "FULL" and "deleted" not in original.get("/subjects")

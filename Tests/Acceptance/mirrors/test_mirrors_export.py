@@ -1,4 +1,5 @@
 """The way back: `mirror run` from Martlet into Apache Kafka, where offsets cannot stay the same."""
+
 import itertools
 import json
 import signal
@@ -82,7 +83,9 @@ def records(broker, topic, partitions=1):
             if each.error():
                 ended.add(each.partition())
             else:
-                found[each.partition()].append((each.offset(), (each.key(), each.value(), each.headers(), each.timestamp()[1])))
+                found[each.partition()].append(
+                    (each.offset(), (each.key(), each.value(), each.headers(), each.timestamp()[1]))
+                )
     consumer.close()
     return found
 
@@ -93,7 +96,7 @@ def contents(broker, topic, partitions=1):
 
 def settings(broker, topic):
     admin = AdminClient({"bootstrap.servers": broker.address})
-    described, = admin.describe_configs([ConfigResource("topic", topic)]).values()
+    (described,) = admin.describe_configs([ConfigResource("topic", topic)]).values()
     return {key: entry.value for key, entry in described.result(60).items()}
 
 
@@ -103,17 +106,30 @@ def wait_for_end(export, end, topic="t"):
 
 def test_topics_settings_and_records_follow_the_source(export, kafka):
     source, wide = export.source, export.prefix + "t.wide"
-    clients.create_topic(source, "t.wide", 2, **{
-        "retention.ms": "-1", "retention.bytes": "123456789", "martlet.value.subject.name.strategy": "io.confluent.kafka.serializers.subject.RecordNameStrategy",
-        "message.timestamp.after.max.ms": "99999999999"})
+    clients.create_topic(
+        source,
+        "t.wide",
+        2,
+        **{
+            "retention.ms": "-1",
+            "retention.bytes": "123456789",
+            "martlet.value.subject.name.strategy": "io.confluent.kafka.serializers.subject.RecordNameStrategy",
+            "message.timestamp.after.max.ms": "99999999999",
+        },
+    )
     clients.create_topic(source, "t.stamped", **{"message.timestamp.type": "LogAppendTime"})
     clients.create_topic(source, "t.not")
     write(source, "t.stamped", "stamped")
     producer = Producer({"bootstrap.servers": source.address, "compression.type": "zstd"})
     for number in range(600):
         producer.produce(
-            "t.wide", [None, b"", b"value"][number % 3], [None, b"key"][number % 2], number % 2,
-            timestamp=[1 + number, int(time.time() + 86_400) * 1000][number % 7 == 0], headers=[("a", b"1"), ("a", None)][:number % 3])
+            "t.wide",
+            [None, b"", b"value"][number % 3],
+            [None, b"key"][number % 2],
+            number % 2,
+            timestamp=[1 + number, int(time.time() + 86_400) * 1000][number % 7 == 0],
+            headers=[("a", b"1"), ("a", None)][: number % 3],
+        )
     assert producer.flush(60) == 0
     with export.start("--exclude", "t.not", "--set", "segment.ms=999999") as running:
         running.wait_for("fetches 3 topics")
@@ -129,7 +145,9 @@ def test_topics_settings_and_records_follow_the_source(export, kafka):
         wait_until(lambda: min(transactions.ends([kafka], wide, 3)) > 0, seconds=120)
         running.process.send_signal(signal.SIGINT)
         assert running.process.wait(60) == 130
-    assert settings(kafka, wide)["retention.bytes"] == "-1" and export.prefix + "t.not" not in call(kafka, "topic", "list")
+    assert settings(kafka, wide)["retention.bytes"] == "-1" and export.prefix + "t.not" not in call(
+        kafka, "topic", "list"
+    )
     for topic, partitions in [("t.wide", 3), ("t.stamped", 1), ("two", 1)]:
         assert contents(kafka, export.prefix + topic, partitions) == contents(source, topic, partitions)
 
@@ -141,7 +159,7 @@ def test_groups_continue_at_the_same_record(export, kafka):
         writer.abort() if number % 3 == 1 else writer.commit()
         if number == 2:
             export.finish()
-    end, = transactions.settled_ends([source], "t")
+    (end,) = transactions.settled_ends([source], "t")
     for offset in range(end + 2):
         mirrors.commit(source, f"{export.name}-{offset}", "t", offset, epoch=50, metadata="mine")
     mirrors.commit(source, "other", "t", 1)
@@ -168,7 +186,9 @@ def test_groups_continue_at_the_same_record(export, kafka):
 
 def test_a_compacted_topic_with_more_ranges_than_a_page(export, kafka):
     source, copy = export.source, export.prefix + "t.keys"
-    clients.create_topic(source, "t.keys", **{"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0"})
+    clients.create_topic(
+        source, "t.keys", **{"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0"}
+    )
     producer = Producer({"bootstrap.servers": source.address})
     for number in range(800):
         producer.produce("t.keys", str(number), str(number) if number % 2 else "key")
@@ -179,7 +199,11 @@ def test_a_compacted_topic_with_more_ranges_than_a_page(export, kafka):
     export.finish()
     assert mirrors.offsets(kafka, export.name)[copy, 0][0] == 150 and dict(records(kafka, copy)[0])[150][1] == b"301"
     code, (_, row) = export.verify()
-    assert (code, row["different"]) == (0, 0) and row["equal"] > 400 and settings(kafka, copy)["cleanup.policy"] == "compact"
+    assert (
+        (code, row["different"]) == (0, 0)
+        and row["equal"] > 400
+        and settings(kafka, copy)["cleanup.policy"] == "compact"
+    )
 
 
 def test_a_promoted_topic_goes_back(export, kafka):
@@ -194,7 +218,11 @@ def test_a_promoted_topic_goes_back(export, kafka):
     write(source, origin, "new")
     back = ["mirror", "run", "--name", export.name, "--from", source.address, origin, "--until-end"]
     refused = run(kafka, *back)
-    assert refused.returncode == 1 and "has records that this mirror has not written" in refused.stderr and "--prefix" in refused.stderr
+    assert (
+        refused.returncode == 1
+        and "has records that this mirror has not written" in refused.stderr
+        and "--prefix" in refused.stderr
+    )
     call(kafka, "topic", "delete", origin)
     wait_until(lambda: origin not in call(kafka, "topic", "list"), seconds=120)
     call(kafka, *back)
@@ -258,13 +286,19 @@ def test_what_is_refused(export, kafka):
 def test_nothing_is_lost_or_doubled_over_kills(export, kafka):
     source, values = export.source, [f"{number:0500}" for number in range(4000)]
     for start in range(0, len(values), 20):
-        write(source, "t", *values[start:start + 20])
+        write(source, "t", *values[start : start + 20])
 
     def wait_for_growth():
         """Returns when records have arrived, and so mostly before their commit."""
         before = []
-        wait_until(lambda: before.append(transactions.ends([kafka], export.copy)[0]) or before[-1] > max(before[0], 0) + 1
-                   or before[-1] >= len(values), seconds=120)
+        wait_until(
+            lambda: (
+                before.append(transactions.ends([kafka], export.copy)[0])
+                or before[-1] > max(before[0], 0) + 1
+                or before[-1] >= len(values)
+            ),
+            seconds=120,
+        )
 
     for _ in range(4):
         with export.start("--throttle", "100K"):

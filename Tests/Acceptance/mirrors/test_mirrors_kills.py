@@ -1,4 +1,5 @@
 """A mirror under load while source and target are killed: the mirrored topic has the same batches, each once."""
+
 import contextlib
 import itertools
 import os
@@ -23,7 +24,9 @@ PARTITIONS = 3
 def writing(source):
     """Writes numbers to all partitions of `t` until the block ends; then the list has what each partition was sent."""
     sent, stopped = [[] for _ in range(PARTITIONS)], threading.Event()
-    producer = Producer(transactions.QUICK_RETRIES | {"bootstrap.servers": source.address, "enable.idempotence": True, "log_level": 0})
+    producer = Producer(
+        transactions.QUICK_RETRIES | {"bootstrap.servers": source.address, "enable.idempotence": True, "log_level": 0}
+    )
 
     def write():
         numbers = itertools.count()
@@ -48,7 +51,12 @@ def check(source, target, targets, kills, strike):
     with writing(source) as sent:
         for _ in range(kills):
             before = transactions.ends(targets, "t", PARTITIONS)
-            wait_until(lambda: all(now > max(earlier, 0) for now, earlier in zip(transactions.ends(targets, "t", PARTITIONS), before)), seconds=120)
+            wait_until(
+                lambda: all(
+                    now > max(earlier, 0) for now, earlier in zip(transactions.ends(targets, "t", PARTITIONS), before)
+                ),
+                seconds=120,
+            )
             if chance.random() < 0.35:
                 source.restart_after_kill()
             else:
@@ -73,6 +81,7 @@ def test_kills_with_three_brokers_and_during_the_promotion(make_broker, tmp_path
     mirrors.delete_records(source, "tail", 1)
     mirrors.commit(source, "g", "tail", 2)
     with clusters.Cluster(tmp_path, {"offsets.topic.num.partitions": 3}) as cluster:
+
         def strike(chance):
             cluster.kill([chance.choice(cluster.brokers)])
             cluster.heal()
@@ -88,7 +97,9 @@ def test_kills_with_three_brokers_and_during_the_promotion(make_broker, tmp_path
         cluster.heal()
         for partition, values in enumerate(sent):
             values.append("own")
-            martlet("produce", "t", "--partition", str(partition), broker=cluster, input="own\n", status=0, timeout=None)
+            martlet(
+                "produce", "t", "--partition", str(partition), broker=cluster, input="own\n", status=0, timeout=None
+            )
         with transactions.Reader(cluster, "t", PARTITIONS) as reader:
             transactions.check_exactly_once(reader.up_to([len(values) + 1 for values in sent]), sent)
 
@@ -96,8 +107,13 @@ def test_kills_with_three_brokers_and_during_the_promotion(make_broker, tmp_path
             """The same producer, epoch and sequence as the mirrored batch, at whoever leads now; the offset."""
             rows = []
             running = [each for each in cluster.brokers if each.process.poll() is None]
-            wait_until(lambda: rows.extend(mirrors.produce(each, "tail", value, producer=(7, 0, 0)) for each in running) or any(
-                row["errorCode"] == 0 for row in rows), seconds=120)
+            wait_until(
+                lambda: (
+                    rows.extend(mirrors.produce(each, "tail", value, producer=(7, 0, 0)) for each in running)
+                    or any(row["errorCode"] == 0 for row in rows)
+                ),
+                seconds=120,
+            )
             return next(row["baseOffset"] for row in rows if row["errorCode"] == 0)
 
         [leader] = [each for each in cluster.brokers if transactions.ends([each], "tail") == [3]]

@@ -1,4 +1,5 @@
 """A mirror brings the schemas of its source, with their ids."""
+
 import pytest
 from confluent_kafka import Producer
 from confluent_kafka import schema_registry as confluent
@@ -51,7 +52,9 @@ def first_record(broker, topic, url):
     consumer.assign([TopicPartition(topic, 0)])
     value = next(consumer).value
     consumer.close()
-    return AvroDeserializer(confluent.SchemaRegistryClient({"url": url}))(value, SerializationContext(topic, MessageField.VALUE))
+    return AvroDeserializer(confluent.SchemaRegistryClient({"url": url}))(
+        value, SerializationContext(topic, MessageField.VALUE)
+    )
 
 
 @pytest.mark.nightly
@@ -88,7 +91,18 @@ def test_a_registry_in_use_gets_them_in_a_context(source, target):
     own = [target.register(name, avro(name)) for name in ("one", "two")]
     source.call("PUT", "/config", {"compatibility": "FULL"})
     source.register(":.staging:t-value", referring(ORDER_SCHEMA, "Money", ":.:money"))
-    arguments = ["mirror", "run", "--name", "m", "--from", source.broker.address, "t", "--prefix", "paris.", "--until-end"]
+    arguments = [
+        "mirror",
+        "run",
+        "--name",
+        "m",
+        "--from",
+        source.broker.address,
+        "t",
+        "--prefix",
+        "paris.",
+        "--until-end",
+    ]
     assert "add /contexts/.m to schema.registry.url" in call(target.broker, *arguments)
     assert target.get("/subjects") == ["one", "two", ":.m:money", ":.m:paris.t-value", ":.m.staging:paris.t-value"]
     assert [target.get(path)["compatibilityLevel"] for path in ("/config", "/config/:.m:")] == ["BACKWARD", "FULL"]
@@ -119,7 +133,10 @@ def test_an_id_that_means_two_things_stops_a_mirror_before_its_first_record(sour
 def test_so_does_an_id_that_means_two_things_at_the_source(source, target):
     source.copy_in([registries.stored("double", 1, avro("Double"))])
     refused = run(target.broker, "mirror", "create", "--from", source.broker.address, "t")
-    assert refused.returncode == 1 and "version 1 of 'double' is damaged, or has the id of another schema" in refused.stderr
+    assert (
+        refused.returncode == 1
+        and "version 1 of 'double' is damaged, or has the id of another schema" in refused.stderr
+    )
     assert call(target.broker, "topic", "list").split().count("t") == 0
 
 
@@ -140,9 +157,15 @@ def test_a_later_conflict_holds_back_new_topics_and_the_promotion(source, target
 
 def test_a_secured_source(tmp_path, target):
     port, *ports = reserve_ports(5)
-    settings = secured.AUTHORIZER | mirrors.SETTINGS | {
-        "sasl.enabled.mechanisms": "SCRAM-SHA-512", "martlet.registry.listeners": f"https://127.0.0.1:{port}",
-        "super.users": "User:admin;User:ANONYMOUS"}
+    settings = (
+        secured.AUTHORIZER
+        | mirrors.SETTINGS
+        | {
+            "sasl.enabled.mechanisms": "SCRAM-SHA-512",
+            "martlet.registry.listeners": f"https://127.0.0.1:{port}",
+            "super.users": "User:admin;User:ANONYMOUS",
+        }
+    )
     with secured.Secured(tmp_path / "secured", settings, ports=ports) as source:
         source.add_users("admin", "copier")
         source.stop()

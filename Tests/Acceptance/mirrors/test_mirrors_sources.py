@@ -1,4 +1,5 @@
 """Mirrors of sources that are old, secured, or have had many leaders."""
+
 import base64
 import json
 import socket
@@ -61,7 +62,9 @@ class OldFace:
                 rows = [{"apiKey": each, "maxVersion": newest} for each, newest in KAFKA_2_1.items()]
                 # UNSUPPORTED_VERSION is sent in version 0.
                 values = {"errorCode": 35 if version > 2 else 0, "apiKeys": rows}
-                client.sendall(sized(CODEC.encode_response("ApiVersions", 0 if version > 2 else version, correlation, values)))
+                client.sendall(
+                    sized(CODEC.encode_response("ApiVersions", 0 if version > 2 else version, correlation, values))
+                )
             elif version > KAFKA_2_1.get(key, -1):
                 self.too_new.append((key, version))
             else:
@@ -81,7 +84,12 @@ def old_segment():
         builder = LegacyRecordBatchBuilder(magic, codec, 1 << 20)
         for offset in own:
             is_relative = magic == 1 and codec
-            builder.append(offset - own[0] * bool(is_relative), 2_000_000_000_000 + offset, b"key", None if offset % 10 == 5 else b"v%d" % offset)
+            builder.append(
+                offset - own[0] * bool(is_relative),
+                2_000_000_000_000 + offset,
+                b"key",
+                None if offset % 10 == 5 else b"v%d" % offset,
+            )
         entry = builder.build()
         if codec:
             struct.pack_into(">q", entry, 0, own[-1])
@@ -100,10 +108,16 @@ def records(broker, count):
 def test_kafka_2_1_with_messages_of_formats_0_and_1(broker, tmp_path):
     need("KAFKA_HOME")
     port, controller, behind, face = reserve_ports(4)
-    source = brokers.Kafka(tmp_path / "kafka", mirrors.SETTINGS | {
-        "listeners": f"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller},OLD://127.0.0.1:{behind}",
-        "advertised.listeners": f"PLAINTEXT://127.0.0.1:{port},OLD://127.0.0.1:{face}", "log.retention.ms": -1,
-        "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,OLD:PLAINTEXT"})
+    source = brokers.Kafka(
+        tmp_path / "kafka",
+        mirrors.SETTINGS
+        | {
+            "listeners": f"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller},OLD://127.0.0.1:{behind}",
+            "advertised.listeners": f"PLAINTEXT://127.0.0.1:{port},OLD://127.0.0.1:{face}",
+            "log.retention.ms": -1,
+            "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,OLD:PLAINTEXT",
+        },
+    )
     source.port, source.controller_port = port, controller
     source.write_configuration()
     segment, offsets = old_segment()
@@ -130,7 +144,10 @@ def test_kafka_2_1_with_messages_of_formats_0_and_1(broker, tmp_path):
         wait_until(lambda: run(source, "topic", "create", "old").returncode == 0, seconds=120)
         write(source, "old", *map(str, range(100)))
         call(broker, "mirror", "resume", "m")
-        assert "other records" in mirrors.wait_for(broker, lambda row: row["state"] == "halted")["partitions"][0]["problem"]
+        assert (
+            "other records"
+            in mirrors.wait_for(broker, lambda row: row["state"] == "halted")["partitions"][0]["problem"]
+        )
     old.listener.close()
     assert old.too_new == []
 
@@ -143,23 +160,51 @@ def test_javas_consumer_goes_on_after_50_leader_epochs_of_the_source(broker, mak
 
     def consume(cluster, count, reset):
         return kafka_tools.run(
-            "kafka-console-consumer", "--bootstrap-server", cluster.address, "--topic", "t", "--group", "g", "--max-messages", count,
-            "--command-property", f"auto.offset.reset={reset}", "--command-property", "max.poll.records=1")
+            "kafka-console-consumer",
+            "--bootstrap-server",
+            cluster.address,
+            "--topic",
+            "t",
+            "--group",
+            "g",
+            "--max-messages",
+            count,
+            "--command-property",
+            f"auto.offset.reset={reset}",
+            "--command-property",
+            "max.poll.records=1",
+        )
 
     consume(source, 51, "earliest")
     assert mirrors.offsets(source, "g")["t", 0][1] >= 50
     mirrors.create(source, broker, "t")
     mirrors.promote(broker)
     write(broker, "t", "own")
-    assert [line for line in consume(broker, 2, "none").splitlines() if line.startswith(("epoch", "own"))] == ["epoch 51", "own"]
-    assert [client.consume(broker, "t", 0)[-1].value for client in (clients.KafkaPython(), clients.AIOKafka(), clients.Kcat())] == [b"own"] * 3
+    assert [line for line in consume(broker, 2, "none").splitlines() if line.startswith(("epoch", "own"))] == [
+        "epoch 51",
+        "own",
+    ]
+    assert [
+        client.consume(broker, "t", 0)[-1].value
+        for client in (clients.KafkaPython(), clients.AIOKafka(), clients.Kcat())
+    ] == [b"own"] * 3
 
 
 def test_a_secured_source_into_a_secured_target(tmp_path):
-    settings = mirrors.SETTINGS | secured.AUTHORIZER | {
-        "super.users": "User:admin;User:ANONYMOUS", "sasl.enabled.mechanisms": "SCRAM-SHA-512", "ssl.client.auth": "required"}
+    settings = (
+        mirrors.SETTINGS
+        | secured.AUTHORIZER
+        | {
+            "super.users": "User:admin;User:ANONYMOUS",
+            "sasl.enabled.mechanisms": "SCRAM-SHA-512",
+            "ssl.client.auth": "required",
+        }
+    )
     audit = tmp_path / "audit"
-    with secured.Secured(tmp_path / "source", settings) as source, secured.Secured(tmp_path / "target", settings | {"martlet.audit.file": audit}) as target:
+    with (
+        secured.Secured(tmp_path / "source", settings) as source,
+        secured.Secured(tmp_path / "target", settings | {"martlet.audit.file": audit}) as target,
+    ):
         source.add_users("admin", "copier")
         target.add_users("admin", "alice")
         source.call("topic", "create", "orders")
@@ -171,7 +216,18 @@ def test_a_secured_source_into_a_secured_target(tmp_path):
         login = source.client(user="copier")
 
         def create(settings, **options):
-            return target.run("mirror", "create", "--name", "m", "--prefix", "x.", "--from-config", source.file(settings), "*", **options)
+            return target.run(
+                "mirror",
+                "create",
+                "--name",
+                "m",
+                "--prefix",
+                "x.",
+                "--from-config",
+                source.file(settings),
+                "*",
+                **options,
+            )
 
         def status():
             return target.call("mirror", "status", "--json")
@@ -189,7 +245,10 @@ def test_a_secured_source_into_a_secured_target(tmp_path):
         source.call("produce", "orders", stdin="second\n")
         target.restart_after_kill()
         wait_until(lambda: '"verifiedOffset":2' in status() and "alice" in target.call("acl", "list"), seconds=120)
-        assert target.call("consume", "x.orders", "--from", "beginning", "--until-end", client=target.client(user="alice")) == "first\nsecond\n"
+        assert (
+            target.call("consume", "x.orders", "--from", "beginning", "--until-end", client=target.client(user="alice"))
+            == "first\nsecond\n"
+        )
         assert "ord*" not in target.call("acl", "list")
         source.call("acl", "revoke", "alice", "reader", "ord*")
         wait_until(lambda: "alice" not in target.call("acl", "list"), seconds=120)
@@ -204,10 +263,20 @@ def test_a_dropped_password_leaves_etcd(tmp_path):
         return [row["key"] for row in rows if b"s3cret" in base64.b64decode(row.get("value", ""))]
 
     settings = {
-        "bootstrap.servers": "127.0.0.1:1", "topics": "t", "state": "paused", "security.protocol": "SASL_PLAINTEXT",
-        "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": "copier", "sasl.password": "s3cret"}
+        "bootstrap.servers": "127.0.0.1:1",
+        "topics": "t",
+        "state": "paused",
+        "security.protocol": "SASL_PLAINTEXT",
+        "sasl.mechanism": "SCRAM-SHA-512",
+        "sasl.username": "copier",
+        "sasl.password": "s3cret",
+    }
     with clusters.Cluster(tmp_path) as cluster:
-        command = {"action": 1, "name": "m", "settings": [{"name": key, "value": value} for key, value in settings.items()]}
+        command = {
+            "action": 1,
+            "name": "m",
+            "settings": [{"name": key, "value": value} for key, value in settings.items()],
+        }
         assert transactions.call(cluster.brokers[0], "Envelope", 0, mirror=command)["errorCode"] == 0
         assert keys_with_password()
         assert cluster.brokers[2].stop() == 0

@@ -1,4 +1,5 @@
 """`mirror verify` between two brokers of Martlet. Mirrored topics in Apache Kafka are verified in test_mirrors_export.py."""
+
 import json
 
 import pytest
@@ -85,8 +86,13 @@ def test_each_field_and_a_missing_record_are_differences(source, target, make_br
     assert done.returncode == 1 and done.stdout.splitlines() == [
         "partition  up to  equal  retention  compaction  different",
         "t-0        7      2      0          0           5",
-        "t-0: offset 1 differs in key", "t-0: offset 2 differs in value", "t-0: offset 3 differs in headers",
-        "t-0: offset 4 differs in timestamp", "t-0: offset 6 is missing at the source", "2 records equal, 5 differences"]
+        "t-0: offset 1 differs in key",
+        "t-0: offset 2 differs in value",
+        "t-0: offset 3 differs in headers",
+        "t-0: offset 4 differs in timestamp",
+        "t-0: offset 6 is missing at the source",
+        "2 records equal, 5 differences",
+    ]
 
 
 def test_retention_and_compaction_are_counted_apart(source, target):
@@ -97,14 +103,21 @@ def test_retention_and_compaction_are_counted_apart(source, target):
     mirrors.promote(target, "--now")
     mirrors.delete_records(source, "t", 2)
     call(source, "config", "set", "--topic", "t.keys", "cleanup.policy=compact")
-    wait_until(lambda: write(source, "t.keys", "rolls") and verify(target, "t.keys") != (0, [[6, 0, 0, 0]]), seconds=120)
+    wait_until(
+        lambda: write(source, "t.keys", "rolls") and verify(target, "t.keys") != (0, [[6, 0, 0, 0]]), seconds=120
+    )
     assert verify(target) == (0, [[3, 2, 0, 0], [3, 0, 3, 0]])
     mirrors.delete_records(target, "t", 3)
     assert verify(target, "t") == (0, [[2, 1, 0, 0]])
 
 
 def test_a_deletion_that_the_mirror_has_missed_is_a_difference(source, target):
-    compacted = {"cleanup.policy": "compact", "segment.ms": "1", "delete.retention.ms": "0", "min.cleanable.dirty.ratio": "0"}
+    compacted = {
+        "cleanup.policy": "compact",
+        "segment.ms": "1",
+        "delete.retention.ms": "0",
+        "min.cleanable.dirty.ratio": "0",
+    }
     clients.create_topic(source, "t.keys", **compacted)
     for key in ("deleted", "replaced", "kept"):
         produce(source, "t.keys", [{"key": key, "value": b"v"}])
@@ -112,7 +125,10 @@ def test_a_deletion_that_the_mirror_has_missed_is_a_difference(source, target):
     call(target, "mirror", "pause", "m")
     produce(source, "t.keys", [{"key": "deleted", "value": None}])
     produce(source, "t.keys", [{"key": "replaced", "value": b"new"}])
-    wait_until(lambda: write(source, "t.keys", "rolls") and not {0, 1, 3} & set(mirrors.batches([source], "t.keys")), seconds=120)
+    wait_until(
+        lambda: write(source, "t.keys", "rolls") and not {0, 1, 3} & set(mirrors.batches([source], "t.keys")),
+        seconds=120,
+    )
     assert verify(target, "t.keys") == (1, [[1, 0, 1, 1]])
     assert "t.keys-0: offset 0 is deleted or aborted at the source" in run(target, "mirror", "verify", "m").stdout
 

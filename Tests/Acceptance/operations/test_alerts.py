@@ -1,4 +1,5 @@
 """The alert rules against series that tell a story, minute by minute."""
+
 import json
 import subprocess
 
@@ -28,64 +29,148 @@ UNCLEANABLE = f"kafka_log_logcleanermanager_uncleanable_partitions_count{{{DIREC
 # Alert; series in promtool's notation, where 5+10x60 are 61 values from 5 on; the minute; the labels it fires with, or None.
 STORIES = {
     "a group is behind": (
-        "GroupLags", {MEMBERS: "1x60", SECONDS: "400x60"}, 15, {"consumergroup": "billing", "topic": "orders"}),
+        "GroupLags",
+        {MEMBERS: "1x60", SECONDS: "400x60"},
+        15,
+        {"consumergroup": "billing", "topic": "orders"},
+    ),
     "a group that is gone is behind": ("GroupLags", {MEMBERS: "0x60", SECONDS: "400x60"}, 15, None),
-    "a group does not keep up": (
-        "GroupLagsFar", {MEMBERS: "1x60", LAG: "200000x60"}, 15, {"consumergroup": "billing"}),
+    "a group does not keep up": ("GroupLagsFar", {MEMBERS: "1x60", LAG: "200000x60"}, 15, {"consumergroup": "billing"}),
     "a group that is gone does not keep up": ("GroupLagsFar", {MEMBERS: "0x60", LAG: "200000x60"}, 15, None),
     "everybody left and records come": (
-        "GroupStopped", {MEMBERS: "3x10 0x170", LAG: "0x10 0+10x170"}, 40, {"consumergroup": "billing"}),
+        "GroupStopped",
+        {MEMBERS: "3x10 0x170", LAG: "0x10 0+10x170"},
+        40,
+        {"consumergroup": "billing"},
+    ),
     "a group does not keep up where its coordinator has no replica": (
-        "GroupLagsFar", {MEMBERS: "1x60", LAG: "0x60", OFFSET: "5x60", END: "200000x60"}, 15, {"consumergroup": "billing"}),
+        "GroupLagsFar",
+        {MEMBERS: "1x60", LAG: "0x60", OFFSET: "5x60", END: "200000x60"},
+        15,
+        {"consumergroup": "billing"},
+    ),
     "a lag that the coordinator reports is counted once": (
-        "GroupLagsFar", {MEMBERS: "1x60", LAG: "60000x60", PARTITION_LAG: "60000x60", OFFSET: "0x60", END: "60000x60"}, 15, None),
+        "GroupLagsFar",
+        {MEMBERS: "1x60", LAG: "60000x60", PARTITION_LAG: "60000x60", OFFSET: "0x60", END: "60000x60"},
+        15,
+        None,
+    ),
     "everybody left and records come where the coordinator has no replica": (
-        "GroupStopped", {MEMBERS: "3x10 0x50", LAG: "0x60", OFFSET: "0x60", END: "0x10 0+10x50"}, 40, {"consumergroup": "billing"}),
+        "GroupStopped",
+        {MEMBERS: "3x10 0x50", LAG: "0x60", OFFSET: "0x60", END: "0x10 0+10x50"},
+        40,
+        {"consumergroup": "billing"},
+    ),
     "everybody left long ago": ("GroupStopped", {MEMBERS: "3x10 0x170", LAG: "0x10 0+10x170"}, 120, None),
     "everybody left and nothing comes": ("GroupStopped", {MEMBERS: "3x10 0x170", LAG: "50x180"}, 40, None),
     "records come and nothing is committed": (
-        "GroupNeverCommits", {UNCOMMITTED: "0+10x120", END: "0+10x120"}, 60,
-        {"consumergroup": "billing", "topic": "orders"}),
+        "GroupNeverCommits",
+        {UNCOMMITTED: "0+10x120", END: "0+10x120"},
+        60,
+        {"consumergroup": "billing", "topic": "orders"},
+    ),
     "one burst of records is never committed": (
-        "GroupNeverCommits", {UNCOMMITTED: "0x10 50x110", END: "0x10 50x110"}, 50,
-        {"consumergroup": "billing", "topic": "orders"}),
-    "dead letters cannot be written": ("DeadLettersBlocked", {PENDING: "3x30", DEAD: "7x30"}, 20, {"consumergroup": "billing"}),
+        "GroupNeverCommits",
+        {UNCOMMITTED: "0x10 50x110", END: "0x10 50x110"},
+        50,
+        {"consumergroup": "billing", "topic": "orders"},
+    ),
+    "dead letters cannot be written": (
+        "DeadLettersBlocked",
+        {PENDING: "3x30", DEAD: "7x30"},
+        20,
+        {"consumergroup": "billing"},
+    ),
     "dead letters are written all the time": ("DeadLettersBlocked", {PENDING: "3x30", DEAD: "7+50x30"}, 20, None),
     "a job is given up": ("JobsFail", {DEAD: "7x10 8x20"}, 15, {"consumergroup": "billing"}),
     "a log loses jobs": ("ShareGroupRewound", {"martlet_sharegroup_rewound_records_total": "0x10 50x20"}, 15, {}),
     "retention takes jobs": ("JobsDeleted", {"martlet_share_deleted_records_total": "0x10 90x20"}, 15, {}),
     # 400 GB of 1,000, and 2 GB less each minute: 200 minutes.
     "a disk is full in three hours": (
-        "DiskFillsInHours", {SIZE: "1000x100", USABLE: "400-2x100"}, 70, {"logDirectory": "/data"}),
+        "DiskFillsInHours",
+        {SIZE: "1000x100", USABLE: "400-2x100"},
+        70,
+        {"logDirectory": "/data"},
+    ),
     "a disk is full in two days": ("DiskFillsInHours", {SIZE: "100000x100", USABLE: "40000-10x100"}, 70, None),
     "a disk is full in two days, which a day has shown": (
-        "DiskFillsInDays", {SIZE: "100000x1600", USABLE: "40000-10x1600"}, 1500, {"logDirectory": "/data"}),
+        "DiskFillsInDays",
+        {SIZE: "100000x1600", USABLE: "40000-10x1600"},
+        1500,
+        {"logDirectory": "/data"},
+    ),
     "a disk fills and is emptied each hour": (
-        "DiskFillsInDays", {SIZE: "1000x1500", USABLE: " ".join(["400-2x59"] * 25)}, 1490, None),
+        "DiskFillsInDays",
+        {SIZE: "1000x1500", USABLE: " ".join(["400-2x59"] * 25)},
+        1490,
+        None,
+    ),
     "a disk is nearly full": ("DiskNearlyFull", {SIZE: "1000x60", USABLE: "40x60"}, 15, {"logDirectory": "/data"}),
     "a disk has space": ("DiskNearlyFull", {SIZE: "1000x60", USABLE: "60x60"}, 15, None),
     "records are damaged": ("RecordsCorrupt", {CORRUPT: "0x5 1x5"}, 7, {"logDirectory": "/data"}),
     "no records are damaged": ("RecordsCorrupt", {CORRUPT: "0x10"}, 7, None),
     "a log cannot be compacted": ("LogsUncleanable", {UNCLEANABLE: "0x5 2x5"}, 7, {"logDirectory": "/data"}),
     "a broker restarts": (
-        "PartitionsUnderReplicated", {"kafka_server_replicamanager_underreplicatedpartitions": "0x5 40x3 0x10"}, 15, None),
+        "PartitionsUnderReplicated",
+        {"kafka_server_replicamanager_underreplicatedpartitions": "0x5 40x3 0x10"},
+        15,
+        None,
+    ),
     "a broker does not come back": (
-        "PartitionsUnderReplicated", {"kafka_server_replicamanager_underreplicatedpartitions": "0x5 40x20"}, 20, {}),
+        "PartitionsUnderReplicated",
+        {"kafka_server_replicamanager_underreplicatedpartitions": "0x5 40x20"},
+        20,
+        {},
+    ),
     "too few replicas are in sync": (
-        "PartitionsBelowMinimum", {"kafka_server_replicamanager_underminisrpartitioncount": "0x5 2x10"}, 8, {}),
+        "PartitionsBelowMinimum",
+        {"kafka_server_replicamanager_underminisrpartitioncount": "0x5 2x10"},
+        8,
+        {},
+    ),
     "one broker of three is dead, and the others report it": (
-        "BrokerFenced", {f'kafka_controller_kafkacontroller_fencedbrokercount{{instance="{n}"}}': "0x5 1x10" for n in "ab"},
-        12, {}),
+        "BrokerFenced",
+        {f'kafka_controller_kafkacontroller_fencedbrokercount{{instance="{n}"}}': "0x5 1x10" for n in "ab"},
+        12,
+        {},
+    ),
     "etcd is down": (
-        "EtcdUnavailable", {'martlet_etcd_problem{problem="unavailable"}': "0x5 1x5"}, 8, {"problem": "unavailable"}),
+        "EtcdUnavailable",
+        {'martlet_etcd_problem{problem="unavailable"}': "0x5 1x5"},
+        8,
+        {"problem": "unavailable"},
+    ),
     "a transaction stays open": ("TransactionHoldsPartition", {HELD: "0+60x10"}, 8, {"topic": "orders"}),
-    "transactions of three minutes follow one another": ("TransactionHoldsPartition", {HELD: "0+60x3 0+60x3 0+60x3"}, 11, None),
+    "transactions of three minutes follow one another": (
+        "TransactionHoldsPartition",
+        {HELD: "0+60x3 0+60x3 0+60x3"},
+        11,
+        None,
+    ),
     "a transaction hangs": (
-        "TransactionHangs", {"kafka_server_replicamanager_partitionswithlatetransactionscount": "0x5 1x5"}, 8, {}),
+        "TransactionHangs",
+        {"kafka_server_replicamanager_partitionswithlatetransactionscount": "0x5 1x5"},
+        8,
+        {},
+    ),
     "a mirror halts": (
-        "MirrorHalted", {'martlet_mirror_partitions{mirror="m",state="halted"}': "0x5 1x5"}, 7, {"mirror": "m", "state": "halted"}),
-    "a mirror waits for a moment": ("MirrorHalted", {'martlet_mirror_partitions{mirror="m",state="waiting"}': "0x5 1x5"}, 7, None),
-    "the source of a mirror is lost": ("MirrorBehind", {'martlet_mirror_behind_seconds{mirror="m"}': "0+60x20"}, 12, {"mirror": "m"}),
+        "MirrorHalted",
+        {'martlet_mirror_partitions{mirror="m",state="halted"}': "0x5 1x5"},
+        7,
+        {"mirror": "m", "state": "halted"},
+    ),
+    "a mirror waits for a moment": (
+        "MirrorHalted",
+        {'martlet_mirror_partitions{mirror="m",state="waiting"}': "0x5 1x5"},
+        7,
+        None,
+    ),
+    "the source of a mirror is lost": (
+        "MirrorBehind",
+        {'martlet_mirror_behind_seconds{mirror="m"}': "0+60x20"},
+        12,
+        {"mirror": "m"},
+    ),
     "etcd is full": ("EtcdFull", {'martlet_etcd_problem{problem="full"}': "0x5 1x5"}, 7, {}),
     "there was nothing new to commit": ("GroupNeverCommits", {UNCOMMITTED: "50x120", END: "50x120"}, 60, None),
 }
@@ -99,13 +184,26 @@ def test_an_alert_fires_when_it_should(story, tmp_path):
     _, _, rule = rules.partition(f"- alert: {alert}\n")
     severity = rule.partition("severity: ")[2].partition("}")[0]
     summary = rule.partition("summary: '")[2].partition("'}")[0]
-    expected = [] if labels is None else [
-        {"exp_labels": {**labels, "severity": severity}, "exp_annotations": {"summary": summary}}]
+    expected = (
+        []
+        if labels is None
+        else [{"exp_labels": {**labels, "severity": severity}, "exp_annotations": {"summary": summary}}]
+    )
     test = tmp_path / "test.yml"
-    test.write_text(json.dumps({
-        "rule_files": [str(RULES)], "evaluation_interval": "1m",
-        "tests": [{
-            "interval": "1m", "input_series": [{"series": name, "values": values} for name, values in series.items()],
-            "alert_rule_test": [{"eval_time": f"{minute}m", "alertname": alert, "exp_alerts": expected}]}]}))
+    test.write_text(
+        json.dumps(
+            {
+                "rule_files": [str(RULES)],
+                "evaluation_interval": "1m",
+                "tests": [
+                    {
+                        "interval": "1m",
+                        "input_series": [{"series": name, "values": values} for name, values in series.items()],
+                        "alert_rule_test": [{"eval_time": f"{minute}m", "alertname": alert, "exp_alerts": expected}],
+                    }
+                ],
+            }
+        )
+    )
     checked = subprocess.run(["promtool", "test", "rules", str(test)], capture_output=True, text=True)
     assert checked.returncode == 0, checked.stdout + checked.stderr

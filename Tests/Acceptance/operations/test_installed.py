@@ -1,4 +1,5 @@
 """What `make install` and `make deb` put on a machine: completions, tried in their shells, manual page, unit, package."""
+
 import os
 import pty
 import re
@@ -44,7 +45,8 @@ class Shell:
         home = str(report.parent)
         environment = {"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "TERM": "vt100", "HOME": home, "ZDOTDIR": home}
         self.process = subprocess.Popen(
-            command, stdin=slave, stdout=slave, stderr=slave, env=environment, start_new_session=True)
+            command, stdin=slave, stdout=slave, stderr=slave, env=environment, start_new_session=True
+        )
         os.close(slave)
         self.shown = b""
         threading.Thread(target=self.drain, daemon=True).start()
@@ -125,7 +127,8 @@ def test_a_shell_completes(shell, tmp_path):
     (tmp_path / "server.properties").touch()
     paths = [
         (f"martlet server --config {tmp_path}/serv", f"martlet server --config {tmp_path}/server.properties"),
-        (f"martlet server --data {tmp_path}/da", f"martlet server --data {tmp_path}/data/")]
+        (f"martlet server --data {tmp_path}/da", f"martlet server --data {tmp_path}/data/"),
+    ]
     for typed, completed in COMPLETED + paths:
         assert shell.complete(typed) == completed
 
@@ -155,7 +158,8 @@ def names(tmp_path_factory):
         yield [
             (f"martlet consume -b {broker.address} ", "or", "orders"),
             (f"martlet config get --bootstrap={broker.address} --topic ", "or", "orders"),
-            (f"martlet group describe -b {broker.address} ", "bi", "bill $(id)")]
+            (f"martlet group describe -b {broker.address} ", "bi", "bill $(id)"),
+        ]
 
 
 def test_a_shell_completes_names(shell, names):
@@ -209,9 +213,16 @@ def unpacked(package, tmp_path):
 
 @pytest.mark.nightly
 def test_the_package_names_what_it_needs_and_what_people_may_change(package):
-    fields = {name: run("dpkg-deb", "-f", package, name).stdout.strip() for name in ["Package", "Depends", "Recommends"]}
+    fields = {
+        name: run("dpkg-deb", "-f", package, name).stdout.strip() for name in ["Package", "Depends", "Recommends"]
+    }
     assert fields["Package"] == "martlet" and fields["Recommends"] == "libmicrohttpd12, libcurl4"
-    assert {each.split()[0] for each in fields["Depends"].split(", ")} == {"adduser", "libc6", "libgcc-s1", "libstdc++6"}
+    assert {each.split()[0] for each in fields["Depends"].split(", ")} == {
+        "adduser",
+        "libc6",
+        "libgcc-s1",
+        "libstdc++6",
+    }
     assert run("dpkg-deb", "-I", package, "conffiles").stdout == "/etc/martlet/server.properties\n"
     owners = {line.split()[1] for line in run("dpkg-deb", "-c", package).stdout.splitlines()}
     assert owners == {"root/root"}
@@ -221,8 +232,15 @@ class Packaged(brokers.Martlet):
     def command(self):
         root = self.directory.parent / "root"
         return [
-            f"{root}/usr/bin/martlet", "server", "--config", f"{root}/etc/martlet/server.properties", "--listen",
-            self.address, "--data", str(self.data)]
+            f"{root}/usr/bin/martlet",
+            "server",
+            "--config",
+            f"{root}/etc/martlet/server.properties",
+            "--listen",
+            self.address,
+            "--data",
+            str(self.data),
+        ]
 
 
 @pytest.mark.nightly
@@ -273,10 +291,11 @@ def allowed_calls(group):
 def test_the_units_filter_lets_the_broker_work(make_broker, tmp_path):
     need_program("systemd-analyze")
     unit = (ROOT / "packaging/martlet.service").read_text()
-    group, = re.findall(r"^SystemCallFilter=(@\S+)$", unit, re.MULTILINE)
+    (group,) = re.findall(r"^SystemCallFilter=(@\S+)$", unit, re.MULTILINE)
     trace = tmp_path / "trace"
     broker = make_broker(
-        prefix=["strace", "-D", "-f", "-qq", "-o", str(trace)], settings={"martlet.http.listeners": "127.0.0.1:0"}).start()
+        prefix=["strace", "-D", "-f", "-qq", "-o", str(trace)], settings={"martlet.http.listeners": "127.0.0.1:0"}
+    ).start()
     fixtures.create(broker.address)
     fixtures.fill(broker.address, 0)
     fixtures.read(broker.address)
@@ -320,7 +339,12 @@ def test_the_package_is_installed_removed_and_purged(package, tmp_path):
         pytest.skip(f"no overlay can be mounted: {done.stderr.strip()}")
     assert done.returncode == 0, done.stdout + done.stderr
     assert done.stdout.splitlines() == [
-        "martlet:/var/lib/martlet:/usr/sbin/nologin", "martlet 750", "refused 2", "# mine", "record"]
+        "martlet:/var/lib/martlet:/usr/sbin/nologin",
+        "martlet 750",
+        "refused 2",
+        "# mine",
+        "record",
+    ]
 
 
 def test_the_program_tells_its_commit():
@@ -354,9 +378,12 @@ def test_versions_follow_the_tags_and_rise(tmp_path):
     git(checkout, "add", ".")
     previous = "0.1.0+ffffffffff"
     for tag, expected, archived, shallow in [
-        (None, "0.1.1-dev.1", "0.0.0", "0.0.0"), ("v0.9.0", "0.9.0", "0.9.0", "0.9.0"),
-        (None, "0.9.1-dev.1", "0.9.1-dev.1", "0.0.0"), ("v1.0.0-rc1", "0.9.1-dev.2", "0.9.1-dev.2", "0.0.0"),
-        ("v0.9.1", "0.9.1", "0.9.1", "0.9.1"), ("v0.10.0", "0.10.0", "0.10.0", "0.10.0"),
+        (None, "0.1.1-dev.1", "0.0.0", "0.0.0"),
+        ("v0.9.0", "0.9.0", "0.9.0", "0.9.0"),
+        (None, "0.9.1-dev.1", "0.9.1-dev.1", "0.0.0"),
+        ("v1.0.0-rc1", "0.9.1-dev.2", "0.9.1-dev.2", "0.0.0"),
+        ("v0.9.1", "0.9.1", "0.9.1", "0.9.1"),
+        ("v0.10.0", "0.10.0", "0.10.0", "0.10.0"),
     ]:
         git(checkout, "commit", "-q", "--allow-empty", "-m", expected)
         if tag:
@@ -399,14 +426,18 @@ def test_an_archive_knows_its_commit(tmp_path):
         pytest.skip("this is no checkout")
     folder = "Sources/System/CProgram"
     archive = subprocess.run(
-        ["git", "archive", "HEAD", folder], cwd=ROOT, capture_output=True, check=True, timeout=60).stdout
+        ["git", "archive", "HEAD", folder], cwd=ROOT, capture_output=True, check=True, timeout=60
+    ).stdout
     subprocess.run(["tar", "-x", "-C", tmp_path], input=archive, check=True, timeout=60)
     (tmp_path / "main.c").write_text(
-        '#include <stdio.h>\n#include "martlet_program.h"\nint main(void) { puts(martlet_commit()); }\n')
+        '#include <stdio.h>\n#include "martlet_program.h"\nint main(void) { puts(martlet_commit()); }\n'
+    )
     source = tmp_path / folder / "commit_of_archive.c"
 
     def told(*more):
-        done = run("gcc", "-o", tmp_path / "told", "-I", tmp_path / folder / "include", tmp_path / "main.c", source, *more)
+        done = run(
+            "gcc", "-o", tmp_path / "told", "-I", tmp_path / folder / "include", tmp_path / "main.c", source, *more
+        )
         assert done.returncode == 0, done.stderr
         return run(tmp_path / "told").stdout.strip()
 

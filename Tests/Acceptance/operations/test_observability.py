@@ -1,4 +1,5 @@
 """Metrics as Prometheus sees them, and health as whoever probes it does."""
+
 import json
 import re
 import subprocess
@@ -49,8 +50,9 @@ def test_prometheus_counts_what_was_produced(observed, tmp_path):
         for topic, count in TOPICS.items():
             clients.create_topic(observed, topic)
             progress = clients.Progress()
-            work.append(clients.Background(
-                clients.Confluent().produce, observed, topic, 0, "zstd", range(count), progress))
+            work.append(
+                clients.Background(clients.Confluent().produce, observed, topic, 0, "zstd", range(count), progress)
+            )
         for each in work:
             each.finish()
         for topic, count in TOPICS.items():
@@ -59,17 +61,25 @@ def test_prometheus_counts_what_was_produced(observed, tmp_path):
         expected = {(("topic", topic),): count for topic, count in TOPICS.items()} | {(("topic", "(other)"),): 0}
         prometheus.wait_until(
             lambda: prometheus.query(f'{family}{{topic!="",{OF_CLIENTS}}}') == expected,
-            "messages in equal what was produced")
+            "messages in equal what was produced",
+        )
         assert prometheus.value(family + '{topic=""}') == sum(TOPICS.values())
         ends = prometheus.query(f"kafka_log_log_logendoffset{{{OF_CLIENTS}}}")
         assert ends == {(("partition", "0"), ("topic", topic)): count for topic, count in TOPICS.items()}
-        size = sum(segment.stat().st_size for topic in TOPICS for segment in (observed.data / f"{topic}-0").glob("*.log"))
-        assert prometheus.value('sum(kafka_log_log_size)') <= size
+        size = sum(
+            segment.stat().st_size for topic in TOPICS for segment in (observed.data / f"{topic}-0").glob("*.log")
+        )
+        assert prometheus.value("sum(kafka_log_log_size)") <= size
         assert prometheus.value('kafka_server_brokertopicmetrics_bytesin_total{topic=""}') == prometheus.value(
-            'sum(kafka_log_log_size)')
+            "sum(kafka_log_log_size)"
+        )
         prometheus.wait_until(
-            lambda: prometheus.value('kafka_server_brokertopicmetrics_bytesout_total{topic=""}') == prometheus.value(
-                'sum(kafka_log_log_size)'), "bytes out equal what was consumed")
+            lambda: (
+                prometheus.value('kafka_server_brokertopicmetrics_bytesout_total{topic=""}')
+                == prometheus.value("sum(kafka_log_log_size)")
+            ),
+            "bytes out equal what was consumed",
+        )
         target = prometheus.target()
         assert (target["health"], target["lastError"]) == ("up", "")
         assert prometheus.value("min_over_time(up[5m])") == 1, "no scrape failed under load"
@@ -88,9 +98,13 @@ def check_dashboard(prometheus):
     """Every query of the dashboard is one that Prometheus understands, and but for errors finds something."""
     dashboard = json.loads((ROOT / "docs/grafana/martlet.json").read_text())
     queries = [
-        target["expr"].replace("$__rate_interval", "1m").replace("$instance", ".*").replace("$topic", ".*")
+        target["expr"]
+        .replace("$__rate_interval", "1m")
+        .replace("$instance", ".*")
+        .replace("$topic", ".*")
         .replace("$consumergroup", ".*")
-        for target in panels(dashboard)]
+        for target in panels(dashboard)
+    ]
     silent = [query for query in queries if not prometheus.query(query)]
     # A rate takes two scrapes.
     for query in silent:
@@ -158,7 +172,24 @@ def test_broker_that_was_killed_is_not_ready_before_its_logs_are(observed):
 def test_curl_keeps_its_connection(observed):
     address = f"http://{observed.http}"
     done = subprocess.run(
-        ["curl", "-sS", "-w", "%{http_code} %{num_connects}\n", "-o", "/dev/null", f"{address}/metrics",
-         "-o", "/dev/null", f"{address}/health/live", "-o", "/dev/null", "-I", f"{address}/metrics"],
-        capture_output=True, text=True, check=True)
+        [
+            "curl",
+            "-sS",
+            "-w",
+            "%{http_code} %{num_connects}\n",
+            "-o",
+            "/dev/null",
+            f"{address}/metrics",
+            "-o",
+            "/dev/null",
+            f"{address}/health/live",
+            "-o",
+            "/dev/null",
+            "-I",
+            f"{address}/metrics",
+        ],
+        capture_output=True,
+        text=True,
+        check=True,
+    )
     assert done.stdout.splitlines() == ["200 1", "200 0", "200 0"]

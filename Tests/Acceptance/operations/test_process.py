@@ -1,4 +1,5 @@
 """The broker as a process among others: its directory, its port, its signals, its limits."""
+
 import re
 import shutil
 import socket
@@ -93,7 +94,7 @@ def test_ten_thousand_topics_are_listed(broker):
     names = [f"topic-{number:05d}" for number in range(count)]
     admin = AdminClient({"bootstrap.servers": broker.address, "socket.timeout.ms": 120_000})
     for start in range(0, count, at_once):
-        topics = [NewTopic(name, 1, 1) for name in names[start:start + at_once]]
+        topics = [NewTopic(name, 1, 1) for name in names[start : start + at_once]]
         for created in admin.create_topics(topics, request_timeout=120, operation_timeout=120).values():
             created.result(120)
     assert set(names) <= set(admin.list_topics(timeout=60).topics)
@@ -157,8 +158,11 @@ def test_connections_leave_descriptors_to_the_logs(make_broker):
     for _ in range(5):
         for partition in range(40):
             producer.produce(
-                "crowded", b"x", partition=partition,
-                on_delivery=lambda error, _: failures.append(error) if error else None)
+                "crowded",
+                b"x",
+                partition=partition,
+                on_delivery=lambda error, _: failures.append(error) if error else None,
+            )
         assert producer.flush(60) == 0
     assert failures == []
     assert "ERROR" not in broker.log_text()

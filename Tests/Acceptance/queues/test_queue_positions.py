@@ -1,4 +1,5 @@
 """The position of a share group when a log loses records, a topic gets partitions, or the group is reset."""
+
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 
@@ -32,7 +33,9 @@ def finish(broker, count):
     jobs = []
 
     def take():
-        jobs.extend(Api(broker).post("/topics/jobs/jobs", group="workers", limit=count - len(jobs), waitMs=200)["records"])
+        jobs.extend(
+            Api(broker).post("/topics/jobs/jobs", group="workers", limit=count - len(jobs), waitMs=200)["records"]
+        )
         return len(jobs) == count
 
     wait_until(take)
@@ -76,8 +79,11 @@ def test_jobs_that_get_the_offsets_of_lost_ones_are_delivered(broker, queue, tmp
     assert "the group went back by 5 offsets" in run(broker, "group", "describe", "workers").stdout
 
 
-@pytest.mark.parametrize("command", [
-    "reset-offsets workers --topic jobs:0 --to-latest --execute", "delete-offsets workers --topic jobs:0"], ids=["reset", "deletion"])
+@pytest.mark.parametrize(
+    "command",
+    ["reset-offsets workers --topic jobs:0 --to-latest --execute", "delete-offsets workers --topic jobs:0"],
+    ids=["reset", "deletion"],
+)
 def test_an_added_partition_is_read_from_its_start_whatever_happens_to_the_others(broker, queue, command):
     add(broker, [0])
     finish(broker, 1)
@@ -90,7 +96,9 @@ def test_an_added_partition_is_read_from_its_start_whatever_happens_to_the_other
 
 
 @pytest.mark.parametrize("deletes_offsets", [False, True])
-def test_a_topic_that_is_made_anew_is_read_from_its_start_unless_the_offsets_are_deleted(broker, queue, deletes_offsets):
+def test_a_topic_that_is_made_anew_is_read_from_its_start_unless_the_offsets_are_deleted(
+    broker, queue, deletes_offsets
+):
     add(broker, [0])
     finish(broker, 1)
     queue.set("share.auto.offset.reset=latest")

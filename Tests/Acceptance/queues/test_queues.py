@@ -1,4 +1,5 @@
 """Share groups where they meet other features. Jobs are numbers; tests that hold single jobs take them by HTTP."""
+
 import asyncio
 import json
 import signal
@@ -61,15 +62,27 @@ def cluster(request, tmp_path):
 
 # Deliveries
 
+
 def test_accept_release_and_reject(queue, worker):
     queue.add(range(3), key="key", headers={"own": "header"})
-    assert work(worker, 7, lambda job: [ACCEPT, REJECT, RELEASE][job]) == first(range(3)) + [(2, 2), (2, 3), (2, 4), (2, 5)]
+    assert work(worker, 7, lambda job: [ACCEPT, REJECT, RELEASE][job]) == first(range(3)) + [
+        (2, 2),
+        (2, 3),
+        (2, 4),
+        (2, 5),
+    ]
     queue.await_end()
     rejected, exhausted = letters = queue.letters()
     assert column(letters, "key", "value") == [(b"key", b"1"), (b"key", b"2")]
     assert dict(rejected["headers"]) == {
-        "own": b"header", "__dlq.errors.topic": b"jobs", "__dlq.errors.partition": b"0", "__dlq.errors.offset": b"1",
-        "__dlq.errors.group": b"workers", "__dlq.errors.delivery.count": b"1", "__dlq.errors.message": b"Offset rejected by client."}
+        "own": b"header",
+        "__dlq.errors.topic": b"jobs",
+        "__dlq.errors.partition": b"0",
+        "__dlq.errors.offset": b"1",
+        "__dlq.errors.group": b"workers",
+        "__dlq.errors.delivery.count": b"1",
+        "__dlq.errors.message": b"Offset rejected by client.",
+    }
     assert dict(exhausted["headers"])["__dlq.errors.delivery.count"] == b"5"
 
 
@@ -77,7 +90,9 @@ def test_accept_release_and_reject(queue, worker):
 def test_a_kill_keeps_the_start_position_and_the_acknowledgements(broker, queue):
     queue.set("share.auto.offset.reset=latest")
     queue.add([-1])
-    wait_until(lambda: not offered(broker) and '"committed":1' in run(broker, "group", "describe", "workers", "--json").stdout)
+    wait_until(
+        lambda: not offered(broker) and '"committed":1' in run(broker, "group", "describe", "workers", "--json").stdout
+    )
     broker.restart_after_kill()
     queue.add(range(6))
     jobs = take(broker, 6)
@@ -121,12 +136,15 @@ while True:
 def test_a_job_that_kills_every_worker_dies_alone(broker, queue):
     queue.add(range(20))
     for _ in range(5):
-        assert subprocess.run([sys.executable, "-c", DYING_WORKER, broker.address], cwd=TESTS, timeout=120).returncode == 7
+        assert (
+            subprocess.run([sys.executable, "-c", DYING_WORKER, broker.address], cwd=TESTS, timeout=120).returncode == 7
+        )
     wait_until(lambda: acknowledge(broker, accept=offered(broker)) or queue.describe()["lag"] == 0)
     assert numbers(queue.letters()) == [7]
 
 
 # Dead letters
+
 
 @nightly
 def test_dead_letters_wait_until_their_topic_is_repaired(broker, queue):
@@ -163,7 +181,11 @@ def test_a_missing_topic_is_created_if_that_is_allowed(queue):
 def test_a_compressed_job_larger_than_both_topics_allow_dies_and_comes_back(broker, queue):
     queue.set("max.message.bytes=1000", topic="dlq.jobs")
     value = b"x" * 2_000_000
-    http_api.send(http_api.producer(broker, **{"compression.type": "zstd", "message.max.bytes": 3_000_000}), "jobs", [{"value": value}])
+    http_api.send(
+        http_api.producer(broker, **{"compression.type": "zstd", "message.max.bytes": 3_000_000}),
+        "jobs",
+        [{"value": value}],
+    )
     reject(queue, 1)
     assert redrive(queue, "--execute") == (1, 0, [])
     assert http_api.values(queue.letters() + http_api.consume(broker, "jobs")) == [value] * 3
@@ -200,7 +222,14 @@ def test_a_fetch_whose_connection_closes_before_its_response_uses_up_no_delivery
         connection = await group_protocol.Connection.open(leader)
         topic = (await connection.call("Metadata", 12, topics=[{"name": "jobs"}]))["topics"][0]["topicId"]
         fetch = connection.call(
-            "ShareFetch", 1, groupId="workers", memberId="gone", maxWaitMs=1_000, maxRecords=1, topics=[{"topicId": topic, "partitions": [{}]}])
+            "ShareFetch",
+            1,
+            groupId="workers",
+            memberId="gone",
+            maxWaitMs=1_000,
+            maxRecords=1,
+            topics=[{"topicId": topic, "partitions": [{}]}],
+        )
         with pytest.raises(TimeoutError):
             await asyncio.wait_for(fetch, 0.3)
         connection.close()
@@ -218,6 +247,7 @@ def test_a_fetch_whose_connection_closes_before_its_response_uses_up_no_delivery
 
 
 # Commands
+
 
 def test_consume_and_describe(broker, queue):
     def consume(count, *options):
@@ -254,7 +284,10 @@ def test_a_redrive_sends_each_letter_once(broker, queue):
     assert redrive(queue, "--again") == (3, 0, [])
     once = ("__martlet.redrive.count", b"1")
     assert column(http_api.consume(broker, "jobs")[3:], "key", "value", "headers") == [
-        (None, b"1", [("kind", b"b"), once]), (b"a", b"0", [once]), (None, b"2", [once])]
+        (None, b"1", [("kind", b"b"), once]),
+        (b"a", b"0", [once]),
+        (None, b"2", [once]),
+    ]
 
 
 @nightly
@@ -317,7 +350,9 @@ def test_a_redrive_names_other_readers_and_asks(broker, queue):
 
 @nightly
 def test_the_state_and_the_progress_of_redrives_outlast_the_expiry_of_offsets(make_broker):
-    broker = make_broker(settings=queues.SETTINGS | {"offsets.retention.minutes": 1, "offsets.retention.check.interval.ms": 500}).start()
+    broker = make_broker(
+        settings=queues.SETTINGS | {"offsets.retention.minutes": 1, "offsets.retention.check.interval.ms": 500}
+    ).start()
     queue = queues.Queue(broker)
     queue.add([0])
     reject(queue, 1)
@@ -329,6 +364,7 @@ def test_the_state_and_the_progress_of_redrives_outlast_the_expiry_of_offsets(ma
 
 
 # HTTP
+
 
 def test_only_the_receipt_of_the_present_delivery_counts(broker, queue):
     queue.add([0])
@@ -360,7 +396,9 @@ def test_an_acknowledgement_can_be_repeated_and_an_ended_lock_affects_no_other_j
 
 
 def waiting_take(broker):
-    return Api(broker).sent("POST", "/api/v1/topics/jobs/jobs", json.dumps({"group": "workers", "limit": 100, "waitMs": 20_000}))
+    return Api(broker).sent(
+        "POST", "/api/v1/topics/jobs/jobs", json.dumps({"group": "workers", "limit": 100, "waitMs": 20_000})
+    )
 
 
 def add_large_jobs(broker, count):
@@ -404,7 +442,9 @@ def test_a_throttled_worker_is_refused_and_uses_up_no_delivery(broker, queue):
 def test_offsets_that_compaction_removed_from_a_batch_are_no_jobs(broker, queue, codec, size):
     """The broker does not look into the largest batch."""
     queue.set("cleanup.policy=compact", "max.compaction.lag.ms=1000", topic="jobs")
-    writer = http_api.producer(broker, **{"compression.type": codec, "linger.ms": 1_000, "batch.size": 4 << 20, "message.max.bytes": 4 << 20})
+    writer = http_api.producer(
+        broker, **{"compression.type": codec, "linger.ms": 1_000, "batch.size": 4 << 20, "message.max.bytes": 4 << 20}
+    )
     replaced = [{"key": "a", "value": "old", "timestamp": 1}] * 5_000
     http_api.send(writer, "jobs", replaced + [{"key": key, "value": "x" * size, "timestamp": 1} for key in "ab"])
     # Its time begins a new segment.
@@ -450,10 +490,15 @@ def test_a_receipt_counts_at_another_broker(cluster):
 
 # The log changes under the group
 
+
 @nightly
 def test_jobs_that_compaction_removed_are_passed(broker, queue, worker):
     queue.set("cleanup.policy=compact", "max.compaction.lag.ms=1000", topic="jobs")
-    http_api.send(queue.producer, "jobs", [{"key": "same" if job % 3 else str(job), "value": str(job), "timestamp": 1} for job in range(12)])
+    http_api.send(
+        queue.producer,
+        "jobs",
+        [{"key": "same" if job % 3 else str(job), "value": str(job), "timestamp": 1} for job in range(12)],
+    )
     acknowledge(broker, release=take(broker, 5))
     # Its time begins a new segment.
     queue.add([12], key="last")
@@ -471,14 +516,22 @@ def test_the_state_outlasts_its_own_compaction(broker, queue):
         work(worker, 4, lambda job: ACCEPT if job % 2 else RELEASE)
     queue.set("max.compaction.lag.ms=100", topic="__consumer_offsets")
     written = set(http_api.places(http_api.consume(broker, "__consumer_offsets", 3)))
-    wait_until(lambda: not offered(broker) and written - set(http_api.places(http_api.consume(broker, "__consumer_offsets", 3))))
+    wait_until(
+        lambda: (
+            not offered(broker) and written - set(http_api.places(http_api.consume(broker, "__consumer_offsets", 3)))
+        )
+    )
     broker.restart_after_kill()
     queue.add([4])
     assert (numbers(take(broker, 1)), state(queue)["retrying"]) == ([4], 2)
 
 
 @nightly
-@pytest.mark.parametrize("command", ["topic trim jobs --all --yes", "config set --topic jobs retention.ms=3600000"], ids=["trim", "retention"])
+@pytest.mark.parametrize(
+    "command",
+    ["topic trim jobs --all --yes", "config set --topic jobs retention.ms=3600000"],
+    ids=["trim", "retention"],
+)
 def test_deleted_jobs_are_passed_and_those_that_are_held_can_be_acknowledged(broker, queue, worker, command):
     queue.set("retention.ms=-1", topic="jobs")
     queue.add(range(10), timestamp=1)
@@ -494,7 +547,9 @@ def test_deleted_jobs_are_passed_and_those_that_are_held_can_be_acknowledged(bro
 
 
 @nightly
-@pytest.mark.parametrize("isolation, early, late", [("read_committed", [0], [2, 3]), ("read_uncommitted", [0, 1, 2, 3], [])])
+@pytest.mark.parametrize(
+    "isolation, early, late", [("read_committed", [0], [2, 3]), ("read_uncommitted", [0, 1, 2, 3], [])]
+)
 def test_transactions(broker, queue, worker, isolation, early, late):
     queue.set(f"share.isolation.level={isolation}")
     queue.add([0])
@@ -536,6 +591,7 @@ def test_the_state_follows_reassignments_of_the_topic_and_the_coordinator(cluste
 
 # Limits
 
+
 async def fetch_all(broker, names):
     """In each group a member joins, takes all jobs, and accepts them as it closes its session; the responses to the fetches."""
     connection, responses = await group_protocol.Connection.open(broker), []
@@ -544,16 +600,27 @@ async def fetch_all(broker, names):
     async def call(api, epoch, batches, **values):
         topics = [{"topicId": topic, "partitions": [{"acknowledgementBatches": batches}]}]
         response = await connection.call(api, 1, **member, shareSessionEpoch=epoch, topics=topics, **values)
-        assert response["errorCode"] == 0 and (row := response["responses"][0]["partitions"][0])["errorCode"] == 0, response
+        assert response["errorCode"] == 0 and (row := response["responses"][0]["partitions"][0])["errorCode"] == 0, (
+            response
+        )
         return response | row
 
     for name in names:
         member = {"groupId": name, "memberId": "A" * 21 + "Q"}
         await group_protocol.ready(connection, name)
-        await connection.call("AlterShareGroupOffsets", 0, groupId=name, topics=[{"topicName": "jobs", "partitions": [{"startOffset": 0}]}])
-        assert (await connection.call("ShareGroupHeartbeat", 1, **member, subscribedTopicNames=["jobs"]))["errorCode"] == 0
+        await connection.call(
+            "AlterShareGroupOffsets",
+            0,
+            groupId=name,
+            topics=[{"topicName": "jobs", "partitions": [{"startOffset": 0}]}],
+        )
+        assert (await connection.call("ShareGroupHeartbeat", 1, **member, subscribedTopicNames=["jobs"]))[
+            "errorCode"
+        ] == 0
         responses.append(await call("ShareFetch", 0, [], maxWaitMs=60_000, maxRecords=500))
-        await call("ShareAcknowledge", -1, [each | {"acknowledgeTypes": [ACCEPT]} for each in responses[-1]["acquiredRecords"]])
+        await call(
+            "ShareAcknowledge", -1, [each | {"acknowledgeTypes": [ACCEPT]} for each in responses[-1]["acquiredRecords"]]
+        )
     connection.close()
     return responses
 

@@ -2,6 +2,7 @@
 
 QUEUE_JOBS is the number of jobs, and QUEUE_KILLS that of the kills.
 """
+
 import collections
 import contextlib
 import itertools
@@ -38,7 +39,9 @@ class Workers(contextlib.ExitStack):
         self.running = [self.start() for _ in range(6)]
 
     def start(self):
-        return self.enter_context(Program(sys.executable, "-m", "testkit.queue_worker", self.cluster.address, cwd=TESTS))
+        return self.enter_context(
+            Program(sys.executable, "-m", "testkit.queue_worker", self.cluster.address, cwd=TESTS)
+        )
 
     def read(self, worker):
         with worker.changed:
@@ -70,15 +73,18 @@ def kill_during_work(cluster, queue, workers):
     for turn, (worker_count, broker_count) in zip(range(KILLS), itertools.cycle(VICTIMS)):
         jobs = range(JOBS * turn // KILLS, JOBS * (turn + 1) // KILLS)
         queue.add(jobs)
-        mark = chance.choice(jobs[:len(jobs) // 2])
+        mark = chance.choice(jobs[: len(jobs) // 2])
         wait_until(lambda: workers.delivered() > mark, 120)
-        print(f"{time.strftime('%X')} after {workers.delivered()} jobs: kill -9 of {worker_count} workers and {broker_count} brokers")
+        print(
+            f"{time.strftime('%X')} after {workers.delivered()} jobs: kill -9 of {worker_count} workers and {broker_count} brokers"
+        )
         workers.kill(chance.sample(workers.running, worker_count))
         workers.running += [workers.start() for _ in range(worker_count)]
         # A single broker stays away until the other two have delivered its jobs.
         cluster.kill(
             chance.sample(cluster.brokers, broker_count),
-            lambda: wait_until(lambda: broker_count != 1 or workers.delivered() == jobs.stop, 120))
+            lambda: wait_until(lambda: broker_count != 1 or workers.delivered() == jobs.stop, 120),
+        )
         cluster.heal()
 
 
@@ -91,14 +97,19 @@ def test_each_job_is_accepted_or_dead(request, tmp_path):
             queue.await_end(120)
             workers.kill(workers.running)
         letters = queue.letters()
-    delivered, accepting, acknowledged, refused = (workers.times[event] for event in ("delivered", "accepting", "acknowledged", "refused"))
+    delivered, accepting, acknowledged, refused = (
+        workers.times[event] for event in ("delivered", "accepting", "acknowledged", "refused")
+    )
     # A kill can take the response to an accept that was stored.
     accepted = {job for job in accepting if len(accepting[job]) > len(refused[job])}
     dead = {int(letter["value"]) for letter in letters}
     assert set(range(JOBS)) - accepted - dead == set(), "lost"
-    assert [job for job in delivered if max(delivered[job]) > min(acknowledged.get(job, [math.inf]))] == [], "delivered after the accept"
+    assert [job for job in delivered if max(delivered[job]) > min(acknowledged.get(job, [math.inf]))] == [], (
+        "delivered after the accept"
+    )
     assert dead & acknowledged.keys() == set(), "both accepted and dead"
     assert len(acknowledged) > JOBS / 2
     print(
         f"{JOBS} jobs, {KILLS} kills, {sum(map(len, delivered.values()))} deliveries: {len(accepted - dead)} accepted"
-        f" ({len(acknowledged)} with a response), {len(dead)} dead in {len(letters)} letters, 0 lost, 0 delivered after their accept")
+        f" ({len(acknowledged)} with a response), {len(dead)} dead in {len(letters)} letters, 0 lost, 0 delivered after their accept"
+    )

@@ -1,4 +1,5 @@
 """What a redrive remembers, when runs meet, records are refused and logs are replaced."""
+
 import json
 import random
 import shutil
@@ -42,7 +43,11 @@ def add_letters(queue, keys):
     acknowledge(queue.servers, accept=take(queue.servers, 1))
     facts = {"topic": "jobs", "partition": "0", "offset": "0", "group": "workers"}
     headers = {f"__dlq.errors.{name}": value for name, value in facts.items()}
-    http_api.send(queue.producer, "dlq.jobs", [{"key": key, "value": str(job), "headers": headers} for job, key in enumerate(keys)])
+    http_api.send(
+        queue.producer,
+        "dlq.jobs",
+        [{"key": key, "value": str(job), "headers": headers} for job, key in enumerate(keys)],
+    )
 
 
 def test_runs_at_the_same_time_send_each_letter_once(broker, queue):
@@ -69,8 +74,13 @@ def test_the_progress_may_be_larger_than_other_metadata(broker, queue):
     assert send(broker, dryRun=True) == 9000
 
 
-@pytest.mark.parametrize("strict, lenient", [
-    ("max.message.bytes=1000", "max.message.bytes=9000"), pytest.param("cleanup.policy=compact", "cleanup.policy=delete", marks=nightly)])
+@pytest.mark.parametrize(
+    "strict, lenient",
+    [
+        ("max.message.bytes=1000", "max.message.bytes=9000"),
+        pytest.param("cleanup.policy=compact", "cleanup.policy=delete", marks=nightly),
+    ],
+)
 def test_a_refused_record_is_predicted_and_stays_alone(broker, queue, strict, lenient):
     queue.add([0], key="a")
     queue.add([random.Random(1).randbytes(2000).hex()])
@@ -99,7 +109,7 @@ def test_an_empty_record_is_not_taken_for_one_of_a_new_topic(broker, queue):
 
 def copy_log(broker, partition, to=None, source=None):
     assert broker.stop() == 0
-    log, = broker.directory.rglob(partition)
+    (log,) = broker.directory.rglob(partition)
     if source:
         shutil.rmtree(log)
     shutil.copytree(source or log, to or log)
@@ -151,7 +161,11 @@ def test_the_progress_of_an_earlier_build_counts_only_if_it_is_adopted(broker, q
 def test_a_job_larger_than_a_segment_of_letters_dies_and_comes_back(broker, queue):
     queue.set("segment.bytes=1048576", topic="dlq.jobs")
     value = b"x" * 1_500_000
-    http_api.send(http_api.producer(broker, **{"compression.type": "zstd", "message.max.bytes": 3_000_000}), "jobs", [{"value": value}])
+    http_api.send(
+        http_api.producer(broker, **{"compression.type": "zstd", "message.max.bytes": 3_000_000}),
+        "jobs",
+        [{"value": value}],
+    )
     reject(queue, 1)
     assert column(queue.letters(), "value") == [None] and send(broker) == 1
     assert column(sent_back(broker), "value") == [value]
@@ -176,7 +190,7 @@ def test_a_damaged_original_keeps_no_other_from_being_sent(broker, queue):
         queue.add([job])
     reject(queue, 3)
     broker.stop()
-    segment, = (broker.data / "jobs-0").glob("*.log")
+    (segment,) = (broker.data / "jobs-0").glob("*.log")
     segment.write_bytes(segment.read_bytes().replace(b"damaged", b"DAMAGED"))
     broker.start()
     result = json.loads(run(broker, "group", "redrive", "workers", "--json", "--execute").stdout)

@@ -1,4 +1,5 @@
 """Share groups and streams groups with Apache Kafka's own clients and tools."""
+
 import re
 
 import pytest
@@ -9,9 +10,16 @@ from testkit.transactions import call
 from testkit.waiting import wait_until
 from testkit.word_count import counts, send_lines
 
-SETTINGS = groups.SETTINGS | groups.STREAMS_SETTINGS | {
-    "offsets.topic.num.partitions": 3, "group.streams.num.standby.replicas": 1,
-    "group.share.min.heartbeat.interval.ms": 500, "group.share.heartbeat.interval.ms": 500}
+SETTINGS = (
+    groups.SETTINGS
+    | groups.STREAMS_SETTINGS
+    | {
+        "offsets.topic.num.partitions": 3,
+        "group.streams.num.standby.replicas": 1,
+        "group.share.min.heartbeat.interval.ms": 500,
+        "group.share.heartbeat.interval.ms": 500,
+    }
+)
 
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(600)]
 
@@ -41,11 +49,32 @@ def numbers(output):
 
 def test_console_share_consumer_releases_rejects_and_accepts(kafka_tools, broker):
     def read(count, *options):
-        return numbers(kafka_tools.call("kafka-console-share-consumer", "--topic", "jobs", "--group", "workers", "--max-messages", count, *options))
+        return numbers(
+            kafka_tools.call(
+                "kafka-console-share-consumer",
+                "--topic",
+                "jobs",
+                "--group",
+                "workers",
+                "--max-messages",
+                count,
+                *options,
+            )
+        )
 
     fill(broker, "jobs")
-    call(broker, "IncrementalAlterConfigs", 1, resources=[
-        {"resourceType": 32, "resourceName": "workers", "configs": [{"name": "share.auto.offset.reset", "value": "earliest"}]}])
+    call(
+        broker,
+        "IncrementalAlterConfigs",
+        1,
+        resources=[
+            {
+                "resourceType": 32,
+                "resourceName": "workers",
+                "configs": [{"name": "share.auto.offset.reset", "value": "earliest"}],
+            }
+        ],
+    )
     assert read(1, "--release") == [0]
     assert read(40, "--reject") == list(range(40))
     broker.restart_after_kill()
@@ -58,8 +87,14 @@ def test_share_groups_lists_describes_resets_and_deletes(kafka_tools, broker):
     reset, describe = "--reset-offsets --group workers --topic jobs --execute", "--describe --group workers"
     fill(broker, "jobs", 2)
     assert tool.rows(f"{reset} --to-earliest", "PARTITION NEW-OFFSET") == ["0 0", "1 0"]
-    with kafka_tools.start("kafka-console-share-consumer", "--bootstrap-server", broker.address, "--topic", "jobs", "--group", "workers") as worker:
-        wait_until(lambda: sorted(numbers("\n".join(worker.lines))) == sorted([*range(COUNT)] * 2), seconds=120, what=lambda: worker.lines[-20:])
+    with kafka_tools.start(
+        "kafka-console-share-consumer", "--bootstrap-server", broker.address, "--topic", "jobs", "--group", "workers"
+    ) as worker:
+        wait_until(
+            lambda: sorted(numbers("\n".join(worker.lines))) == sorted([*range(COUNT)] * 2),
+            seconds=120,
+            what=lambda: worker.lines[-20:],
+        )
         assert tool.rows("--list --state", "GROUP STATE") == ["workers Stable"]
         assert tool.rows(f"{describe} --members", "CLIENT-ID ASSIGNMENT") == ["console-share-consumer jobs:0,1"]
         assert "not empty" in tool("--delete --group workers").lower()
@@ -76,15 +111,23 @@ def test_share_groups_lists_describes_resets_and_deletes(kafka_tools, broker):
 
 def test_a_standby_replica_answers_queries_and_takes_over(kafka_tools, broker, java_classes, tmp_path):
     def instance(host):
-        return kafka_tools.start_class(java_classes, "WordCount", broker.address, tmp_path / host, "exactly_once_v2", "streams", f"{host}:80")
+        return kafka_tools.start_class(
+            java_classes, "WordCount", broker.address, tmp_path / host, "exactly_once_v2", "streams", f"{host}:80"
+        )
 
     def answers():
-        return {next((line for line in reversed(each.lines) if line.startswith("query ")), None) for each in instances.values()}
+        return {
+            next((line for line in reversed(each.lines) if line.startswith("query ")), None)
+            for each in instances.values()
+        }
 
     def active_host():
         """Once both instances name the same hosts and have the whole count."""
         found, count = answers(), counts(range(900))["martlet"]
-        return next((host for host, other in ("ab", "ba") if found == {f"query active={host} standby=[{other}] count={count}"}), None)
+        return next(
+            (host for host, other in ("ab", "ba") if found == {f"query active={host} standby=[{other}] count={count}"}),
+            None,
+        )
 
     for topic in "lines", "counts":
         clients.create_topic(broker, topic, 2)
@@ -105,9 +148,15 @@ def test_streams_groups_lists_describes_resets_and_deletes(kafka_tools, broker, 
     for topic in "lines", "counts":
         clients.create_topic(broker, topic)
     send_lines(broker, range(COUNT))
-    with kafka_tools.start_class(java_classes, "WordCount", broker.address, tmp_path / "state", "at_least_once", "streams") as application:
+    with kafka_tools.start_class(
+        java_classes, "WordCount", broker.address, tmp_path / "state", "at_least_once", "streams"
+    ) as application:
         wait_until(lambda: committed() == COUNT, seconds=120, what=lambda: application.lines[-20:])
-        wait_until(lambda: tool.rows("--list --state", "GROUP STATE") == ["word-count Stable"], seconds=120, what=lambda: tool("--list --state"))
+        wait_until(
+            lambda: tool.rows("--list --state", "GROUP STATE") == ["word-count Stable"],
+            seconds=120,
+            what=lambda: tool("--list --state"),
+        )
         assert sorted(re.findall(r"ACTIVE: (\d:\[0\])", tool(f"{describe} --members"))) == ["0:[0]", "1:[0]"]
         assert "lines 0" in tool.rows(describe, "TOPIC OFFSET-LAG")
         application.stop()
@@ -117,4 +166,6 @@ def test_streams_groups_lists_describes_resets_and_deletes(kafka_tools, broker, 
     assert re.search(r"lines +0 +Successful", tool("--delete-offsets --group word-count --input-topic lines"))
     assert "was successful" in tool("--delete --group word-count --delete-all-internal-topics")
     assert tool("--list").split() == []
-    assert not [row for row in call(broker, "Metadata", 12, topics=None)["topics"] if row["name"].startswith("word-count")]
+    assert not [
+        row for row in call(broker, "Metadata", 12, topics=None)["topics"] if row["name"].startswith("word-count")
+    ]

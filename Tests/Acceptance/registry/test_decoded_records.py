@@ -1,4 +1,5 @@
 """What `consume --decode --json` and the HTTP API show can be written again."""
+
 import json
 import struct
 import uuid
@@ -43,7 +44,8 @@ def test_decoded_records_are_written_as_the_same_bytes(own, sample):
     source, without_subject = own.topic(), own.topic()
     records = [
         {part: framed(registry.register(f"{source}-{part}", schema), payload) for part in ("key", "value")}
-        for schema, payload in SAMPLES[sample]] + [{"value": None}]
+        for schema, payload in SAMPLES[sample]
+    ] + [{"value": None}]
     send(producer(own.broker), source, [record | {"partition": 0} for record in records])
     original, shown = stored(own, source), api.read(source)
     lines = own.run(f"consume {source} --until-end --decode --json").stdout

@@ -1,4 +1,5 @@
 """The REST API of the schema registry, and its topic."""
+
 import hashlib
 import http.client
 import json
@@ -23,7 +24,12 @@ def test_a_schema_has_one_id_in_all_subjects_and_layouts(registry):
     assert registry.get("/subjects") == ["a", "b/c"] and registry.get("/subjects?offset=1&limit=1") == ["b/c"]
     assert registry.get("/schemas/ids/1") == registry.get(f"/schemas/guids/{guid}") == FIRST | {"guid": guid}
     assert registry.call("POST", "/subjects/a", spaced) == FIRST | {
-        "subject": "a", "version": 1, "id": 1, "guid": guid, "deleted": False}
+        "subject": "a",
+        "version": 1,
+        "id": 1,
+        "guid": guid,
+        "deleted": False,
+    }
     assert registry.get("/schemas/ids/1/versions") == [{"subject": "a", "version": 1}, {"subject": "b/c", "version": 1}]
     assert registry.get("/subjects/a/versions/latest/schema") == json.loads(SECOND["schema"])
     assert registry.get("/schemas/ids/1?fetchMaxId=true")["maxId"] == 2
@@ -32,16 +38,29 @@ def test_a_schema_has_one_id_in_all_subjects_and_layouts(registry):
 def test_error_codes(registry):
     registry.register("a", FIRST)
     expected = [
-        (40401, "GET", "/subjects/b/versions"), (40402, "GET", "/subjects/a/versions/2"), (40403, "GET", "/schemas/ids/2"),
-        (40403, "POST", "/subjects/a", SECOND), (40403, "GET", "/schemas/guids/x"), (42202, "GET", "/subjects/a/versions/0"),
-        (40405, "DELETE", "/subjects/a?permanent=true"), (40407, "DELETE", "/subjects/a/versions/1?permanent=true"),
-        (40408, "GET", "/config/a"), (40409, "GET", "/mode/a"), (42203, "PUT", "/config", {"compatibility": "SOME"}),
-        (42204, "PUT", "/mode", {"mode": "SOME"}), (42205, "PUT", "/mode", {"mode": "IMPORT"}),
-        (42201, "POST", "/subjects/a/versions", {"schema": "{"}), (42201, "POST", "/subjects/a/versions", {}),
-        (42201, "POST", "/subjects/b/versions", avro(n=("int", "zero"))), (42208, "POST", "/subjects/%0A/versions", FIRST),
+        (40401, "GET", "/subjects/b/versions"),
+        (40402, "GET", "/subjects/a/versions/2"),
+        (40403, "GET", "/schemas/ids/2"),
+        (40403, "POST", "/subjects/a", SECOND),
+        (40403, "GET", "/schemas/guids/x"),
+        (42202, "GET", "/subjects/a/versions/0"),
+        (40405, "DELETE", "/subjects/a?permanent=true"),
+        (40407, "DELETE", "/subjects/a/versions/1?permanent=true"),
+        (40408, "GET", "/config/a"),
+        (40409, "GET", "/mode/a"),
+        (42203, "PUT", "/config", {"compatibility": "SOME"}),
+        (42204, "PUT", "/mode", {"mode": "SOME"}),
+        (42205, "PUT", "/mode", {"mode": "IMPORT"}),
+        (42201, "POST", "/subjects/a/versions", {"schema": "{"}),
+        (42201, "POST", "/subjects/a/versions", {}),
+        (42201, "POST", "/subjects/b/versions", avro(n=("int", "zero"))),
+        (42208, "POST", "/subjects/%0A/versions", FIRST),
         (42210, "POST", "/subjects/b/versions", FIRST | {"ruleSet": {"domainRules": [{"name": "untyped"}]}}),
-        (40901, "POST", "/subjects/a/versions", json_schema(type="object")), (400, "POST", "/subjects/a/versions", b"["),
-        (404, "GET", "/nothing"), (405, "PUT", "/subjects")]
+        (40901, "POST", "/subjects/a/versions", json_schema(type="object")),
+        (400, "POST", "/subjects/a/versions", b"["),
+        (404, "GET", "/nothing"),
+        (405, "PUT", "/subjects"),
+    ]
     assert [(registry.refusal(*request), *request) for _, *request in expected] == expected
     assert len(registry.records()) == 1
 
@@ -51,8 +70,10 @@ WIDTHS = {
     "avro": (avro(n="int"), avro(n="long"), avro(n="string")),
     "json": (json_schema(type="integer"), json_schema(type="number"), json_schema(type="string")),
     "protobuf": (
-        protobuf("message M { int32 n = 1; }"), protobuf("message M { int32 n = 1; } message N {}"),
-        protobuf("message M { string n = 1; }")),
+        protobuf("message M { int32 n = 1; }"),
+        protobuf("message M { int32 n = 1; } message N {}"),
+        protobuf("message M { string n = 1; }"),
+    ),
 }
 
 
@@ -82,7 +103,9 @@ def test_compatibility_levels(registry, kind):
 
 def test_a_refusal_names_the_field_the_reader_and_the_remedy(registry):
     registry.register("a", FIRST)
-    with pytest.raises(Refused, match=r'reader with the new schema.*version 1.*View\.ms.*give the field ms a "default"'):
+    with pytest.raises(
+        Refused, match=r'reader with the new schema.*version 1.*View\.ms.*give the field ms a "default"'
+    ):
         registry.register("a", avro(page="string", ms="int"))
     registry.register("p", protobuf("message M { reserved 2; }"))
     with pytest.raises(Refused, match="reserved"):
@@ -128,7 +151,9 @@ def test_modes(registry):
     registry.call("PUT", "/mode", {"mode": "IMPORT"})
     for _ in range(2):
         assert registry.register("a", FIRST | {"id": 40, "version": 7}) == 40
-    assert [registry.refusal_of("a", SECOND | more) for more in ({}, {"id": 40}, {"id": 9, "version": 7})] == [42205] * 3
+    assert [registry.refusal_of("a", SECOND | more) for more in ({}, {"id": 40}, {"id": 9, "version": 7})] == [
+        42205
+    ] * 3
     registry.call("PUT", "/mode", {"mode": "READONLY"})
     assert registry.register("a", FIRST) == 40, "producers can still start"
     assert registry.refusal_of("a", SECOND) == registry.refusal("DELETE", "/subjects/a") == 42205
@@ -161,7 +186,10 @@ def test_normalisation(registry):
 
 def test_metadata_and_rules_are_kept_and_inherited(registry):
     rule = {"name": "short", "kind": "CONDITION", "mode": "WRITE", "type": "CEL", "expr": "true", "disabled": False}
-    contract = {"metadata": {"tags": {"View.page": ["PII"]}, "properties": {"major": "1"}}, "ruleSet": {"domainRules": [rule]}}
+    contract = {
+        "metadata": {"tags": {"View.page": ["PII"]}, "properties": {"major": "1"}},
+        "ruleSet": {"domainRules": [rule]},
+    }
     registry.call("PUT", "/config/a", {"compatibilityGroup": "major"})
     assert [registry.register("a", body) for body in (FIRST | contract, FIRST, SECOND, SECOND)] == [1, 1, 2, 2]
     assert registry.register("a", avro(page="int") | {"metadata": {"properties": {"major": "2"}}}) == 3
@@ -177,17 +205,22 @@ def test_the_topic_has_confluents_records(registry):
     registry.call("PUT", "/mode/a", {"mode": "READONLY"})
     assert registry.records() == [
         ('{"keytype":"CONTEXT","tenant":"default","context":".x","magic":0}', '{"tenant":"default","context":".x"}'),
-        ('{"keytype":"SCHEMA","subject":":.x:é","version":1,"magic":1}',
-         r'{"subject":":.x:é","version":1,"id":1,"schema":"\"int\"","deleted":false}'),
+        (
+            '{"keytype":"SCHEMA","subject":":.x:é","version":1,"magic":1}',
+            r'{"subject":":.x:é","version":1,"id":1,"schema":"\"int\"","deleted":false}',
+        ),
         ('{"keytype":"DELETE_SUBJECT","subject":":.x:é","magic":0}', '{"subject":":.x:é","version":1}'),
         ('{"keytype":"CONFIG","magic":0}', '{"compatibilityLevel":"FULL"}'),
-        ('{"keytype":"MODE","subject":"a","magic":0}', '{"subject":"a","mode":"READONLY"}')]
+        ('{"keytype":"MODE","subject":"a","magic":0}', '{"subject":"a","mode":"READONLY"}'),
+    ]
 
 
 def stored(subject, number, body):
     """A record with a key as the first registries spelled it."""
-    return (json.dumps({"subject": subject, "version": 1, "magic": 0, "keytype": "SCHEMA"}),
-            json.dumps({"subject": subject, "version": 1, "id": number, **body}))
+    return (
+        json.dumps({"subject": subject, "version": 1, "magic": 0, "keytype": "SCHEMA"}),
+        json.dumps({"subject": subject, "version": 1, "id": number, **body}),
+    )
 
 
 def after_compaction(registry, make_broker):
@@ -216,9 +249,15 @@ def test_skipped_records_and_earlier_deletions_do_not_count_after_compaction(reg
 
 def test_a_mirrored_topic_is_served_and_nothing_comes_back_after_compaction(registry, make_broker):
     foreign = protobuf("package p; message M { .p.M next = 1; }")
-    registry.copy_in([
-        ('{"keytype":"NOOP","magic":0}', None), stored("a", 21, FIRST), stored("p", 22, foreign), stored("b", 23, SECOND),
-        ('{"keytype":"CONFIG","subject":null,"magic":0}', '{"compatibilityLevel":"NONE"}')])
+    registry.copy_in(
+        [
+            ('{"keytype":"NOOP","magic":0}', None),
+            stored("a", 21, FIRST),
+            stored("p", 22, foreign),
+            stored("b", 23, SECOND),
+            ('{"keytype":"CONFIG","subject":null,"magic":0}', '{"compatibilityLevel":"NONE"}'),
+        ]
+    )
     assert registry.get("/config") == {"compatibilityLevel": "NONE"}
     assert registry.register("a", FIRST) == 21
     assert registry.register("p", protobuf("package p; message M { M next = 1; }")) == 22
@@ -233,9 +272,16 @@ def test_a_mirrored_topic_is_served_and_nothing_comes_back_after_compaction(regi
 
 def test_damaged_records_are_skipped_and_their_ids_not_used_again(registry):
     key, value = stored("cut", 3, avro("Cut"))
-    registry.copy_in([
-        stored("a", 1, FIRST), (b"\xff", b"\x00"), ("[]", "{}"), stored("usurper", 1, SECOND),
-        stored("invalid", 2, {"schema": "no Avro"}), (key, value[:-9])])
+    registry.copy_in(
+        [
+            stored("a", 1, FIRST),
+            (b"\xff", b"\x00"),
+            ("[]", "{}"),
+            stored("usurper", 1, SECOND),
+            stored("invalid", 2, {"schema": "no Avro"}),
+            (key, value[:-9]),
+        ]
+    )
     assert registry.get("/subjects") == ["a", "invalid"] and registry.get("/schemas/ids/1")["schema"] == FIRST["schema"]
     assert registry.refusal_of("invalid", FIRST) == 40901
     assert registry.register("b", SECOND) == 4
@@ -246,7 +292,7 @@ def test_a_corrupt_batch_on_the_disk_costs_only_its_schema(registry):
     for name in ("Before", "Victim", "After"):
         registry.register(name, avro(name))
     registry.broker.stop()
-    segment, = (registry.broker.data / "_schemas-0").glob("*.log")
+    (segment,) = (registry.broker.data / "_schemas-0").glob("*.log")
     segment.write_bytes(segment.read_bytes().replace(b"Victim", b"victim"))
     registry.broker.start()
     assert registry.get("/subjects") == ["After", "Before"] and registry.register("Next", avro("Next")) == 4
@@ -265,7 +311,9 @@ def test_excessive_schemas_are_refused(registry):
         assert registry.refusal_of("a", json_schema(title="x" * size)) == 42209
     deep = [
         {"schema": '{"type":"array","items":' * 1000 + '"int"' + "}" * 1000},
-        {"schemaType": "JSON", "schema": '{"not":' * 1000 + "{}" + "}" * 1000}, protobuf("message M {" * 100 + "}" * 100)]
+        {"schemaType": "JSON", "schema": '{"not":' * 1000 + "{}" + "}" * 1000},
+        protobuf("message M {" * 100 + "}" * 100),
+    ]
     assert [registry.refusal_of("a", body) for body in deep] == [42201] * 3
     with pytest.raises(Refused, match="42201.*edition"):
         registry.register("a", {"schemaType": "PROTOBUF", "schema": 'edition = "2023"; message M {}'})

@@ -1,4 +1,5 @@
 """Unmodified serializers and Martlet's commands use the registry, and topics check what they write."""
+
 import json
 
 import pytest
@@ -24,7 +25,9 @@ STRATEGIES = {
 
 def printed_by(registry, *arguments, text="", status=0):
     """What a command prints: its output, or its errors if it has to fail."""
-    done = martlet(*arguments, "--registry", registry.url, broker=registry.broker, input=text, status=status, timeout=120)
+    done = martlet(
+        *arguments, "--registry", registry.url, broker=registry.broker, input=text, status=status, timeout=120
+    )
     return done.stderr if status else done.stdout
 
 
@@ -41,16 +44,27 @@ def produce(registry, **record):
 @pytest.mark.parametrize("kind", ["avro", "protobuf", "json"])
 def test_confluents_serializers_on_a_topic_that_validates(registry, protos, kind, strategy, place):
     clients.create_topic(
-        registry.broker, "orders", **{"martlet.value.schema.validation": "full", "martlet.value.subject.name.strategy": strategy})
+        registry.broker,
+        "orders",
+        **{"martlet.value.schema.validation": "full", "martlet.value.subject.name.strategy": strategy},
+    )
     name_subject, subject = STRATEGIES[strategy]
-    serialize, deserialize, order = serde(kind, registry, {
-        "subject.name.strategy": name_subject, "schema.id.serializer": getattr(confluent, f"{place}_schema_id_serializer")})
+    serialize, deserialize, order = serde(
+        kind,
+        registry,
+        {
+            "subject.name.strategy": name_subject,
+            "schema.id.serializer": getattr(confluent, f"{place}_schema_id_serializer"),
+        },
+    )
     context = SerializationContext("orders", MessageField.VALUE, [])
     value = serialize(order, context)
     assert registry.get(f"/subjects/{subject}/versions") == [1] and len(context.headers) == (place == "header")
     assert produce(registry, value=value, headers=context.headers) is None
     assert produce(registry, value=value[:-1], headers=context.headers) == KafkaError.INVALID_RECORD
-    assert json.loads(printed_by(registry, "consume", "orders", "--from", "beginning", "--until-end", "--decode")) == ORDER
+    assert (
+        json.loads(printed_by(registry, "consume", "orders", "--from", "beginning", "--until-end", "--decode")) == ORDER
+    )
     assert deserialize(value, context) == order
 
     registry.broker.kill()
@@ -68,7 +82,12 @@ def test_what_the_command_line_writes_is_read_by_deserializers(registry, protos,
     command = ["produce", "orders", "--schema", "orders-value", *(["--message", "Order"] if kind == "protobuf" else [])]
     printed_by(registry, *command, text=json.dumps(ORDER))
     assert "cents" in printed_by(registry, *command, text=json.dumps(ORDER | {"total": {"cents": "many"}}), status=1)
-    printed_by(registry, *command, "--json", text=printed_by(registry, "consume", "orders", "-f", "beginning", "-e", "-d", "-j"))
+    printed_by(
+        registry,
+        *command,
+        "--json",
+        text=printed_by(registry, "consume", "orders", "-f", "beginning", "-e", "-d", "-j"),
+    )
     consumer = KafkaConsumer(bootstrap_servers=registry.broker.address, auto_offset_reset="earliest")
     consumer.assign([TopicPartition("orders", 0)])
     assert [deserialize(next(consumer).value, context) for _ in range(2)] == [order] * 2
@@ -87,7 +106,9 @@ def test_python_schema_registry_client(registry):
     client, fresh = SchemaRegistryClient(registry.url), SchemaRegistryClient(registry.url)
     view = schema.AvroSchema(avro(page="string")["schema"])
     for subject, serializer, each in [
-            ("a", AvroMessageSerializer, view), ("j", JsonMessageSerializer, schema.JsonSchema({"type": "object"}))]:
+        ("a", AvroMessageSerializer, view),
+        ("j", JsonMessageSerializer, schema.JsonSchema({"type": "object"})),
+    ]:
         value = serializer(client).encode_record_with_schema(subject, each, {"page": "/"})
         assert serializer(fresh).decode_message(value) == {"page": "/"}
     assert fresh.check_version("a", view).version == fresh.get_schema("a").version == 1
@@ -98,19 +119,29 @@ def test_python_schema_registry_client(registry):
 
 def test_a_batch_with_bad_records_is_refused_whole_and_names_each(registry):
     clients.create_topic(
-        registry.broker, "orders", **{"confluent.value.schema.validation": "true", "martlet.key.schema.validation": "true"})
+        registry.broker,
+        "orders",
+        **{"confluent.value.schema.validation": "true", "martlet.key.schema.validation": "true"},
+    )
     own, foreign = (
         b"\0" + registry.register(subject, avro(name)).to_bytes(4, "big") + b"not looked at"
-        for subject, name in [("orders-value", "Own"), ("other-value", "Foreign")])
+        for subject, name in [("orders-value", "Own"), ("other-value", "Foreign")]
+    )
     connection = raw.Raw(registry.broker)
     connection.send_produce(
-        "orders", [(None, own), (None, b"text"), (None, None), (None, foreign), (None, b"\0\0\0\0\x63"), (own, own)])
+        "orders", [(None, own), (None, b"text"), (None, None), (None, foreign), (None, b"\0\0\0\0\x63"), (own, own)]
+    )
     connection.send_produce("orders", [(None, own), (None, None)])
-    assert connection.receive_produce() == (KafkaError.INVALID_RECORD, -1, {
-        1: "The value is refused: it does not begin with a schema id",
-        3: "The value is refused: the schema with the id 2 is not registered for the subject 'orders-value'",
-        4: "The value is refused: no schema has the id 99",
-        5: "The key is refused: the schema with the id 1 is not registered for the subject 'orders-key'"})
+    assert connection.receive_produce() == (
+        KafkaError.INVALID_RECORD,
+        -1,
+        {
+            1: "The value is refused: it does not begin with a schema id",
+            3: "The value is refused: the schema with the id 2 is not registered for the subject 'orders-value'",
+            4: "The value is refused: no schema has the id 99",
+            5: "The key is refused: the schema with the id 1 is not registered for the subject 'orders-key'",
+        },
+    )
     assert connection.receive_produce() == (0, 0, {}), "responses keep their order, and nothing of the first was stored"
     registry.call("DELETE", "/subjects/orders-value")
     assert produce(registry, value=own) == KafkaError.INVALID_RECORD
@@ -118,7 +149,9 @@ def test_a_batch_with_bad_records_is_refused_whole_and_names_each(registry):
 
 def test_schema_commands(registry):
     def with_schema(command, *more, status=0, **fields):
-        return printed_by(registry, "schema", command, "views", "-", "-t", "avro", *more, text=avro(**fields)["schema"], status=status)
+        return printed_by(
+            registry, "schema", command, "views", "-", "-t", "avro", *more, text=avro(**fields)["schema"], status=status
+        )
 
     assert "--allow-new" in with_schema("check", page="string", status=1)
     assert "can be registered" in with_schema("check", "--allow-new", page="string")
@@ -126,7 +159,9 @@ def test_schema_commands(registry):
     assert "At View.ms, " in with_schema("check", page="string", ms="int", status=1)
     assert "New readers cannot read old records" in with_schema("diff", page="string", ms="int")
     with_schema("register", page="string", ms=("int", 0))
-    changes = [line for line in printed_by(registry, "schema", "diff", "views").splitlines() if line[:2] in ("+ ", "- ")]
+    changes = [
+        line for line in printed_by(registry, "schema", "diff", "views").splitlines() if line[:2] in ("+ ", "- ")
+    ]
     assert changes == ['+    {"name": "ms", "type": "int", "default": 0}']
     assert printed_by(registry, "schema", "list").splitlines()[1].split() == ["views", "2", "2", "AVRO"]
     assert json.loads(printed_by(registry, "schema", "show", "views@1")) == json.loads(avro(page="string")["schema"])

@@ -1,4 +1,5 @@
 """The registries of three brokers are one, also while brokers are lost."""
+
 import http.client
 import itertools
 import threading
@@ -32,7 +33,9 @@ def test_registrations_at_once_on_all_brokers(cluster):
     with ThreadPoolExecutor(3) as pool:
         for number in range(1, 21):
             assert set(pool.map(lambda each: each.register(f"s{number}", avro(f"R{number}")), registries)) == {number}
-        rivals = pool.map(lambda each, kind: each.refusal_of("rivals", avro(n=kind)), registries, ["int", "string", "boolean"])
+        rivals = pool.map(
+            lambda each, kind: each.refusal_of("rivals", avro(n=kind)), registries, ["int", "string", "boolean"]
+        )
         assert sorted(rivals, key=bool) == [None, 40901, 40901]
 
 
@@ -41,7 +44,10 @@ def test_a_change_on_one_broker_is_seen_at_once_on_the_others(cluster):
     for number, (writer, reader) in enumerate(list(itertools.permutations(map(Registry, cluster.brokers), 2)) * 5, 1):
         body = avro(**{f"f{number}": ("int", 0)})
         assert writer.register("a", body) == number
-        assert reader.get(f"/schemas/ids/{number}" if number % 2 else "/subjects/a/versions/latest")["schema"] == body["schema"]
+        assert (
+            reader.get(f"/schemas/ids/{number}" if number % 2 else "/subjects/a/versions/latest")["schema"]
+            == body["schema"]
+        )
         body = avro("Staged", **{f"f{number}": ("int", 0)})
         assert writer.register(":.staging:b", body) == number
         assert reader.get(f"/schemas/ids/{number}?subject=b")["schema"] == body["schema"]
@@ -69,7 +75,10 @@ def test_no_id_is_lost_or_given_twice_while_leaders_are_lost(cluster):
 
     writers = [clients.Background(register, Registry(broker), prefix) for broker, prefix in zip(cluster.brokers, "ABC")]
     try:
-        for lose in [lambda leader: cluster.kill([leader], go_on)] * 3 + [cluster.pause, lambda _: cluster.kill(cluster.brokers)]:
+        for lose in [lambda leader: cluster.kill([leader], go_on)] * 3 + [
+            cluster.pause,
+            lambda _: cluster.kill(cluster.brokers),
+        ]:
             go_on()
             lose(leader_of_schemas(cluster))
             cluster.heal()
@@ -90,7 +99,10 @@ def test_a_broker_without_the_leader_serves_what_it_knows_and_denies_nothing(clu
     topics = [
         NewTopic(name, 1, replica_assignment=[[node]], config={setting: value, "min.insync.replicas": "1"})
         for name, node, setting, value in [
-            ("_schemas", 1, "cleanup.policy", "compact"), ("views", 2, "martlet.value.schema.validation", "true")]]
+            ("_schemas", 1, "cleanup.policy", "compact"),
+            ("views", 2, "martlet.value.schema.validation", "true"),
+        ]
+    ]
     for created in admin.create_topics(topics).values():
         created.result(60)
     registry = Registry(other)

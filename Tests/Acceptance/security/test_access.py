@@ -1,4 +1,5 @@
 """Roles, explanations, suggestions and the audit, as an operator uses them. test_authorization_matrix.py has each API."""
+
 import json
 import shlex
 
@@ -20,7 +21,9 @@ GROUP_AUTHORIZATION_FAILED = 30
 @pytest.fixture
 def broker(tmp_path):
     """It has the users admin and alice. A `Peer` has no login."""
-    broker = Secured(tmp_path, transactions.SETTINGS | {"sasl.enabled.mechanisms": "SCRAM-SHA-512", "martlet.shards": 3})
+    broker = Secured(
+        tmp_path, transactions.SETTINGS | {"sasl.enabled.mechanisms": "SCRAM-SHA-512", "martlet.shards": 3}
+    )
     with broker:
         broker.add_users("admin", "alice")
         broker.call("topic", "create", "orders.eu", "orders.cards")
@@ -53,9 +56,11 @@ def test_a_role_is_granted_explained_kept_and_revoked(broker):
     broker.restart_after_kill()
     assert call(broker, read, user="alice") == "one\n"
     for question, status, reason in [
-            ("alice describe orders.eu", 0, "allow User:alice to read topic orders.*"),
-            ("alice read orders.cards", 1, "deny User:alice to read topic orders.cards"),
-            ("alice write orders.eu", 1, "no rule allows it"), ("admin alter --cluster", 0, "super.users")]:
+        ("alice describe orders.eu", 0, "allow User:alice to read topic orders.*"),
+        ("alice read orders.cards", 1, "deny User:alice to read topic orders.cards"),
+        ("alice write orders.eu", 1, "no rule allows it"),
+        ("admin alter --cluster", 0, "super.users"),
+    ]:
         done = run(broker, f"acl explain {question}")
         assert (done.returncode, done.stdout.splitlines()[1]) == (status, f"  because: {reason}")
     assert [run(broker, "acl revoke alice reader 'orders.*'").returncode for _ in range(2)] == [0, 1]
@@ -71,7 +76,14 @@ def test_a_denial_of_any_group_wins(broker):
 
 def test_kafkas_filters_leave_subjects_alone_and_doctor_finds_rules_that_match_nothing(broker):
     call(broker, "acl grant ANONYMOUS admin --cluster --subject 'com.shop.*'")
-    mistake = {"resourceType": 2, "resourceName": "orders.*", "principal": "User:bob", "host": "*", "operation": 3, "permissionType": 2}
+    mistake = {
+        "resourceType": 2,
+        "resourceName": "orders.*",
+        "principal": "User:bob",
+        "host": "*",
+        "operation": 3,
+        "permissionType": 2,
+    }
     Request("CreateAcls", 3, creations=[mistake]).done(Peer(broker))
     assert "no request can match the rule to deny User:bob" in run(broker, "doctor").stdout
     Request("DeleteAcls", 3, filters=[rule_filter()]).done(Peer(broker))
@@ -80,16 +92,29 @@ def test_kafkas_filters_leave_subjects_alone_and_doctor_finds_rules_that_match_n
 
 def test_a_waiting_fetch_gets_no_record_that_was_written_after_its_right_was_revoked(broker):
     call(broker, "acl grant ANONYMOUS reader orders.eu")
-    reader, fetch = Peer(broker), Request(
-        "Fetch", 11, replicaId=-1, maxWaitMs=600_000, minBytes=1, maxBytes=1_000,
-        topics=[{"topic": "orders.eu", "partitions": [{"partitionMaxBytes": 1_000}]}])
+    reader, fetch = (
+        Peer(broker),
+        Request(
+            "Fetch",
+            11,
+            replicaId=-1,
+            maxWaitMs=600_000,
+            minBytes=1,
+            maxBytes=1_000,
+            topics=[{"topic": "orders.eu", "partitions": [{"partitionMaxBytes": 1_000}]}],
+        ),
+    )
     reader.send(fetch.frame)
     call(broker, "acl revoke ANONYMOUS reader orders.eu")
     call(broker, "produce orders.eu", stdin="secret\n")
     assert errors(fetch.read_response(reader)) == {TOPIC_AUTHORIZATION_FAILED}
 
 
-@pytest.mark.parametrize("revoked, expected", [("orders.eu", {TOPIC_AUTHORIZATION_FAILED}), ("--group workers", set())], ids=["topic", "group"])
+@pytest.mark.parametrize(
+    "revoked, expected",
+    [("orders.eu", {TOPIC_AUTHORIZATION_FAILED}), ("--group workers", set())],
+    ids=["topic", "group"],
+)
 def test_a_waiting_share_fetch_acquires_nothing_after_a_permission_was_revoked(broker, revoked, expected):
     call(broker, "acl grant ANONYMOUS reader orders.eu --group workers")
     call(broker, "config set --group workers share.auto.offset.reset=earliest")
@@ -98,7 +123,9 @@ def test_a_waiting_share_fetch_acquires_nothing_after_a_permission_was_revoked(b
     topic = Request("Metadata", 12, topics=[{"name": "orders.eu"}]).done(worker)["topics"][0]["topicId"]
     member = {"groupId": "workers", "memberId": "A" * 21 + "Q"}
     Request("ShareGroupHeartbeat", 1, **member, subscribedTopicNames=["orders.eu"]).done(worker)
-    fetch = Request("ShareFetch", 1, **member, maxWaitMs=600_000, maxRecords=1, topics=[{"topicId": topic, "partitions": [{}]}])
+    fetch = Request(
+        "ShareFetch", 1, **member, maxWaitMs=600_000, maxRecords=1, topics=[{"topicId": topic, "partitions": [{}]}]
+    )
     worker.send(fetch.frame)
     call(broker, f"acl revoke ANONYMOUS reader {revoked}")
     call(broker, "produce orders.eu", stdin="secret\n")
@@ -111,8 +138,14 @@ def test_a_waiting_share_fetch_acquires_nothing_after_a_permission_was_revoked(b
 def test_a_waiting_fetch_of_a_follower_gets_no_record_after_its_permission_was_revoked(tmp_path):
     def fetch(wait_ms):
         return Request(
-            "Fetch", 11, replicaId=2, maxWaitMs=wait_ms, minBytes=1, maxBytes=1_000,
-            topics=[{"topic": "orders", "partitions": [{"partitionMaxBytes": 1_000}]}])
+            "Fetch",
+            11,
+            replicaId=2,
+            maxWaitMs=wait_ms,
+            minBytes=1,
+            maxBytes=1_000,
+            topics=[{"topic": "orders", "partitions": [{"partitionMaxBytes": 1_000}]}],
+        )
 
     with Cluster(tmp_path, AUTHORIZER | {"allow.everyone.if.no.acl.found": "true"}) as cluster:
         cluster.call("acl", "grant", "ANONYMOUS", "admin", "--cluster")
@@ -136,7 +169,14 @@ def test_a_waiting_join_is_refused_after_its_permission_was_revoked(broker):
     second = Peer(broker)
     coordinator(first, "billing", kind=0)
     join = Request(
-        "JoinGroup", 3, groupId="billing", sessionTimeoutMs=600_000, rebalanceTimeoutMs=600_000, protocolType="test", protocols=[{"name": "test"}])
+        "JoinGroup",
+        3,
+        groupId="billing",
+        sessionTimeoutMs=600_000,
+        rebalanceTimeoutMs=600_000,
+        protocolType="test",
+        protocols=[{"name": "test"}],
+    )
     member = join.done(first)["memberId"]
     second.send(join.frame)
     call(broker, "acl revoke ANONYMOUS reader --group billing")
@@ -158,9 +198,12 @@ def test_suggestions_are_the_fewest_rules_and_no_wider_than_what_was_done(broker
     broker.add_users("bob", client=broker.client(user="alice"))
     assert call(broker, "acl suggest --apply").splitlines() == [
         "# not suggested: allow User:ANONYMOUS to describe topic orders.cards",
-        "# not suggested: allow User:alice to read group b*", "# not suggested: allow User:alice to alter cluster",
-        "added: allow User:alice to read topic orders.eu", "added: allow User:alice to write topic orders.eu",
-        "added: allow User:alice to read group billing"]
+        "# not suggested: allow User:alice to read group b*",
+        "# not suggested: allow User:alice to alter cluster",
+        "added: allow User:alice to read topic orders.eu",
+        "added: allow User:alice to write topic orders.eu",
+        "added: allow User:alice to read group billing",
+    ]
 
 
 def test_the_audit_has_each_change_and_the_number_of_equal_refusals_but_no_secret(broker):
@@ -173,16 +216,25 @@ def test_the_audit_has_each_change_and_the_number_of_equal_refusals_but_no_secre
     for peer in [Peer(broker) for _ in range(6)] * 100:
         peer.call(hostile.produce("orders.eu", hostile.batch(hostile.record(b"value"))))
     broker.stop()
-    assert [(line["change"], line["host"], line["rule"]) for line in audited(broker, "changed") if line["principal"] == "User:alice"] == [
-        (f"create topic {name}", "127.0.0.1", "allow User:alice to do everything with topic team.*") for name in topics]
+    assert [
+        (line["change"], line["host"], line["rule"])
+        for line in audited(broker, "changed")
+        if line["principal"] == "User:alice"
+    ] == [
+        (f"create topic {name}", "127.0.0.1", "allow User:alice to do everything with topic team.*") for name in topics
+    ]
     refusals = audited(broker, "refused")
-    assert {(line["request"], line["operation"], line["resource"]) for line in refusals} == {("Produce", "write", "topic orders.eu")}
+    assert {(line["request"], line["operation"], line["resource"]) for line in refusals} == {
+        ("Produce", "write", "topic orders.eu")
+    }
     assert len(refusals) < sum(line["count"] for line in refusals) == 600
     assert {line["principal"] for line in audited(broker, "login")} == {"User:admin", "User:alice"}
     assert {line["principal"] for line in audited(broker, "login failed")} == {"User:admin"}
     text = broker.settings["martlet.audit.file"].read_text()
     assert "ssl.key.password" in text and "bob" in text and "s3cret" not in text
-    assert not [path for path in (broker.settings["martlet.audit.file"], *broker.data.rglob("*")) if path.stat().st_mode & 0o007]
+    assert not [
+        path for path in (broker.settings["martlet.audit.file"], *broker.data.rglob("*")) if path.stat().st_mode & 0o007
+    ]
 
 
 def test_a_flood_of_refusals_is_counted_and_hides_nothing_else(broker):
@@ -191,7 +243,9 @@ def test_a_flood_of_refusals_is_counted_and_hides_nothing_else(broker):
     call(broker, "topic list")
     broker.stop()
     assert sorted(line["request"] for line in audited(broker, "refused")) == ["DeleteAcls"] + ["Metadata"] * 100
-    assert [(line["principal"], line["count"]) for line in audited(broker, "further refusals")] == [("User:ANONYMOUS", 900)]
+    assert [(line["principal"], line["count"]) for line in audited(broker, "further refusals")] == [
+        ("User:ANONYMOUS", 900)
+    ]
     assert audited(broker, "login")
 
 
@@ -215,7 +269,10 @@ def test_lines_wait_for_a_file_that_cannot_be_written_and_go_to_the_log_at_the_s
 def test_nothing_keeps_a_broker_observing_against_the_operator(broker):
     observe = "martlet.authorizer.mode=observe"
     assert "only be set for all brokers" in run(broker, f"config set --broker 1 {observe}").stderr
-    assert "Cannot update" in run(broker, "config set --broker 1 listener.name.ssl.ssl.principal.mapping.rules=DEFAULT").stderr
+    assert (
+        "Cannot update"
+        in run(broker, "config set --broker 1 listener.name.ssl.ssl.principal.mapping.rules=DEFAULT").stderr
+    )
     call(broker, f"config set --broker default {observe}")
     assert "no ACL is enforced" in broker.log_text() and "only observed" in run(broker, "doctor").stdout
     call(broker, "topic describe orders.eu", user="alice")

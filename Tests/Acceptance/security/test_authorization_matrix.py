@@ -2,6 +2,7 @@
 
 With REFERENCE=1 Kafka is compared with a second Kafka, which shows that the responses do not depend on chance.
 """
+
 import collections
 import re
 
@@ -22,16 +23,28 @@ PLAYS = {each.name: each.play for each in SCENARIOS} | {each.__name__: each for 
 
 # Differences that are meant: the scenario or story, a regular expression for "step: difference", and the reason.
 ACCEPTED = [
-    *((f"{api} twice", r"'errorCode': 29.*Kafka's .*'errorCode': 42", "rights are checked before repeated names")
-      for api in ("CreateTopics", "CreatePartitions")),
-    ("ListPartitionReassignments", r"\.topics is \[\], Kafka's .*'replicas': \[\]", "a refusal does not repeat the request"),
+    *(
+        (f"{api} twice", r"'errorCode': 29.*Kafka's .*'errorCode': 42", "rights are checked before repeated names")
+        for api in ("CreateTopics", "CreatePartitions")
+    ),
+    (
+        "ListPartitionReassignments",
+        r"\.topics is \[\], Kafka's .*'replicas': \[\]",
+        "a refusal does not repeat the request",
+    ),
     ("ElectLeaders of all", r"\.replicaElectionResults is \[\],", "topics that need no election are left out"),
     ("Fetch of a replica", r"\.nodeEndpoints is ", "a broker that is no replica is told where the leader is"),
     ("AlterShareGroupOffsets", r"\.topicId is False,", "a refusal does not tell the topic's id, and so that it exists"),
-    ("fetch_session", r"of another user: \.(errorCode is 70|responses is \[\]|sessionId is False),",
-     "a fetch session is its user's alone; Kafka tells its topics to whoever has its id"),
-    ("rule_validation", r"^\{'\w+': [12]\}: ",
-     "a rule with ANY or MATCH is refused alone, as INVALID_REQUEST; Kafka fails all rules with UNKNOWN_SERVER_ERROR"),
+    (
+        "fetch_session",
+        r"of another user: \.(errorCode is 70|responses is \[\]|sessionId is False),",
+        "a fetch session is its user's alone; Kafka tells its topics to whoever has its id",
+    ),
+    (
+        "rule_validation",
+        r"^\{'\w+': [12]\}: ",
+        "a rule with ANY or MATCH is refused alone, as INVALID_REQUEST; Kafka fails all rules with UNKNOWN_SERVER_ERROR",
+    ),
     ("rule_validation", r"': 0\}: ", "the code 0 is treated like any unknown one; Kafka closes the connection"),
     ("rule_filters", r"': 0\}: ", "the code 0 is treated like any unknown one; Kafka closes the connection"),
 ]
@@ -88,7 +101,9 @@ def test_responses_are_those_of_kafka(kafka, martlet, name):
             if not excuses:
                 steps[difference].append(step)
     if steps:
-        pytest.fail("\n".join(f"{what}\n    {len(where)} times: {where[:4]}" for what, where in steps.items()), pytrace=False)
+        pytest.fail(
+            "\n".join(f"{what}\n    {len(where)} times: {where[:4]}" for what, where in steps.items()), pytrace=False
+        )
     assert used == accepted, "an accepted difference is none any more"
 
 
@@ -100,7 +115,11 @@ def test_each_right_that_a_scenario_needs_decides_by_each_kind_of_rule(kafka):
         for resource, operation in scenario.needs:
             users = [f"v{scenario.versions[-1]} {resource}_{operation}_{verdict}" for verdict in ("allowed", "denied")]
             for kind in set(KINDS) - {"elsewhere"}:
-                assert any(responses[f"{user}_{kind}"] != responses[f"{user}_elsewhere"] for user in users), (scenario.name, users, kind)
+                assert any(responses[f"{user}_{kind}"] != responses[f"{user}_elsewhere"] for user in users), (
+                    scenario.name,
+                    users,
+                    kind,
+                )
     for story in *STORIES, everyone_allowed:
         assert len({repr(each) for each in kafka[story.__name__].values()}) > 1, story.__name__
 
@@ -116,14 +135,21 @@ def test_every_api_that_is_served_has_a_scenario_in_its_newest_version(stage):
 @pytest.mark.martlet
 def test_share_state_is_for_brokers_only(stage):
     """Martlet's own API, which ApiVersions does not list."""
+
     def errors_with(*rules):
         stage.let_guest(*rules)
-        response = stage.observe("guest", "ShareState", 0, operations=[{"kind": kind, "groupId": "g"} for kind in range(8)])
+        response = stage.observe(
+            "guest", "ShareState", 0, operations=[{"kind": kind, "groupId": "g"} for kind in range(8)]
+        )
         return {row["errorCode"] for row in response["results"]}
 
     others = [rule("cluster", each.name) for each in Operation if each.name not in ("all", "cluster_action")]
     assert CLUSTER_AUTHORIZATION_FAILED not in errors_with(rule("cluster", "cluster_action"))
-    assert errors_with(rule("group", "all"), rule("topic", "all"), *others) == errors_with() == {CLUSTER_AUTHORIZATION_FAILED}
+    assert (
+        errors_with(rule("group", "all"), rule("topic", "all"), *others)
+        == errors_with()
+        == {CLUSTER_AUTHORIZATION_FAILED}
+    )
 
 
 @pytest.mark.nightly
@@ -131,9 +157,14 @@ def test_kafka_acls_adds_lists_and_removes(stage):
     tools = Tools(need("KAFKA_HOME"), stage.broker)
 
     def acls(arguments, user="admin"):
-        login = tools.properties(user, {
-            "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
-            "sasl.jaas.config": f'{PLAIN} username="{user}" password="{PASSWORD}";'})
+        login = tools.properties(
+            user,
+            {
+                "security.protocol": "SASL_PLAINTEXT",
+                "sasl.mechanism": "PLAIN",
+                "sasl.jaas.config": f'{PLAIN} username="{user}" password="{PASSWORD}";',
+            },
+        )
         output = tools.call("kafka-acls", "--command-config", login, *arguments.split())
         stage.settle()
         return output
@@ -142,15 +173,21 @@ def test_kafka_acls_adds_lists_and_removes(stage):
         return {
             " ".join(re.match(r"\(resourceType=(\w+), name=(\S+), patternType=(\w+)", part).groups() + entry)
             for part in acls(f"--list {arguments}").split("ResourcePattern")[1:]
-            for entry in re.findall(r"principal=User:(\w+), host=(\S+), operation=(\w+), permissionType=(\w+)", part)}
+            for entry in re.findall(r"principal=User:(\w+), host=(\S+), operation=(\w+), permissionType=(\w+)", part)
+        }
 
     producer = "--allow-principal User:guest --producer --topic orders"
     acls(f"--add {producer}")
     acls("--add --allow-principal User:bob --consumer --topic ord --group bill --resource-pattern-type prefixed")
     acls("--add --deny-principal User:eve --deny-host 192.0.2.1 --operation All --topic *")
-    others = {"TOPIC ord PREFIXED bob * READ ALLOW", "TOPIC ord PREFIXED bob * DESCRIBE ALLOW", "TOPIC * LITERAL eve 192.0.2.1 ALL DENY"}
+    others = {
+        "TOPIC ord PREFIXED bob * READ ALLOW",
+        "TOPIC ord PREFIXED bob * DESCRIBE ALLOW",
+        "TOPIC * LITERAL eve 192.0.2.1 ALL DENY",
+    }
     assert listed("--topic orders --resource-pattern-type match") == others | {
-        f"TOPIC orders LITERAL guest * {operation} ALLOW" for operation in ("WRITE", "DESCRIBE", "CREATE")}
+        f"TOPIC orders LITERAL guest * {operation} ALLOW" for operation in ("WRITE", "DESCRIBE", "CREATE")
+    }
     assert "ClusterAuthorizationException" in acls("--list", user="guest")
     acls(f"--remove --force {producer}")
     assert listed() == others | {"GROUP bill PREFIXED bob * READ ALLOW"}

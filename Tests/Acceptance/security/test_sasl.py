@@ -1,4 +1,5 @@
 """Logins by SASL: real clients and tools, users and tokens in the metadata, and whoever must stay outside."""
+
 import asyncio
 import json
 import re
@@ -36,13 +37,20 @@ pytestmark = pytest.mark.martlet
 
 KEYS_URL = "sasl.oauthbearer.jwks.endpoint.url"
 SETTINGS = {
-    "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT", "martlet.shards": 2,
-    "sasl.enabled.mechanisms": ",".join(MECHANISMS[:3]), "martlet.sasl.plain.without.tls": "true",
+    "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT",
+    "martlet.shards": 2,
+    "sasl.enabled.mechanisms": ",".join(MECHANISMS[:3]),
+    "martlet.sasl.plain.without.tls": "true",
     "martlet.sasl.initial.credentials": initial_credentials("alice", "bob", "carol"),
-    "delegation.token.secret.key": "key-of-tokens", "connection.failed.authentication.delay.ms": 1}
+    "delegation.token.secret.key": "key-of-tokens",
+    "connection.failed.authentication.delay.ms": 1,
+}
 OAUTH = SETTINGS | {
-    "sasl.enabled.mechanisms": ",".join(MECHANISMS), "sasl.oauthbearer.expected.audience": "martlet",
-    "sasl.oauthbearer.expected.issuer": "provider", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": 50}
+    "sasl.enabled.mechanisms": ",".join(MECHANISMS),
+    "sasl.oauthbearer.expected.audience": "martlet",
+    "sasl.oauthbearer.expected.issuer": "provider",
+    "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": 50,
+}
 
 
 @pytest.fixture(scope="module")
@@ -59,8 +67,12 @@ def root(tmp_path_factory):
 def protocols(root, keys):
     """The settings of a broker with all mechanisms, by its protocol."""
     plain = OAUTH | {KEYS_URL: root.write(json.dumps({"keys": [key.public for key in keys]}).encode()).as_uri()}
-    return {"SASL_PLAINTEXT": plain, "SASL_SSL": plain | root.broker_settings() | {
-        "listener.security.protocol.map": "PLAINTEXT:SASL_SSL", "martlet.sasl.plain.without.tls": "false"}}
+    return {
+        "SASL_PLAINTEXT": plain,
+        "SASL_SSL": plain
+        | root.broker_settings()
+        | {"listener.security.protocol.map": "PLAINTEXT:SASL_SSL", "martlet.sasl.plain.without.tls": "false"},
+    }
 
 
 @pytest.fixture(scope="module")
@@ -68,9 +80,12 @@ def shared(tmp_path_factory, protocols):
     """Here alice may do everything, and the others nothing."""
     place = tmp_path_factory.mktemp("sasl")
     settings = protocols["SASL_PLAINTEXT"] | {
-        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:alice",
-        "martlet.audit.file": place / "audit", "martlet.sasl.oauthbearer.groups.claim": "realm.roles",
-        "listener.name.plaintext.plain.sasl.jaas.config": jaas("Plain", user_dave=PASSWORD)}
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users": "User:alice",
+        "martlet.audit.file": place / "audit",
+        "martlet.sasl.oauthbearer.groups.claim": "realm.roles",
+        "listener.name.plaintext.plain.sasl.jaas.config": jaas("Plain", user_dave=PASSWORD),
+    }
     with brokers.Martlet(place, settings) as broker:
         yield broker
         assert broker.stop() == 0
@@ -91,9 +106,25 @@ def user(name):
 
 
 def allow(broker, principal, operation, resource_type, name):
-    response = Peer(broker).scram("alice").call("CreateAcls", 3, creations=[{
-        "resourceType": resource_type, "resourceName": name, "resourcePatternType": 3, "principal": principal, "host": "*",
-        "operation": operation, "permissionType": 3}])
+    response = (
+        Peer(broker)
+        .scram("alice")
+        .call(
+            "CreateAcls",
+            3,
+            creations=[
+                {
+                    "resourceType": resource_type,
+                    "resourceName": name,
+                    "resourcePatternType": 3,
+                    "principal": principal,
+                    "host": "*",
+                    "operation": operation,
+                    "permissionType": 3,
+                }
+            ],
+        )
+    )
     assert response["results"][0]["errorCode"] == 0
 
 
@@ -120,19 +151,33 @@ def test_python_clients_produce_by_each_mechanism(make_broker, protocols, protoc
 
     for mechanism in MECHANISMS:
         settings = dict(
-            bootstrap_servers=broker.address, security_protocol=protocol, ssl_context=root.client(), sasl_mechanism=mechanism,
-            sasl_plain_username="alice", sasl_plain_password=PASSWORD)
+            bootstrap_servers=broker.address,
+            security_protocol=protocol,
+            ssl_context=root.client(),
+            sasl_mechanism=mechanism,
+            sasl_plain_username="alice",
+            sasl_plain_password=PASSWORD,
+        )
         offsets.append(asyncio.run(by_aiokafka(settings)).offset)
 
         producer = kafka.KafkaProducer(**settings, sasl_oauth_token_provider=Tokens())
         offsets.append(producer.send("python", value).get(30).offset)
         producer.close()
 
-        login = {"oauth_cb": lambda _: (token, time.time() + 3600)} if mechanism == "OAUTHBEARER" else {
-            "sasl.username": "alice", "sasl.password": PASSWORD}
-        producer = confluent_kafka.Producer(login | {
-            "bootstrap.servers": broker.address, "security.protocol": protocol, "sasl.mechanism": mechanism,
-            "ssl.ca.location": str(root.chain_file)})
+        login = (
+            {"oauth_cb": lambda _: (token, time.time() + 3600)}
+            if mechanism == "OAUTHBEARER"
+            else {"sasl.username": "alice", "sasl.password": PASSWORD}
+        )
+        producer = confluent_kafka.Producer(
+            login
+            | {
+                "bootstrap.servers": broker.address,
+                "security.protocol": protocol,
+                "sasl.mechanism": mechanism,
+                "ssl.ca.location": str(root.chain_file),
+            }
+        )
         producer.produce("python", value, on_delivery=lambda error, message: offsets.append(error or message.offset()))
         producer.flush(30)
     assert offsets == list(range(12))
@@ -142,14 +187,29 @@ def test_python_clients_produce_by_each_mechanism(make_broker, protocols, protoc
 def test_java_logs_in_again_by_each_mechanism(make_broker, protocols, root, keys, java_classes):
     files, token = [], root.write(keys[0].token().encode())
     for protocol, settings in protocols.items():
-        tools = Tools(need("KAFKA_HOME"), make_broker(protocol, settings=settings | {"connections.max.reauth.ms": 1000}).start())
+        tools = Tools(
+            need("KAFKA_HOME"), make_broker(protocol, settings=settings | {"connections.max.reauth.ms": 1000}).start()
+        )
         for mechanism, module in zip(MECHANISMS, ["Plain", "Scram", "Scram", "OAuthBearer"]):
-            handler = {"sasl.login.callback.handler.class": "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler"}
-            files.append(tools.properties(mechanism, (handler if module == "OAuthBearer" else {}) | {
-                "bootstrap.servers": tools.broker.address, "security.protocol": protocol, "sasl.mechanism": mechanism,
-                "sasl.jaas.config": jaas(module, username="alice", password=PASSWORD), "linger.ms": 100,
-                "sasl.oauthbearer.token.endpoint.url": f"file:{token}",
-                "ssl.truststore.type": "PEM", "ssl.truststore.location": root.chain_file}))
+            handler = {
+                "sasl.login.callback.handler.class": "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler"
+            }
+            files.append(
+                tools.properties(
+                    mechanism,
+                    (handler if module == "OAuthBearer" else {})
+                    | {
+                        "bootstrap.servers": tools.broker.address,
+                        "security.protocol": protocol,
+                        "sasl.mechanism": mechanism,
+                        "sasl.jaas.config": jaas(module, username="alice", password=PASSWORD),
+                        "linger.ms": 100,
+                        "sasl.oauthbearer.token.endpoint.url": f"file:{token}",
+                        "ssl.truststore.type": "PEM",
+                        "ssl.truststore.location": root.chain_file,
+                    },
+                )
+            )
     with tools.start_class(java_classes, "Logins", *files) as java:
         java.wait_for("logged in again 8 times")
 
@@ -159,16 +219,30 @@ def test_tools_of_kafka_manage_users_and_tokens(shared):
     tools = Tools(need("KAFKA_HOME"), shared)
 
     def run(tool, line, username="alice", password=PASSWORD, **options):
-        return tools.call(tool, *line.split(), "--command-config", tools.properties("tool", {
-            "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": SHA512,
-            "sasl.jaas.config": jaas("Scram", username=username, password=password, **options)}))
+        return tools.call(
+            tool,
+            *line.split(),
+            "--command-config",
+            tools.properties(
+                "tool",
+                {
+                    "security.protocol": "SASL_PLAINTEXT",
+                    "sasl.mechanism": SHA512,
+                    "sasl.jaas.config": jaas("Scram", username=username, password=password, **options),
+                },
+            ),
+        )
 
-    assert "Completed" in run("kafka-configs", f"--alter --user erin --add-config {SHA512}=[iterations=8192,password={PASSWORD}]")
+    assert "Completed" in run(
+        "kafka-configs", f"--alter --user erin --add-config {SHA512}=[iterations=8192,password={PASSWORD}]"
+    )
     assert Peer(shared).scram("erin", mechanism=SHA512).is_served() and Peer(shared).plain("erin").is_served()
     assert refusal(Peer(shared).scram, "erin", mechanism=SHA256)
     created = run("kafka-delegation-tokens", "--create --max-life-time-period -1")
     name, hmac = re.search(r"(\S{22}) (\S{86}==) +User:alice", created).groups()
-    assert f"'erin' are {SHA512}=iterations=8192" in run("kafka-configs", "--describe --entity-type users", name, hmac, tokenauth="true")
+    assert f"'erin' are {SHA512}=iterations=8192" in run(
+        "kafka-configs", "--describe --entity-type users", name, hmac, tokenauth="true"
+    )
     assert name in run("kafka-delegation-tokens", "--describe --owner-principal User:alice")
     assert "Completed renew" in run("kafka-delegation-tokens", f"--renew --renew-time-period -1 --hmac {hmac}")
     assert "Completed expire" in run("kafka-delegation-tokens", f"--expire --expiry-time-period -1 --hmac {hmac}")
@@ -182,7 +256,8 @@ def test_nothing_else_is_served_without_a_login(shared):
     stages = {
         "new": (lambda peer: None, {"ApiVersions", "SaslHandshake"}),
         "after the handshake": (lambda peer: peer.handshake("PLAIN"), {"SaslAuthenticate"}),
-        "challenged": (lambda peer: peer.challenge("alice"), {"SaslAuthenticate"})}
+        "challenged": (lambda peer: peer.challenge("alice"), {"SaslAuthenticate"}),
+    }
     for api, request in wire.CODEC.requests.items():
         for stage, (prepare, responded) in stages.items():
             prepare(peer := Peer(shared))
@@ -194,7 +269,8 @@ def test_nothing_else_is_served_without_a_login(shared):
 def test_a_request_behind_a_password_waits_for_its_check(shared, password):
     peer = Peer(shared).handshake("PLAIN")
     peer.socket.sendall(
-        wire.frame("SaslAuthenticate", 1, {"authBytes": f"\0alice\0{password}"}) + wire.frame("Metadata", 1, {}))
+        wire.frame("SaslAuthenticate", 1, {"authBytes": f"\0alice\0{password}"}) + wire.frame("Metadata", 1, {})
+    )
     peer.read_frame()
     assert peer.is_closed() == (password != PASSWORD)
 
@@ -245,9 +321,13 @@ def test_a_flood_of_wrong_passwords_leaves_space_for_others(shared):
 
 
 def test_a_login_ends_unless_it_is_repeated(make_broker):
-    broker = make_broker(settings=SETTINGS | {
-        "listener.name.plaintext.plain.connections.max.reauth.ms": 50,
-        "listener.name.plaintext.scram-sha-256.connections.max.reauth.ms": 600_000}).start()
+    broker = make_broker(
+        settings=SETTINGS
+        | {
+            "listener.name.plaintext.plain.connections.max.reauth.ms": 50,
+            "listener.name.plaintext.scram-sha-256.connections.max.reauth.ms": 600_000,
+        }
+    ).start()
     peer = Peer(broker).plain("alice")
     assert peer.lifetime == 50
     wait_until(lambda: not peer.is_served())
@@ -257,14 +337,26 @@ def test_a_login_ends_unless_it_is_repeated(make_broker):
     assert refusal(Peer(broker).scram("alice").plain, "alice")
     lasting = Peer(broker).scram("alice", mechanism=SHA512)
     assert lasting.lifetime == 0
-    assert lasting.call("SaslHandshake", 1, mechanism=SHA512)["errorCode"] == lasting.call("SaslAuthenticate", 1)["errorCode"] == 34
+    assert (
+        lasting.call("SaslHandshake", 1, mechanism=SHA512)["errorCode"]
+        == lasting.call("SaslAuthenticate", 1)["errorCode"]
+        == 34
+    )
 
 
 def test_quotas_are_those_of_the_user(make_broker):
     broker = make_broker(settings=SETTINGS).start()
     alice, bob = Peer(broker).scram("alice"), Peer(broker)
-    alice.call("AlterClientQuotas", 0, entries=[{
-        "entity": [{"entityType": "user", "entityName": "bob"}], "ops": [{"key": "request_percentage", "value": 1e-9}]}])
+    alice.call(
+        "AlterClientQuotas",
+        0,
+        entries=[
+            {
+                "entity": [{"entityType": "user", "entityName": "bob"}],
+                "ops": [{"key": "request_percentage", "value": 1e-9}],
+            }
+        ],
+    )
     bob.call("ApiVersions", 0)
     assert bob.scram("bob").call("Metadata", 4)["throttleTimeMs"] > 0 == alice.call("Metadata", 4)["throttleTimeMs"]
 
@@ -279,7 +371,14 @@ def test_scram_takes_only_the_proof_for_this_exchange(shared):
     peer = Peer(shared)
     peer.challenge("alice")
     assert refusal(peer.say, Peer(shared).scram("alice").final)
-    for first in ("", "p=tls-unique,,n=alice,r=x", "n,a=bob,n=alice,r=x", "n,,n=,r=x", "n,,m=x,n=alice,r=x", f"n,,n={'a' * 5000},r=x"):
+    for first in (
+        "",
+        "p=tls-unique,,n=alice,r=x",
+        "n,a=bob,n=alice,r=x",
+        "n,,n=,r=x",
+        "n,,m=x,n=alice,r=x",
+        f"n,,n={'a' * 5000},r=x",
+    ):
         assert refusal(Peer(shared).handshake(SHA256).say, first), first
 
 
@@ -295,7 +394,11 @@ def test_an_unknown_user_looks_like_a_known_one(make_broker):
     broker, other = (make_broker(name, settings=settings).start() for name in "ab")
     salt, iterations = Peer(broker).challenge("nobody")
     assert (len(salt), iterations) == (20, 5000)
-    assert salt not in (*Peer(broker).challenge("else"), *Peer(broker).challenge("nobody", SHA512), *Peer(other).challenge("nobody"))
+    assert salt not in (
+        *Peer(broker).challenge("else"),
+        *Peer(broker).challenge("nobody", SHA512),
+        *Peer(other).challenge("nobody"),
+    )
     assert Peer(broker.restart_after_kill()).challenge("nobody")[0] == salt
     assert refusal(Peer(broker).scram, "nobody") == refusal(Peer(broker).scram, "alice", "wrong") is not None
     assert refusal(Peer(broker).plain, "nobody") == refusal(Peer(broker).plain, "alice", "wrong") is not None
@@ -315,8 +418,10 @@ def test_users_and_tokens_outlive_a_restart_and_first_users_stay_deleted(make_br
 
 def test_users_and_tokens_reach_all_brokers(tmp_path):
     between = {
-        "inter.broker.listener.name": "PLAINTEXT", "sasl.mechanism.inter.broker.protocol": SHA256,
-        "listener.name.plaintext.scram-sha-256.sasl.jaas.config": jaas("Scram", username="alice", password=PASSWORD)}
+        "inter.broker.listener.name": "PLAINTEXT",
+        "sasl.mechanism.inter.broker.protocol": SHA256,
+        "listener.name.plaintext.scram-sha-256.sasl.jaas.config": jaas("Scram", username="alice", password=PASSWORD),
+    }
     with Cluster(tmp_path, SETTINGS | between) as cluster:
         peer = Peer(cluster.brokers[0]).scram("alice")
         token = peer.call("CreateDelegationToken", 3)
@@ -340,7 +445,9 @@ def test_who_may_do_what_with_a_token(shared):
     token = bob.call("CreateDelegationToken", 3, renewers=[user("carol")], maxLifetimeMs=600_000)
 
     def sees(peer, owners=None):
-        return token["hmac"] in [row["hmac"] for row in peer.call("DescribeDelegationToken", 3, owners=owners)["tokens"]]
+        return token["hmac"] in [
+            row["hmac"] for row in peer.call("DescribeDelegationToken", 3, owners=owners)["tokens"]
+        ]
 
     def create_for_bob():
         return dave.call("CreateDelegationToken", 3, ownerPrincipalType="User", ownerPrincipalName="bob")["errorCode"]
@@ -372,13 +479,19 @@ def test_observed_rules_give_away_no_token(make_broker):
     bob, carol = Peer(broker).plain("bob"), Peer(broker).plain("carol")
     assert bob.call("CreateDelegationToken", 3)["errorCode"] == 0
     assert carol.call("DescribeDelegationToken", 3, owners=None)["tokens"] == []
-    assert carol.call("CreateDelegationToken", 3, ownerPrincipalType="User", ownerPrincipalName="bob")["errorCode"] == 65
+    assert (
+        carol.call("CreateDelegationToken", 3, ownerPrincipalType="User", ownerPrincipalName="bob")["errorCode"] == 65
+    )
 
 
 def test_expired_tokens_are_removed(make_broker):
-    peer = Peer(make_broker(settings=SETTINGS | {"delegation.token.expiry.check.interval.ms": 20}).start()).scram("alice")
+    peer = Peer(make_broker(settings=SETTINGS | {"delegation.token.expiry.check.interval.ms": 20}).start()).scram(
+        "alice"
+    )
     _, kept = (peer.call("CreateDelegationToken", 1, maxLifetimeMs=lifetime)["tokenId"] for lifetime in (1, -1))
-    wait_until(lambda: [row["tokenId"] for row in peer.call("DescribeDelegationToken", 1, owners=None)["tokens"]] == [kept])
+    wait_until(
+        lambda: [row["tokenId"] for row in peer.call("DescribeDelegationToken", 1, owners=None)["tokens"]] == [kept]
+    )
 
 
 # OAuth
@@ -394,11 +507,28 @@ def test_each_algorithm_checks_its_signature(shared, keys):
 def test_tokens_that_are_refused(shared, keys):
     key, now, stranger = keys[0], time.time(), Key("ES256")
     for change in (
-            {"iss": "other"}, {"iss": None}, {"aud": "other"}, {"aud": None}, {"exp": now - 60}, {"exp": None}, {"exp": 1e300},
-            {"nbf": now + 600}, {"sub": None}, {"sub": ""}, {"realm": {"roles": [1]}}, {"header": {"alg": "HS256"}},
-            {"header": {"kid": "ES256"}}, {"header": {"kid": "unknown"}}, {"header": {"crit": ["x"]}}):
+        {"iss": "other"},
+        {"iss": None},
+        {"aud": "other"},
+        {"aud": None},
+        {"exp": now - 60},
+        {"exp": None},
+        {"exp": 1e300},
+        {"nbf": now + 600},
+        {"sub": None},
+        {"sub": ""},
+        {"realm": {"roles": [1]}},
+        {"header": {"alg": "HS256"}},
+        {"header": {"kid": "ES256"}},
+        {"header": {"kid": "unknown"}},
+        {"header": {"crit": ["x"]}},
+    ):
         assert refusal(Peer(shared).bearer, key.token(**change)), change
-    for token in (key.token({"alg": "none"}).rpartition(".")[0] + ".", stranger.token({"jwk": stranger.public}), "a.b.c"):
+    for token in (
+        key.token({"alg": "none"}).rpartition(".")[0] + ".",
+        stranger.token({"jwk": stranger.public}),
+        "a.b.c",
+    ):
         assert refusal(Peer(shared).bearer, token), token
     assert Peer(shared).bearer(key.token(nbf=now + 20)).is_served(), "within the clock skew"
 
@@ -439,8 +569,14 @@ def test_redirects_of_the_keys_keep_tls_and_take_no_credentials_along(make_broke
     key, tls = Key("ES256"), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(root.issue("CN=provider").file)
     with Provider(None, tls) as first, Provider([key], tls) as second, Provider([key]) as plain:
-        settings = OAUTH | {KEYS_URL: first.url.replace("//", "//ann:secret@"), "martlet.sasl.oauthbearer.jwks.ca.file": root.chain_file}
-        for name, location, reason in [("plain", plain.url, "only followed to https://"), ("circle", "/keys", "too many redirects")]:
+        settings = OAUTH | {
+            KEYS_URL: first.url.replace("//", "//ann:secret@"),
+            "martlet.sasl.oauthbearer.jwks.ca.file": root.chain_file,
+        }
+        for name, location, reason in [
+            ("plain", plain.url, "only followed to https://"),
+            ("circle", "/keys", "too many redirects"),
+        ]:
             first.redirects = {"/keys": location}
             broker = make_broker(name, settings=settings).start()
             wait_until(lambda: reason in broker.log_text())
@@ -459,12 +595,23 @@ def test_passwords_come_from_providers(make_broker, tmp_path, monkeypatch):
     monkeypatch.setenv("APP_DAVE", PASSWORD)
     (secrets / "all").write_text(f"erin={PASSWORD}\n")
     (secrets / "fred").write_text(PASSWORD)
-    users = {"user_dave": "${env:APP_DAVE}", "user_erin": f"${{file:{secrets}/all:erin}}", "user_fred": f"${{dir:{secrets}:fred}}"}
-    broker = make_broker(settings=SETTINGS | {
-        "config.providers": "env,file,dir", "config.providers.env.class": f"{classes}.EnvVarConfigProvider",
-        "config.providers.file.class": f"{classes}.FileConfigProvider", "config.providers.dir.class": f"{classes}.DirectoryConfigProvider",
-        "config.providers.env.param.allowlist.pattern": "APP_.*", "config.providers.dir.param.allowed.paths": secrets,
-        "listener.name.plaintext.plain.sasl.jaas.config": jaas("Plain", **users)}).start()
+    users = {
+        "user_dave": "${env:APP_DAVE}",
+        "user_erin": f"${{file:{secrets}/all:erin}}",
+        "user_fred": f"${{dir:{secrets}:fred}}",
+    }
+    broker = make_broker(
+        settings=SETTINGS
+        | {
+            "config.providers": "env,file,dir",
+            "config.providers.env.class": f"{classes}.EnvVarConfigProvider",
+            "config.providers.file.class": f"{classes}.FileConfigProvider",
+            "config.providers.dir.class": f"{classes}.DirectoryConfigProvider",
+            "config.providers.env.param.allowlist.pattern": "APP_.*",
+            "config.providers.dir.param.allowed.paths": secrets,
+            "listener.name.plaintext.plain.sasl.jaas.config": jaas("Plain", **users),
+        }
+    ).start()
     for name in ("dave", "erin", "fred"):
         assert Peer(broker).plain(name).is_served()
     assert refusal(Peer(broker).plain, "dave", users["user_dave"])
@@ -473,16 +620,20 @@ def test_passwords_come_from_providers(make_broker, tmp_path, monkeypatch):
         broker.restart_after_kill()
 
 
-@pytest.mark.parametrize("key, value, advice", [
-    ("sasl.enabled.mechanisms", "GSSAPI", "write sasl.enabled.mechanisms=SCRAM-SHA-512"),
-    ("sasl.enabled.mechanisms", "OAUTHBEARER", KEYS_URL),
-    ("martlet.sasl.plain.without.tls", "false", "martlet.sasl.plain.without.tls=true"),
-    ("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT", "needs a listener with SASL"),
-    ("sasl.jaas.config", f'com.example.Module required password="{PASSWORD}";', "only Kafka's own"),
-    ("sasl.jaas.config", jaas("Plain", user_a=PASSWORD)[:-1], "semicolon"),
-    ("sasl.server.callback.handler.class", "com.example.Handler", "is not asked"),
-    ("martlet.sasl.initial.credentials", f"alice={PASSWORD}", "entry 1"),
-    (KEYS_URL, "ldap://localhost", "must begin with https://")])
+@pytest.mark.parametrize(
+    "key, value, advice",
+    [
+        ("sasl.enabled.mechanisms", "GSSAPI", "write sasl.enabled.mechanisms=SCRAM-SHA-512"),
+        ("sasl.enabled.mechanisms", "OAUTHBEARER", KEYS_URL),
+        ("martlet.sasl.plain.without.tls", "false", "martlet.sasl.plain.without.tls=true"),
+        ("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT", "needs a listener with SASL"),
+        ("sasl.jaas.config", f'com.example.Module required password="{PASSWORD}";', "only Kafka's own"),
+        ("sasl.jaas.config", jaas("Plain", user_a=PASSWORD)[:-1], "semicolon"),
+        ("sasl.server.callback.handler.class", "com.example.Handler", "is not asked"),
+        ("martlet.sasl.initial.credentials", f"alice={PASSWORD}", "entry 1"),
+        (KEYS_URL, "ldap://localhost", "must begin with https://"),
+    ],
+)
 def test_the_start_is_refused(make_broker, key, value, advice):
     with pytest.raises(brokers.StartFailed) as failed:
         make_broker(settings=SETTINGS | {key: value}).start()
@@ -490,6 +641,19 @@ def test_the_start_is_refused(make_broker, key, value, advice):
 
 
 def test_no_request_changes_who_may_log_in(shared):
-    response = Peer(shared).scram("alice").call("IncrementalAlterConfigs", 1, resources=[{
-        "resourceType": 4, "resourceName": "1", "configs": [{"name": f"listener.name.plaintext.{KEYS_URL}", "value": "file:/keys"}]}])
+    response = (
+        Peer(shared)
+        .scram("alice")
+        .call(
+            "IncrementalAlterConfigs",
+            1,
+            resources=[
+                {
+                    "resourceType": 4,
+                    "resourceName": "1",
+                    "configs": [{"name": f"listener.name.plaintext.{KEYS_URL}", "value": "file:/keys"}],
+                }
+            ],
+        )
+    )
     assert "Cannot update these configs dynamically" in response["responses"][0]["errorMessage"]

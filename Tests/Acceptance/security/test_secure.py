@@ -1,4 +1,5 @@
 """What `martlet secure` prints works when it is pasted, and `martlet doctor` names what is not safe."""
+
 import contextlib
 import json
 import os
@@ -36,7 +37,9 @@ def output(line, environment=None):
 
 def findings(options):
     codes = [each["code"] for each in json.loads(shell(f"martlet doctor --json {options}").stdout)["findings"]]
-    return [code for code in codes if re.match(r"data\.open|tls\.|certificate\.|etcd\.|listener\.(open|unencrypted)", code)]
+    return [
+        code for code in codes if re.match(r"data\.open|tls\.|certificate\.|etcd\.|listener\.(open|unencrypted)", code)
+    ]
 
 
 class Secured(brokers.Martlet):
@@ -83,7 +86,10 @@ def test_secured_data_is_not_served_by_other_settings(tmp_path):
     for options in (place, f"{place} --config {ROOT}/packaging/server.properties"):
         assert "open to everybody" in shell(f"timeout 60 martlet server {options}").stderr
         assert findings(options) == ["data.open"]
-    assert "the listeners are CLIENTS, BROKERS" in shell(f"timeout 60 martlet server {place} --config {broker.config}").stderr
+    assert (
+        "the listeners are CLIENTS, BROKERS"
+        in shell(f"timeout 60 martlet server {place} --config {broker.config}").stderr
+    )
     with broker:
         shutil.rmtree(broker.data / "security")
     assert "secured in its last run" in shell(f"timeout 60 martlet server {place}").stderr
@@ -100,8 +106,11 @@ def test_the_way_back_for_a_deleted_administrator(tmp_path, way):
     ports = dict(zip(("9092", "9093"), re.findall(r"port (\d+)", broker.secure)))
     page = re.sub("909[23]", lambda port: ports[port[0]], (ROOT / "docs/security/LOCKED-OUT.md").read_text())
     blocks = {
-        section.split("\n")[0]: [f"cd {tmp_path}\n{block}" for block in re.findall(r"```sh\n(.*?)```", section, re.DOTALL)]
-        for section in page.split("\n## ")}
+        section.split("\n")[0]: [
+            f"cd {tmp_path}\n{block}" for block in re.findall(r"```sh\n(.*?)```", section, re.DOTALL)
+        ]
+        for section in page.split("\n## ")
+    }
     *start, add = blocks[way]
     with broker:
         output(f"martlet user delete admin --yes {broker.login}")
@@ -109,7 +118,13 @@ def test_the_way_back_for_a_deleted_administrator(tmp_path, way):
         output(*blocks["A new password"])
         if start:
             assert broker.stop() == 0
-            broker.command = lambda: ["env", f"PATH={BINARY.parent}:/usr/bin", "bash", "-ec", start[0].replace("martlet server", "exec martlet server")]
+            broker.command = lambda: [
+                "env",
+                f"PATH={BINARY.parent}:/usr/bin",
+                "bash",
+                "-ec",
+                start[0].replace("martlet server", "exec martlet server"),
+            ]
             broker.start()
             del broker.command
         output(add)
@@ -123,7 +138,9 @@ def secured_etcd(etcd, broker):
     for name in ("authority.pem", "etcd/member.pem", "etcd/peer.pem", "etcd/peer-authority.pem"):
         shutil.copy(broker.data / "security" / name, broker.directory)
     variables = [line.replace("/etc/etcd", str(broker.directory)) for line in broker.lines("ETCD_")]
-    with Program("env", *variables, *(str(word).replace("http:", "https:") for word in etcd.command), "--bcrypt-cost", 4):
+    with Program(
+        "env", *variables, *(str(word).replace("http:", "https:") for word in etcd.command), "--bcrypt-cost", 4
+    ):
         wait_until(lambda: shell("; ".join([*broker.lines("export"), "etcdctl endpoint health"])).returncode == 0)
         yield
 
@@ -146,8 +163,15 @@ def test_a_cluster_over_an_etcd_with_certificates_and_logins(tmp_path):
         with first, second:
             for topic in ("one", "two"):
                 # Setting a password ends the user's tokens.
-                assert etcdctl("root", f"user passwd martlet-tested --interactive=false < {folder}/etcd/martlet.password").returncode == 0
-                output(f"martlet topic create {topic} --replication-factor 2 --config min.insync.replicas=2 {first.login}")
+                assert (
+                    etcdctl(
+                        "root", f"user passwd martlet-tested --interactive=false < {folder}/etcd/martlet.password"
+                    ).returncode
+                    == 0
+                )
+                output(
+                    f"martlet topic create {topic} --replication-factor 2 --config min.insync.replicas=2 {first.login}"
+                )
                 output(f"echo hello | martlet produce {topic} {first.login}")
             assert "token" not in first.log_text()
 
@@ -156,7 +180,7 @@ def test_a_broker_grows_to_an_etcd_with_certificates_and_logins(tmp_path):
     etcd, first = clusters.Etcd(tmp_path), Secured(tmp_path)
     store = "--etcd " + etcd.store.replace("etcd:", "etcds:")
     first.printed = output(f"{first.secure} {store}")
-    grow, = first.lines("martlet cluster grow")
+    (grow,) = first.lines("martlet cluster grow")
     with secured_etcd(etcd, first):
         output("\n".join(first.lines("export|etcdctl")))
         with open(first.config, "a") as settings:
@@ -175,13 +199,17 @@ def test_a_broker_grows_to_an_etcd_with_certificates_and_logins(tmp_path):
 def test_doctor_names_what_is_not_safe(tmp_path):
     root = Identity(tmp_path)
     for settings, expected in [
-            ({}, ["listener.open"]), ({"ssl.client.auth": "required"}, []),
-            ({"ssl.cipher.suites": "TLS_RSA_WITH_AES_128_GCM_SHA256"}, ["tls.ciphers", "listener.open"]),
-            ({"ssl.keystore.location": root.issue("CN=broker", days=3).file}, ["certificate.ends", "listener.open"]),
-            ({"ssl.keystore.location": root.issue("CN=broker", days=-3).file}, ["certificate.ended", "listener.open"]),
-            ({"martlet.registry.listeners": "0.0.0.0:0"}, ["listener.open"] * 2),
-            ({"ssl.keystore.location": "/missing"}, ["tls.unusable", "listener.open"]),
-            ({"listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT", "sasl.enabled.mechanisms": "SCRAM-SHA-256"},
-             ["listener.unencrypted"])]:
+        ({}, ["listener.open"]),
+        ({"ssl.client.auth": "required"}, []),
+        ({"ssl.cipher.suites": "TLS_RSA_WITH_AES_128_GCM_SHA256"}, ["tls.ciphers", "listener.open"]),
+        ({"ssl.keystore.location": root.issue("CN=broker", days=3).file}, ["certificate.ends", "listener.open"]),
+        ({"ssl.keystore.location": root.issue("CN=broker", days=-3).file}, ["certificate.ended", "listener.open"]),
+        ({"martlet.registry.listeners": "0.0.0.0:0"}, ["listener.open"] * 2),
+        ({"ssl.keystore.location": "/missing"}, ["tls.unusable", "listener.open"]),
+        (
+            {"listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT", "sasl.enabled.mechanisms": "SCRAM-SHA-256"},
+            ["listener.unencrypted"],
+        ),
+    ]:
         options = " ".join(f"--set {key}={value}" for key, value in (root.broker_settings() | settings).items())
         assert sorted(findings(f"--listen 0.0.0.0:0 --data {tmp_path}/data {options}")) == sorted(expected)

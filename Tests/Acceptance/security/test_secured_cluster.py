@@ -1,4 +1,5 @@
 """Security between brokers, and docs/security/TURNING-ON.md."""
+
 import contextlib
 import json
 import socket
@@ -18,7 +19,11 @@ from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
-SMALL = {"offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3, "group.initial.rebalance.delay.ms": 0}
+SMALL = {
+    "offsets.topic.num.partitions": 3,
+    "transaction.state.log.num.partitions": 3,
+    "group.initial.rebalance.delay.ms": 0,
+}
 SCRAM = {"sasl.enabled.mechanisms": "SCRAM-SHA-512"}
 
 
@@ -28,10 +33,17 @@ def cluster(request, tmp_path):
     with contextlib.ExitStack() as stack:
         etcd, authority, ports = stack.enter_context(clusters.Etcd(tmp_path)), Identity(tmp_path), reserve_ports(12)
         request.node.brokers = [
-            stack.push(Secured(
-                tmp_path / f"broker-{node}", SMALL | {"node.id": node, "martlet.metadata.store": etcd.store}, ["PLAINTEXT"],
-                authority, ports[node - 1::3]))
-            for node in (1, 2, 3)]
+            stack.push(
+                Secured(
+                    tmp_path / f"broker-{node}",
+                    SMALL | {"node.id": node, "martlet.metadata.store": etcd.store},
+                    ["PLAINTEXT"],
+                    authority,
+                    ports[node - 1 :: 3],
+                )
+            )
+            for node in (1, 2, 3)
+        ]
         yield request.node.brokers
 
 
@@ -41,10 +53,15 @@ class Application:
     def __init__(self, cluster, protocol, topic):
         self.topic, self.sent, self.read, self.errors, self.ending = topic, 0, set(), [], threading.Event()
         settings = cluster[0].client(protocol, "shop") | {
-            "bootstrap.servers": ",".join(broker.address_of(protocol) for broker in cluster), "error_cb": self.note,
-            "reconnect.backoff.max.ms": 200, "log_level": 0}
+            "bootstrap.servers": ",".join(broker.address_of(protocol) for broker in cluster),
+            "error_cb": self.note,
+            "reconnect.backoff.max.ms": 200,
+            "log_level": 0,
+        }
         self.producer = Producer(settings | {"enable.idempotence": True})
-        self.consumer = Consumer(settings | {"group.id": topic, "auto.offset.reset": "earliest", "fetch.wait.max.ms": 200})
+        self.consumer = Consumer(
+            settings | {"group.id": topic, "auto.offset.reset": "earliest", "fetch.wait.max.ms": 200}
+        )
         self.consumer.subscribe([topic])
         self.work = Background(self.run)
 
@@ -57,7 +74,11 @@ class Application:
         while not self.errors and not (self.ending.is_set() and len(self.read) == self.sent):
             if not self.ending.is_set():
                 self.producer.produce(
-                    self.topic, str(self.sent), partition=self.sent % 3, on_delivery=lambda error, _: self.errors.extend(filter(None, [error])))
+                    self.topic,
+                    str(self.sent),
+                    partition=self.sent % 3,
+                    on_delivery=lambda error, _: self.errors.extend(filter(None, [error])),
+                )
                 self.sent += 1
             self.producer.poll(0)
             for record in self.consumer.consume(100, 0.1):
@@ -93,7 +114,18 @@ def test_security_is_turned_on_while_clients_run(cluster):
     first = [broker.start() for broker in cluster][0]
     anybody = first.client("PLAINTEXT")
     for topic in ("before", "after"):
-        first.call("topic", "create", topic, "-p", "3", "--replication-factor", "3", "--config", "min.insync.replicas=2", client=anybody)
+        first.call(
+            "topic",
+            "create",
+            topic,
+            "-p",
+            "3",
+            "--replication-factor",
+            "3",
+            "--config",
+            "min.insync.replicas=2",
+            client=anybody,
+        )
     with Application(cluster, "PLAINTEXT", "before") as old:
         old.gets_on()
         first.add_users("admin", "broker", "shop", "stranger")
@@ -116,7 +148,9 @@ def test_a_broker_grows_to_a_cluster_by_certificates_which_are_renewed(cluster, 
     store = first.settings.pop("martlet.metadata.store")
     for broker in cluster:
         broker.protocols = ["SSL"]
-        broker.settings |= AUTHORIZER | registries.SETTINGS | {"security.inter.broker.protocol": "SSL", "ssl.client.auth": "requested"}
+        broker.settings |= (
+            AUTHORIZER | registries.SETTINGS | {"security.inter.broker.protocol": "SSL", "ssl.client.auth": "requested"}
+        )
     admin = first.client("SSL") | {"ssl.keystore.location": first.authority.issue("CN=broker").file}
 
     def call(*arguments, **options):
@@ -135,7 +169,9 @@ def test_a_broker_grows_to_a_cluster_by_certificates_which_are_renewed(cluster, 
     call("topic", "create", "all", "-p", "3", "--replication-factor", "3", "--config", "min.insync.replicas=3")
     for partition in "012":
         call("produce", "all", "--partition", partition, "--transactional-id", "one", stdin=partition)
-    assert sorted(call("consume", "all", "--from", "beginning", "--count", "3", "--isolation", "read_committed").split()) == list("012")
+    assert sorted(
+        call("consume", "all", "--from", "beginning", "--count", "3", "--isolation", "read_committed").split()
+    ) == list("012")
     for number, broker in enumerate(cluster, 1):
         assert registries.Registry(broker).register(f"s{number}", registries.avro(f"R{number}")) == number
 
@@ -154,7 +190,7 @@ def test_each_listener_is_advertised_with_its_own_address(tmp_path):
     broker.settings["advertised.listeners"] = "PLAINTEXT://:1,SSL://other.test:2"
     with broker:
         broker.port = broker.ports["PLAINTEXT"]
-        told, = Request("Metadata", 12, topics=[]).done(Peer(broker))["brokers"]
+        (told,) = Request("Metadata", 12, topics=[]).done(Peer(broker))["brokers"]
         assert (told["host"], told["port"]) == (socket.gethostname(), 1)
     broker.protocols, broker.settings["advertised.listeners"] = ["SASL_SSL", "PLAINTEXT"], "SASL_SSL://other.test:2"
     with broker:
@@ -186,7 +222,9 @@ def test_the_audit_of_all_brokers_follows_the_leader_of_its_topic(cluster):
             expected.add((node, f"create topic {name}"))
         transactions.settled_ends(cluster, "audit")
         with transactions.Reader(restarted, "audit") as reader:
-            wait_until(lambda: {(line["broker"], line["change"]) for line in map(json.loads, reader.values[0])} == expected)
+            wait_until(
+                lambda: {(line["broker"], line["change"]) for line in map(json.loads, reader.values[0])} == expected
+            )
         assert restarted.stop() == 0
         restarted.start().port = restarted.ports["PLAINTEXT"]
         restarted.call("cluster", "brokers", "--wait", client=restarted.client("SSL"))

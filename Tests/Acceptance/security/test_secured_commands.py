@@ -1,4 +1,5 @@
 """Martlet's commands as clients of secured listeners."""
+
 import json
 import os
 import subprocess
@@ -22,10 +23,18 @@ KEY = sasl.Key("ES256")
 @pytest.fixture(scope="module")
 def broker(tmp_path_factory):
     place = tmp_path_factory.mktemp("secured")
-    settings = AUTHORIZER | trusting(KEY, place) | {
-        "sasl.enabled.mechanisms": ",".join(sasl.MECHANISMS), "listener.name.sasl_plaintext.sasl.enabled.mechanisms": sasl.SHA512,
-        "ssl.client.auth": "required", "delegation.token.secret.key": "key", "martlet.audit.file": place / "audit",
-        "listener.name.sasl_ssl.scram-sha-256.connections.max.reauth.ms": 2000}
+    settings = (
+        AUTHORIZER
+        | trusting(KEY, place)
+        | {
+            "sasl.enabled.mechanisms": ",".join(sasl.MECHANISMS),
+            "listener.name.sasl_plaintext.sasl.enabled.mechanisms": sasl.SHA512,
+            "ssl.client.auth": "required",
+            "delegation.token.secret.key": "key",
+            "martlet.audit.file": place / "audit",
+            "listener.name.sasl_ssl.scram-sha-256.connections.max.reauth.ms": 2000,
+        }
+    )
     with Secured(place, settings) as broker:
         broker.certified = broker.client("SSL") | {"ssl.keystore.location": broker.authority.issue("CN=broker").file}
         broker.add_users("admin", "nobody", client=broker.certified)
@@ -37,9 +46,12 @@ def broker(tmp_path_factory):
 def oauth(broker):
     with sasl.token_endpoint(KEY) as url:
         yield broker.client() | {
-            "sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": url,
-            "sasl.oauthbearer.client.credentials.client.id": "app", "sasl.oauthbearer.client.credentials.client.secret": "right",
-            "sasl.oauthbearer.scope": "a b"}
+            "sasl.mechanism": "OAUTHBEARER",
+            "sasl.oauthbearer.token.endpoint.url": url,
+            "sasl.oauthbearer.client.credentials.client.id": "app",
+            "sasl.oauthbearer.client.credentials.client.secret": "right",
+            "sasl.oauthbearer.scope": "a b",
+        }
 
 
 def token_file(broker, **claims):
@@ -51,9 +63,23 @@ def test_each_login(broker, oauth):
     token = peer.scram("admin", password_of("admin"), sasl.SHA512).call("CreateDelegationToken", 3)
     java = broker.client(user="unused")
     clients = [
-        broker.certified, broker.client(), broker.client("SASL_PLAINTEXT"), oauth, oauth | token_file(broker, sub="admin"),
-        java | {"sasl.mechanism": "PLAIN", "sasl.jaas.config": sasl.jaas("Plain", username="admin", password=password_of("admin"))},
-        java | {"sasl.jaas.config": sasl.jaas("Scram", username=token["tokenId"], password=sasl.text(token["hmac"]), tokenauth="true")}]
+        broker.certified,
+        broker.client(),
+        broker.client("SASL_PLAINTEXT"),
+        oauth,
+        oauth | token_file(broker, sub="admin"),
+        java
+        | {
+            "sasl.mechanism": "PLAIN",
+            "sasl.jaas.config": sasl.jaas("Plain", username="admin", password=password_of("admin")),
+        },
+        java
+        | {
+            "sasl.jaas.config": sasl.jaas(
+                "Scram", username=token["tokenId"], password=sasl.text(token["hmac"]), tokenauth="true"
+            )
+        },
+    ]
     line = "x" * 300_000 + "\n"
     for client in clients:
         broker.call("produce", "logins", stdin=line, client=client)
@@ -68,8 +94,10 @@ def test_commands_outlive_their_sessions(broker):
         return sum(line["count"] for line in map(json.loads, lines) if line.get("mechanism") == sasl.SHA256)
 
     settings = broker.file(broker.client() | {"sasl.mechanism": sasl.SHA256})
-    with (Program(BINARY, "produce", "orders", "--command-config", settings, stdin=subprocess.PIPE) as idle,
-          Program(BINARY, "consume", "orders", "--from", "beginning", "--command-config", settings) as busy):
+    with (
+        Program(BINARY, "produce", "orders", "--command-config", settings, stdin=subprocess.PIPE) as idle,
+        Program(BINARY, "consume", "orders", "--from", "beginning", "--command-config", settings) as busy,
+    ):
         print("early", file=idle.process.stdin, flush=True)
         # Three connections, and two renewals of the one that fetches.
         wait_until(lambda: logins() >= 5)
@@ -84,9 +112,15 @@ def test_refusals_end_a_command_with_their_reason(broker, oauth, tmp_path):
     for client, reason in [
         (good | {"sasl.password": "wrong"}, "the login by SCRAM-SHA-512 failed"),
         (broker.client("SASL_PLAINTEXT") | {"sasl.mechanism": "PLAIN"}, "the listener offers SCRAM-SHA-512"),
-        (good | {"ssl.ca.location": Identity(tmp_path, "CN=foreign").chain_file}, "certificate of the other side is refused"),
+        (
+            good | {"ssl.ca.location": Identity(tmp_path, "CN=foreign").chain_file},
+            "certificate of the other side is refused",
+        ),
         (good | {"security.protocol": "SSL"}, "the listener wants a login"),
-        (good | {"security.protocol": "SASL_PLAINTEXT", "bootstrap.servers": broker.address_of("PLAINTEXT")}, "takes no login"),
+        (
+            good | {"security.protocol": "SASL_PLAINTEXT", "bootstrap.servers": broker.address_of("PLAINTEXT")},
+            "takes no login",
+        ),
         (broker.client("SSL"), "certificate required"),
         (oauth | {"sasl.oauthbearer.client.credentials.client.secret": "wrong"}, "status 401"),
         (oauth | token_file(broker, exp=1), "the login by OAUTHBEARER failed"),
@@ -136,7 +170,10 @@ def test_deleting_the_own_user_is_asked_for(broker):
 
 
 def test_a_placeholder_is_not_sent_as_the_password(broker):
-    assert "has a placeholder" in broker.run("topic", "list", client=broker.client() | {"sasl.password": "${env:HOME}"}).stderr
+    assert (
+        "has a placeholder"
+        in broker.run("topic", "list", client=broker.client() | {"sasl.password": "${env:HOME}"}).stderr
+    )
 
 
 def test_profiles(broker, tmp_path):

@@ -1,4 +1,5 @@
 """HTTPS, and who may do what in the schema registry."""
+
 import contextlib
 import re
 import socket
@@ -24,18 +25,33 @@ FORBIDDEN = 40301
 @pytest.fixture(scope="module")
 def broker(tmp_path_factory):
     place, (port, *ports) = tmp_path_factory.mktemp("registry"), reserve_ports(5)
-    settings = AUTHORIZER | trusting(KEY, place) | {
-        "sasl.enabled.mechanisms": sasl.SHA512, "ssl.client.auth": "required", "martlet.sasl.oauthbearer.groups.claim": "groups",
-        "martlet.http.listeners": "https://127.0.0.1:0", "martlet.registry.listeners": f"https://127.0.0.1:{port},127.0.0.1:0",
-        "martlet.audit.file": place / "audit"}
+    settings = (
+        AUTHORIZER
+        | trusting(KEY, place)
+        | {
+            "sasl.enabled.mechanisms": sasl.SHA512,
+            "ssl.client.auth": "required",
+            "martlet.sasl.oauthbearer.groups.claim": "groups",
+            "martlet.http.listeners": "https://127.0.0.1:0",
+            "martlet.registry.listeners": f"https://127.0.0.1:{port},127.0.0.1:0",
+            "martlet.audit.file": place / "audit",
+        }
+    )
     with Secured(place, settings, ports=ports) as broker:
         broker.metrics, broker.https = re.findall(r"https://[\d.:]+", broker.log_text())[-2:]
         certified = broker.client("SSL") | {"ssl.keystore.location": broker.authority.issue("CN=broker").file}
         broker.add_users("admin", "reader", "writer", "owner", "newcomer", client=certified)
-        for rule in ("reader reader orders", "Group:shop reader orders", "writer writer orders", "owner admin --subject shop.*"):
+        for rule in (
+            "reader reader orders",
+            "Group:shop reader orders",
+            "writer writer orders",
+            "owner admin --subject shop.*",
+        ):
             broker.call("acl", "grant", *rule.split())
         admin = Caller(broker, "admin")
-        assert [admin.register(*each) for each in [("orders-value", ORDER), ("copy", ORDER), ("secret-value", SECRET)]] == [1, 1, 2]
+        assert [
+            admin.register(*each) for each in [("orders-value", ORDER), ("copy", ORDER), ("secret-value", SECRET)]
+        ] == [1, 1, 2]
         admin.register(":.hidden:orders-key", SECRET)
         admin.register("referrer", referring(avro(order="Order"), "Order", "orders-value"))
         yield broker
@@ -44,7 +60,11 @@ def broker(tmp_path_factory):
 
 
 def await_audit(broker, *words):
-    wait_until(lambda: any(all(word in line for word in words) for line in (broker.directory / "audit").read_text().splitlines()))
+    wait_until(
+        lambda: any(
+            all(word in line for word in words) for line in (broker.directory / "audit").read_text().splitlines()
+        )
+    )
 
 
 def test_logins(broker):
@@ -65,19 +85,38 @@ def test_logins(broker):
 def test_each_route_needs_its_right(broker):
     tails = ("metadata", "versions", "versions/1", "versions/1/schema", "versions/1/referencedby")
     reads = [("GET", "/subjects/{}/" + tail) for tail in tails] + [
-        ("GET", "/config/{}"), ("GET", "/mode/{}"), ("POST", "/subjects/{}"), ("POST", "/compatibility/subjects/{}/versions"),
-        ("POST", "/compatibility/subjects/{}/versions/1")]
+        ("GET", "/config/{}"),
+        ("GET", "/mode/{}"),
+        ("POST", "/subjects/{}"),
+        ("POST", "/compatibility/subjects/{}/versions"),
+        ("POST", "/compatibility/subjects/{}/versions/1"),
+    ]
     writes = reads + [("POST", "/subjects/{}/versions")]
-    changes = writes + [(method, path) for method in ("PUT", "DELETE") for path in ("/config/{}", "/mode/{}")] + [
-        ("POST", "/subjects/{}/versions?force=true"), ("DELETE", "/subjects/{}/versions/1"), ("DELETE", "/subjects/{}")]
-    routes = changes + [(method, path) for method in ("GET", "PUT", "DELETE") for path in ("/config", "/mode", "/config/:.hidden:")] + [
-        ("DELETE", "/contexts/shop.a"), ("GET", "/contexts/hidden/subjects/{}/versions")]
+    changes = (
+        writes
+        + [(method, path) for method in ("PUT", "DELETE") for path in ("/config/{}", "/mode/{}")]
+        + [
+            ("POST", "/subjects/{}/versions?force=true"),
+            ("DELETE", "/subjects/{}/versions/1"),
+            ("DELETE", "/subjects/{}"),
+        ]
+    )
+    routes = (
+        changes
+        + [(method, path) for method in ("GET", "PUT", "DELETE") for path in ("/config", "/mode", "/config/:.hidden:")]
+        + [("DELETE", "/contexts/shop.a"), ("GET", "/contexts/hidden/subjects/{}/versions")]
+    )
     for user, subject, allowed in [
-        (None, "orders-value", []), ("reader", "orders-value", reads), ("writer", "orders-value", writes),
-        ("writer", "orders", []), ("owner", "shop.a", changes),
+        (None, "orders-value", []),
+        ("reader", "orders-value", reads),
+        ("writer", "orders-value", writes),
+        ("writer", "orders", []),
+        ("owner", "shop.a", changes),
     ]:
         call = Caller(broker, user).refusal
-        assert [(method, path) for method, path in routes if call(method, path.format(subject), ORDER) != FORBIDDEN] == allowed
+        assert [
+            (method, path) for method, path in routes if call(method, path.format(subject), ORDER) != FORBIDDEN
+        ] == allowed
     await_audit(broker, "refused", "User:reader", "topic orders")
     await_audit(broker, "changed", "User:owner", "registered version 1 of 'shop.a'")
 
@@ -87,13 +126,23 @@ def test_what_may_not_be_read_is_not_there(broker):
     guid = admin.get("/schemas/ids/2")["guid"]
     for path in [
         *(f"/schemas/ids/2{tail}" for tail in ("", "/schema", "/subjects", "/versions", "?subject=secret-value")),
-        f"/schemas/guids/{guid}", f"/schemas/guids/{guid}/ids", "/schemas/ids/1?subject=:.hidden:orders-key",
+        f"/schemas/guids/{guid}",
+        f"/schemas/guids/{guid}/ids",
+        "/schemas/ids/1?subject=:.hidden:orders-key",
     ]:
         assert (admin.refusal("GET", path), reader.refusal("GET", path)) == (None, 40403), path
-    assert admin.get("/subjects/orders-key/versions/1") and reader.refusal("GET", "/subjects/orders-key/versions/1") == 40401
+    assert (
+        admin.get("/subjects/orders-key/versions/1")
+        and reader.refusal("GET", "/subjects/orders-key/versions/1") == 40401
+    )
     for path, hidden in [
-        ("/subjects", "secret"), ("/schemas", "Secret"), ("/contexts", "hidden"), ("/schemas/ids/1/subjects", "copy"),
-        ("/schemas/ids/1/versions", "copy"), ("/schemas/ids/1?subject=copy", "copy"), ("/schemas/ids/1?subject=orders-key", "Secret"),
+        ("/subjects", "secret"),
+        ("/schemas", "Secret"),
+        ("/contexts", "hidden"),
+        ("/schemas/ids/1/subjects", "copy"),
+        ("/schemas/ids/1/versions", "copy"),
+        ("/schemas/ids/1?subject=copy", "copy"),
+        ("/schemas/ids/1?subject=orders-key", "Secret"),
         ("/subjects/orders-value/versions/1/referencedby", "3"),
     ]:
         assert hidden in str(admin.get(path)) and hidden not in str(reader.get(path)), path
@@ -109,7 +158,11 @@ def test_references_aliases_and_imports_lead_no_further(broker):
     assert owner.refusal("PUT", "/config/shop.alias", {"alias": "secret-value"}) == FORBIDDEN
     admin.call("PUT", "/config/shop.alias", {"alias": "secret-value"})
     assert owner.refusal("GET", "/subjects/shop.alias/versions/1") == FORBIDDEN
-    assert owner.refusal("PUT", "/mode/shop.new", {"mode": "IMPORT"}) == owner.refusal_of("shop.new", ORDER | {"id": 99}) == FORBIDDEN
+    assert (
+        owner.refusal("PUT", "/mode/shop.new", {"mode": "IMPORT"})
+        == owner.refusal_of("shop.new", ORDER | {"id": 99})
+        == FORBIDDEN
+    )
 
 
 def test_observed_requests_become_rules(broker):
@@ -122,8 +175,13 @@ def test_observed_requests_become_rules(broker):
 
 
 def test_confluents_client_and_the_commands(broker):
-    client = SchemaRegistryClient({
-        "url": broker.https, "ssl.ca.location": str(broker.authority.chain_file), "basic.auth.user.info": f"writer:{password_of('writer')}"})
+    client = SchemaRegistryClient(
+        {
+            "url": broker.https,
+            "ssl.ca.location": str(broker.authority.chain_file),
+            "basic.auth.user.info": f"writer:{password_of('writer')}",
+        }
+    )
     assert client.register_schema("orders-value", Schema(ORDER["schema"], "AVRO")) == 1
     with pytest.raises(SchemaRegistryError, match="not allowed to read the subject 'secret-value'"):
         client.get_latest_version("secret-value")
@@ -152,7 +210,10 @@ def test_https_needs_a_certificate(make_broker):
 
 
 def test_a_key_store_that_https_cannot_use_is_not_stored(broker):
-    assert "there is no file" in broker.run("config", "set", "--broker", "1", "listener.name.https.ssl.keystore.location=/missing").stderr
+    assert (
+        "there is no file"
+        in broker.run("config", "set", "--broker", "1", "listener.name.https.ssl.keystore.location=/missing").stderr
+    )
 
 
 def test_a_rule_for_subjects_closes_those_of_a_topic_as_explain_says(broker):
@@ -163,7 +224,10 @@ def test_a_rule_for_subjects_closes_those_of_a_topic_as_explain_says(broker):
 
 
 def test_the_registry_lets_nobody_in_whom_no_listener_would(tmp_path):
-    settings = trusting(KEY, tmp_path) | {"sasl.enabled.mechanisms": "OAUTHBEARER", "martlet.registry.listeners": "127.0.0.1:0"}
+    settings = trusting(KEY, tmp_path) | {
+        "sasl.enabled.mechanisms": "OAUTHBEARER",
+        "martlet.registry.listeners": "127.0.0.1:0",
+    }
     with Secured(tmp_path, settings, ["SASL_SSL"]) as broker:
         assert curl(broker, Registry(broker).url + "/schemas/ids/1")[0] == 401
     broker.settings["listener.name.sasl_ssl.sasl.oauthbearer.expected.issuer"] = "stricter"
@@ -177,6 +241,8 @@ def test_unfinished_requests_take_bounded_memory_and_lock_nobody_out(broker):
         for size in [3_900_000] * 100 + [1] * 600:
             connection = stack.enter_context(socket.create_connection((broker.host, port)))
             with contextlib.suppress(ConnectionError):
-                connection.sendall(b"POST /subjects/s HTTP/1.1\r\nHost: h\r\nContent-Length: 4000000\r\n\r\n" + bytes(size))
+                connection.sendall(
+                    b"POST /subjects/s HTTP/1.1\r\nHost: h\r\nContent-Length: 4000000\r\n\r\n" + bytes(size)
+                )
             assert broker.resident_bytes() - before < 250 << 20
         assert Caller(broker, "reader").get("/subjects")

@@ -1,4 +1,5 @@
 """Listeners with TLS: clients, key stores, certificates of clients, renewal, and input that is no good."""
+
 import asyncio
 import contextlib
 import os
@@ -70,20 +71,47 @@ def await_end(connection):
 
 
 def librdkafka(broker, root):
-    return {"bootstrap.servers": broker.address, "security.protocol": "SSL", "ssl.ca.location": root.chain_file, "log_level": 2}
+    return {
+        "bootstrap.servers": broker.address,
+        "security.protocol": "SSL",
+        "ssl.ca.location": root.chain_file,
+        "log_level": 2,
+    }
 
 
 @pytest.mark.nightly
 def test_four_clients_with_certificates(start, root):
     home, alice, trusted = need("KAFKA_HOME"), root.issue("CN=alice"), root.directory / "trusted.jks"
     subprocess.run(
-        ["keytool", "-importcert", "-noprompt", "-file", root.chain_file, "-keystore", trusted, "-storepass", "trusting"], check=True)
+        [
+            "keytool",
+            "-importcert",
+            "-noprompt",
+            "-file",
+            root.chain_file,
+            "-keystore",
+            trusted,
+            "-storepass",
+            "trusting",
+        ],
+        check=True,
+    )
     own = root.issue("CN=middle", host=None).issue("CN=broker", key=rsa.generate_private_key(65537, 2048))
-    broker = start(MUTUAL | {
-        "ssl.truststore.type": "JKS", "ssl.truststore.location": trusted, "ssl.truststore.password": "trusting",
-        "ssl.keystore.type": "JKS", "ssl.keystore.location": own.pkcs12("keeping"), "ssl.keystore.password": "keeping"})
+    broker = start(
+        MUTUAL
+        | {
+            "ssl.truststore.type": "JKS",
+            "ssl.truststore.location": trusted,
+            "ssl.truststore.password": "trusting",
+            "ssl.keystore.type": "JKS",
+            "ssl.keystore.location": own.pkcs12("keeping"),
+            "ssl.keystore.password": "keeping",
+        }
+    )
     values = [os.urandom(size).hex().encode() for size in (1, 400_000, 8_192)]
-    producer = Producer(librdkafka(broker, root) | {"ssl.key.location": alice.file, "ssl.certificate.location": alice.file})
+    producer = Producer(
+        librdkafka(broker, root) | {"ssl.key.location": alice.file, "ssl.certificate.location": alice.file}
+    )
     producer.produce("secret", values[0])
     assert producer.flush(60) == 0
     python = {"bootstrap_servers": broker.address, "security_protocol": "SSL", "ssl_context": root.client(alice)}
@@ -93,12 +121,25 @@ def test_four_clients_with_certificates(start, root):
     async def send():
         async with aiokafka.AIOKafkaProducer(**python) as producer:
             await producer.send_and_wait("secret", values[2])
+
     asyncio.run(send())
     tools = Tools(home, broker)
-    java = tools.properties("client", {
-        "security.protocol": "SSL", "ssl.truststore.location": trusted, "ssl.truststore.password": "trusting",
-        "ssl.keystore.type": "PEM", "ssl.keystore.location": alice.file})
-    read = tools.call("kafka-console-consumer", "--command-config", java, *"--topic secret --partition 0 --offset 0 --max-messages 3".split())
+    java = tools.properties(
+        "client",
+        {
+            "security.protocol": "SSL",
+            "ssl.truststore.location": trusted,
+            "ssl.truststore.password": "trusting",
+            "ssl.keystore.type": "PEM",
+            "ssl.keystore.location": alice.file,
+        },
+    )
+    read = tools.call(
+        "kafka-console-consumer",
+        "--command-config",
+        java,
+        *"--topic secret --partition 0 --offset 0 --max-messages 3".split(),
+    )
     assert b"\n".join(values).decode() in read
 
 
@@ -140,9 +181,11 @@ def test_certificates_that_are_refused(start, root, demand):
     lists = root.write(root.revocation_list(lost) + lost.revocation_list() + good.revocation_list())
     broker = start({"ssl.client.auth": demand, "martlet.ssl.crl.location": lists, "ssl.truststore.location": trusted})
     refused = {
-        "certificate has expired": root.issue("CN=late", days=-1), "certificate revoked": lost.issue("CN=heir"),
+        "certificate has expired": root.issue("CN=late", days=-1),
+        "certificate revoked": lost.issue("CN=heir"),
         "unable to get certificate CRL": unlisted.issue("CN=unsure"),
-        "self-signed certificate in certificate chain": Identity(root.directory, "CN=other").issue("CN=stranger")}
+        "self-signed certificate in certificate chain": Identity(root.directory, "CN=other").issue("CN=stranger"),
+    }
     for version in VERSIONS:
         assert is_served(broker, root.client(root.issue("CN=alice"), version))
         assert is_served(broker, root.client(good.issue("CN=bob"), version))
@@ -160,10 +203,14 @@ def test_two_authorities_may_have_one_name(start, root):
     lost = [each.issue("CN=lost") for each in (root, other)]
     middle, twin = (other.issue("CN=middle", host=None) for _ in range(2))
     own = middle.issue("CN=broker")
-    broker = start(MUTUAL | {
-        "ssl.keystore.location": root.write(own.key_pem() + twin.chain_pem + own.chain_pem),
-        "ssl.truststore.location": root.write(root.chain_pem + other.chain_pem),
-        "martlet.ssl.crl.location": root.write(root.revocation_list(lost[0]) + other.revocation_list(lost[1]))})
+    broker = start(
+        MUTUAL
+        | {
+            "ssl.keystore.location": root.write(own.key_pem() + twin.chain_pem + own.chain_pem),
+            "ssl.truststore.location": root.write(root.chain_pem + other.chain_pem),
+            "martlet.ssl.crl.location": root.write(root.revocation_list(lost[0]) + other.revocation_list(lost[1])),
+        }
+    )
     for version in VERSIONS:
         assert all(is_served(broker, other.client(each.issue("CN=ann"), version)) for each in (root, other))
         assert not any(is_served(broker, other.client(each, version)) for each in (*lost, foreign.issue("CN=ann")))
@@ -199,7 +246,11 @@ def test_a_changed_file_is_taken_unless_it_is_broken(start, root):
     assert shows(broker, root, old)
     root.write(new.file.read_bytes() + other.file.read_bytes()).replace(old.file)
     await_log(broker, "TLS is renewed")
-    assert shows(broker, root, new) and shows(broker, root, new, host="127.0.0.1") and shows(broker, root, other, host="other.test")
+    assert (
+        shows(broker, root, new)
+        and shows(broker, root, new, host="127.0.0.1")
+        and shows(broker, root, other, host="other.test")
+    )
     assert connected.api_versions()[0] == 0
 
 
@@ -210,11 +261,16 @@ def test_a_key_store_is_replaced_by_a_setting(start, root):
 
     def change(path):
         entry = ConfigEntry(OWN + "ssl.keystore.location", str(path), incremental_operation=AlterConfigOpType.SET)
-        for future in admin.incremental_alter_configs([ConfigResource("broker", "1", incremental_configs=[entry])]).values():
+        for future in admin.incremental_alter_configs(
+            [ConfigResource("broker", "1", incremental_configs=[entry])]
+        ).values():
             future.result(60)
+
     for path, reason in [
-            ("/missing", "there is no file"), (root.issue("CN=other").file, "ssl.allow.dn.changes"),
-            (root.issue("CN=broker", host="other.test").file, "ssl.allow.san.changes")]:
+        ("/missing", "there is no file"),
+        (root.issue("CN=other").file, "ssl.allow.dn.changes"),
+        (root.issue("CN=broker", host="other.test").file, "ssl.allow.san.changes"),
+    ]:
         with pytest.raises(KafkaException, match=reason):
             change(path)
     change(new.file)
@@ -228,9 +284,13 @@ def test_a_key_store_is_replaced_by_a_setting(start, root):
 def test_encrypted_keys_and_values_without_line_breaks(start, root):
     own = root.issue("CN=broker", key=rsa.generate_private_key(65537, 2048))
     for settings in [
-            {"ssl.keystore.location": root.write(own.chain_pem + own.key_pem("sesame", PrivateFormat.TraditionalOpenSSL))},
-            {"ssl.keystore.location": "", "ssl.keystore.key": own.key_pem("sesame").decode().replace("\n", " "),
-             "ssl.keystore.certificate.chain": own.chain_pem.decode().replace("\n", "")}]:
+        {"ssl.keystore.location": root.write(own.chain_pem + own.key_pem("sesame", PrivateFormat.TraditionalOpenSSL))},
+        {
+            "ssl.keystore.location": "",
+            "ssl.keystore.key": own.key_pem("sesame").decode().replace("\n", " "),
+            "ssl.keystore.certificate.chain": own.chain_pem.decode().replace("\n", ""),
+        },
+    ]:
         broker = start(settings | {"ssl.key.password": "sesame"})
         assert shows(broker, root, own) and "sesame" not in broker.log_text()
         assert broker.stop() == 0
@@ -240,23 +300,31 @@ def test_encrypted_keys_and_values_without_line_breaks(start, root):
 def test_what_refuses_the_start(start, root):
     own = root.issue("CN=broker")
     for settings, reason in [
-            ({"ssl.keystore.location": ""}, "martlet secure"),
-            ({"ssl.keystore.location": root.write(bytes.fromhex("feedfeed00000002"))}, "keytool -importkeystore -srckeystore /"),
-            ({"ssl.keystore.location": own.pkcs12("sesame"), "ssl.keystore.password": "barley"}, "has another password"),
-            ({"ssl.keystore.location": root.write(own.key_pem("sesame") + own.chain_pem)}, "check ssl.key.password"),
-            (MUTUAL | {"ssl.truststore.location": ""}, "needs ssl.truststore.location"),
-            ({"martlet.ssl.crl.location": root.chain_file}, "has no revocation list"),
-            ({"listener.name.misspelt.ssl.client.auth": "required"}, "names no listener"),
-            ({"ssl.principal.mapping.rules": "RULE:a/b"}, "rule 1 is neither"),
-            ({"ssl.enabled.protocols": "TLSv1.1"}, "neither TLSv1.2 nor TLSv1.3")]:
+        ({"ssl.keystore.location": ""}, "martlet secure"),
+        (
+            {"ssl.keystore.location": root.write(bytes.fromhex("feedfeed00000002"))},
+            "keytool -importkeystore -srckeystore /",
+        ),
+        ({"ssl.keystore.location": own.pkcs12("sesame"), "ssl.keystore.password": "barley"}, "has another password"),
+        ({"ssl.keystore.location": root.write(own.key_pem("sesame") + own.chain_pem)}, "check ssl.key.password"),
+        (MUTUAL | {"ssl.truststore.location": ""}, "needs ssl.truststore.location"),
+        ({"martlet.ssl.crl.location": root.chain_file}, "has no revocation list"),
+        ({"listener.name.misspelt.ssl.client.auth": "required"}, "names no listener"),
+        ({"ssl.principal.mapping.rules": "RULE:a/b"}, "rule 1 is neither"),
+        ({"ssl.enabled.protocols": "TLSv1.1"}, "neither TLSv1.2 nor TLSv1.3"),
+    ]:
         with pytest.raises(StartFailed, match=reason):
             start(settings)
 
 
 @pytest.mark.martlet
-@pytest.mark.parametrize("suite, name, serves_12", [
-    ("TLS_CHACHA20_POLY1305_SHA256", "TLS_CHACHA20_POLY1305_SHA256", False),
-    ("TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "ECDHE-ECDSA-AES256-GCM-SHA384", True)])
+@pytest.mark.parametrize(
+    "suite, name, serves_12",
+    [
+        ("TLS_CHACHA20_POLY1305_SHA256", "TLS_CHACHA20_POLY1305_SHA256", False),
+        ("TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "ECDHE-ECDSA-AES256-GCM-SHA384", True),
+    ],
+)
 def test_only_the_named_suite_is_used(start, root, suite, name, serves_12):
     broker = start({"ssl.cipher.suites": suite})
     assert connect(broker, root.client()).socket.cipher()[0] == name
@@ -278,8 +346,11 @@ def test_what_is_no_handshake_is_closed_and_logged_once(start, root):
     old.minimum_version = ssl.TLSVersion.TLSv1
     old.set_ciphers("DEFAULT@SECLEVEL=0")
     cases = {
-        "does not speak TLS": b"\0\0\0\x0a\0\x12" + bytes(8), "unsupported protocol": client_hello(old),
-        "longer than its record": bytes.fromhex("160301000401010000"), "takes too long": client_hello(root.client())}
+        "does not speak TLS": b"\0\0\0\x0a\0\x12" + bytes(8),
+        "unsupported protocol": client_hello(old),
+        "longer than its record": bytes.fromhex("160301000401010000"),
+        "takes too long": client_hello(root.client()),
+    }
     for reason, sent in [*cases.items()] * 2:
         connection = Raw(broker).socket
         connection.sendall(sent)
@@ -293,7 +364,13 @@ def test_what_is_no_handshake_is_closed_and_logged_once(start, root):
 def test_half_handshakes_take_bounded_memory_and_lock_nobody_out(start, root):
     count, at_a_time = 1_200, 512
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    broker = start({"martlet.shards": 1, "martlet.connection.first.request.timeout.ms": 600_000, "socket.listen.backlog.size": count})
+    broker = start(
+        {
+            "martlet.shards": 1,
+            "martlet.connection.first.request.timeout.ms": 600_000,
+            "socket.listen.backlog.size": count,
+        }
+    )
     assert is_served(broker, root.client())
     at_first = broker.resident_bytes()
     connections = [Raw(broker).socket for _ in range(count)]

@@ -1,4 +1,5 @@
 """The commands of docs/BACKUP.md, and the offline recovery of a cluster."""
+
 import os
 import re
 import shutil
@@ -39,8 +40,11 @@ class Machine:
 
     def attempt(self, line):
         for path, place in {
-            "/var/lib/martlet": self.broker.data, "/var/backups/martlet": self.backups, "/martlet/orders/": "/martlet/tested/",
-            "/etc/martlet/server.properties": self.config, "$(hostname)": self.broker.directory.name,
+            "/var/lib/martlet": self.broker.data,
+            "/var/backups/martlet": self.backups,
+            "/martlet/orders/": "/martlet/tested/",
+            "/etc/martlet/server.properties": self.config,
+            "$(hostname)": self.broker.directory.name,
         }.items():
             line = line.replace(path, str(place))
         assert not re.search(r" /(var|etc)/", line.replace(str(self.broker.directory), "")), line
@@ -140,7 +144,8 @@ def test_a_cluster_is_recovered_when_no_broker_runs(tmp_path, loss):
         files = [*machines[0].backups.glob("*.export"), *(broker.data / "metadata-copy" for broker in cluster.brokers)]
         assert [stat.S_IMODE(file.stat().st_mode) for file in files] == [0o600] * 6
         refused = machines[0].attempt(
-            "martlet cluster recover /var/backups/martlet/broker-[12].export --config /etc/martlet/server.properties")
+            "martlet cluster recover /var/backups/martlet/broker-[12].export --config /etc/martlet/server.properties"
+        )
         assert refused.returncode == 1 and "--accept-missing 3" in refused.stderr
         assert "Revoked rights and old passwords may return" in recover(machines)
 

@@ -1,4 +1,5 @@
 """A compacted topic keeps the newest value of each key, at the offset it had, through restarts and kill -9."""
+
 import re
 import time
 
@@ -18,7 +19,11 @@ KEYS = 997
 SETTINGS = {"log.cleaner.backoff.ms": "100", "log.initial.task.delay.ms": "100"}
 # Records are a millisecond apart, so that packed ones, of which many fit into a segment, have several of them too.
 TOPIC = {
-    "cleanup.policy": "compact", "segment.bytes": "1048576", "segment.ms": "5000", "min.cleanable.dirty.ratio": "0.01"}
+    "cleanup.policy": "compact",
+    "segment.bytes": "1048576",
+    "segment.ms": "5000",
+    "min.cleanable.dirty.ratio": "0.01",
+}
 
 
 def newest(found):
@@ -81,7 +86,9 @@ def compact_over_restarts(broker, codec):
     again = clients.Confluent().consume(broker, "compacted", 0)
     assert newest(again) == newest(found)
     assert broker.stop() == 0 or brokers.REFERENCE
-    assert re.search(r"^compacted 0 [1-9]\d*\s*$", (broker.data / "cleaner-offset-checkpoint").read_text(), re.MULTILINE)
+    assert re.search(
+        r"^compacted 0 [1-9]\d*\s*$", (broker.data / "cleaner-offset-checkpoint").read_text(), re.MULTILINE
+    )
     broker.start()
     assert newest(clients.KafkaPython().consume(broker, "compacted", 0)) == newest(found)
     assert not list(partition.glob("*.cleaned")) and not list(partition.glob("*.swap"))

@@ -1,4 +1,5 @@
 """Apache Kafka's own reader of log files reads ours, while the broker runs and after a stop."""
+
 import re
 
 import pytest
@@ -81,5 +82,3 @@ def dump(tools, partitions, endings, *options):
     output = run(tools, [file for each in partitions for ending in endings for file in files(each, ending)], *options)
     assert not BAD.search(output), output[-2000:]
     return output
-
-

@@ -1,4 +1,5 @@
 """What the disk is asked for, and what happens when it says no."""
+
 import re
 import subprocess
 import threading
@@ -18,7 +19,8 @@ CORRUPT_MESSAGE = 2
 def produce_one(broker, topic, number, padding=0):
     """Produces one record without retries; the offset, or the broker's error as an exception."""
     producer = KafkaProducer(
-        bootstrap_servers=broker.address, retries=0, enable_idempotence=False, acks="all", max_request_size=2 << 20)
+        bootstrap_servers=broker.address, retries=0, enable_idempotence=False, acks="all", max_request_size=2 << 20
+    )
     try:
         value = records.value(number) + b" " * padding
         return producer.send(topic, value, records.key(number), partition=0).get(30).offset
@@ -97,8 +99,21 @@ def test_failed_sync_fences_the_directory_until_a_restart(broker):
 def inject_sync_errors(broker):
     """Attaches strace to all of the broker's threads: from now on every sync fails with EIO."""
     strace = subprocess.Popen(
-        ["strace", "-f", "-p", str(broker.pid), "-e", "trace=fdatasync,syncfs", "-e",
-         "inject=fdatasync,syncfs:error=EIO", "-o", "/dev/null"], stderr=subprocess.PIPE, text=True)
+        [
+            "strace",
+            "-f",
+            "-p",
+            str(broker.pid),
+            "-e",
+            "trace=fdatasync,syncfs",
+            "-e",
+            "inject=fdatasync,syncfs:error=EIO",
+            "-o",
+            "/dev/null",
+        ],
+        stderr=subprocess.PIPE,
+        text=True,
+    )
     attached = threading.Event()
 
     def read():
@@ -138,7 +153,7 @@ def test_corrupt_middle_is_reported_for_its_range_only(broker):
         assert error in (0, CORRUPT_MESSAGE)
         if error == 0:
             at = sum(s for f, _, s in spans if f < first)
-            assert data[:size] == bytes(content[at:at + size])
+            assert data[:size] == bytes(content[at : at + size])
             assert (first, last) != middle[:2]
             readable += size
     assert readable >= len(content) - (2 << 20), "only the range around the flipped bit is lost"

@@ -1,4 +1,5 @@
 """Data directories that earlier versions wrote open, whole, with the present one."""
+
 import json
 import struct
 import tarfile
@@ -63,7 +64,7 @@ def test_producers_are_recognised(opened):
     end = end_of(broker, "idempotent")
     segments = sorted((broker.data / "idempotent-0").glob("*.log"))
     last = [batch for segment in segments for batch in split_batches(segment.read_bytes())][-1]
-    base, = struct.unpack_from(">q", last)
+    (base,) = struct.unpack_from(">q", last)
     assert produce(broker, "idempotent", 0, struct.pack(">q", 0) + last[8:]) == (0, base)
     assert end_of(broker, "idempotent") == end
 
@@ -76,5 +77,5 @@ def test_records_go_on_behind_the_old_ones(opened):
     broker.start()
     found = fixtures.read(broker.address)
     for partition, rows in manifest["records"].items():
-        assert found[partition][:len(rows)] == rows
+        assert found[partition][: len(rows)] == rows
         assert len(found[partition]) == len(rows) + (5 if partition.startswith(("codec-zstd", "shortened")) else 0)

@@ -1,4 +1,5 @@
 """kill -9 in the middle of producing, again and again: nothing acknowledged is lost, nothing is there twice."""
+
 import os
 import signal
 

@@ -1,4 +1,5 @@
 """Starts after somebody has damaged or lost a part of the data directory: nothing acknowledged vanishes without a word."""
+
 import re
 import shutil
 
@@ -40,9 +41,16 @@ def said(broker, level, text):
     return re.search(rf"{level}\b.*{text}.*", broker.log_text())
 
 
-@pytest.mark.parametrize("content, is_wrong_line", [
-    (b"", False), (b"\xff\x00garbage", False), (b"0\n1\nkept 0 -5\n", False),
-    (b"0\n1\nkept 0 9223372036854775807\n", False), (b"0\n1\nkept 0 5000\n", True)])
+@pytest.mark.parametrize(
+    "content, is_wrong_line",
+    [
+        (b"", False),
+        (b"\xff\x00garbage", False),
+        (b"0\n1\nkept 0 -5\n", False),
+        (b"0\n1\nkept 0 9223372036854775807\n", False),
+        (b"0\n1\nkept 0 5000\n", True),
+    ],
+)
 @pytest.mark.parametrize("cleanly", [True, False])
 def test_damaged_log_start_checkpoint_brings_nothing_back_and_loses_nothing(broker, content, is_wrong_line, cleanly):
     fill(broker, "kept", 100)

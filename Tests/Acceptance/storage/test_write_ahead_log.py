@@ -1,4 +1,5 @@
 """Producers with keys, whose small batches become durable in the write-ahead log."""
+
 import re
 
 import pytest
@@ -68,7 +69,9 @@ def test_a_topic_that_begins_to_sync_does_not_wait_for_a_checkpoint(broker):
     producer = Producer({"bootstrap.servers": broker.address, "linger.ms": 0})
     for messages in ("1000", "1"):
         entry = ConfigEntry("flush.messages", messages, incremental_operation=AlterConfigOpType.SET)
-        for change in admin.incremental_alter_configs([ConfigResource("topic", "keyed", incremental_configs=[entry])]).values():
+        for change in admin.incremental_alter_configs(
+            [ConfigResource("topic", "keyed", incremental_configs=[entry])]
+        ).values():
             change.result(30)
         producer.produce("keyed", "record", partition=0)
         assert producer.flush(30) == 0

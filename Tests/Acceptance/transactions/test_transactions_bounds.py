@@ -1,4 +1,5 @@
 """Transactions at their limits, on a full disk, and as an operator sees them."""
+
 import re
 import urllib.request
 
@@ -49,8 +50,9 @@ def test_a_hundred_thousand_ids_take_little_memory_and_are_loaded_again(make_bro
 
 
 def test_new_ids_are_refused_when_their_memory_is_used_up(make_broker):
-    broker = make_broker(settings={
-        "martlet.transaction.state.max.bytes": 100_000, "transaction.state.log.num.partitions": 1}).start()
+    broker = make_broker(
+        settings={"martlet.transaction.state.max.bytes": 100_000, "transaction.state.log.num.partitions": 1}
+    ).start()
     clients.create_topic(broker, "t")
     producer = Producer(broker)
     responses = [initialize(letter * 20_000).errors(producer.peer) for letter in "abcde"]
@@ -64,7 +66,9 @@ def test_new_ids_are_refused_when_their_memory_is_used_up(make_broker):
 @pytest.mark.nightly
 def test_a_transaction_over_ten_thousand_partitions_ends_although_the_broker_is_killed(make_broker, small_disk):
     # The record with all partitions is larger than what the broker takes from clients.
-    broker = make_broker(small_disk(1_024) / "broker", settings={"martlet.shards": 2, "message.max.bytes": 10_000}).start()
+    broker = make_broker(
+        small_disk(1_024) / "broker", settings={"martlet.shards": 2, "message.max.bytes": 10_000}
+    ).start()
     clients.create_topic(broker, "t", 10_000)
     producer = Producer(broker, version=2)
     producer.write("a", range(10_000))
@@ -138,8 +142,15 @@ def test_a_marker_wakes_a_reader_that_waits_for_many_bytes(broker):
     producer, reader = Producer(broker), Peer(broker)
     producer.write("x" * 10_000)
     fetch = Request(
-        "Fetch", 11, replicaId=-1, maxWaitMs=600_000, minBytes=5_000, maxBytes=MIB, isolationLevel=1,
-        topics=[{"topic": "t", "partitions": [{"partitionMaxBytes": MIB}]}])
+        "Fetch",
+        11,
+        replicaId=-1,
+        maxWaitMs=600_000,
+        minBytes=5_000,
+        maxBytes=MIB,
+        isolationLevel=1,
+        topics=[{"topic": "t", "partitions": [{"partitionMaxBytes": MIB}]}],
+    )
     reader.send(fetch.frame)
     producer.finish(commit=True)
     assert len(fetch.read_response(reader)["responses"][0]["partitions"][0]["records"]) > 10_000
@@ -160,10 +171,12 @@ def test_metrics_and_the_log_say_who_holds_a_partition_back(make_broker):
     held = (
         f'martlet_last_stable_offset_held_seconds{{topic="t",partition="1",producer_id="{slow.id}"}}',
         f'martlet_transaction_open_seconds{{transactional_id="shop",producer_id="{slow.id}",client_id="till",client_host="127.0.0.1"}}',
-        'martlet_transactions_open{state="Ongoing"} 1')
+        'martlet_transactions_open{state="Ongoing"} 1',
+    )
     wait_until(lambda: all(shows(*held, "martlet_transaction_timeouts_total 1", "martlet_transactional_ids 2")))
     assert re.findall("aborted a transaction that timed out (.*)", broker.log_text()) == [
-        f"id=dead producer={dead.id} client=till host=127.0.0.1 timeout_ms=1 partitions=t-0,t-1"]
+        f"id=dead producer={dead.id} client=till host=127.0.0.1 timeout_ms=1 partitions=t-0,t-1"
+    ]
     slow.finish(commit=True)
     wait_until(lambda: not any(shows(*held)))
     assert shows('martlet_transactions_total{outcome="commit"} 1') == [True]
@@ -200,7 +213,8 @@ def test_one_request_cannot_store_a_transaction_anew_without_end(broker):
     producer = Producer(broker, version=2)
     rows = [
         {"transactionalId": "shop", "producerId": producer.id, "topics": [{"name": "t", "partitions": [each]}]}
-        for each in range(40)]
+        for each in range(40)
+    ]
     results = Request("AddPartitionsToTxn", 4, transactions=rows).call(producer.peer)["resultsByTransaction"]
     assert list(map(protocol.errors, results)) == [set()] * 32 + [{protocol.CONCURRENT}] * 8
 

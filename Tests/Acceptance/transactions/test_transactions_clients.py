@@ -1,4 +1,5 @@
 """Transactions as four clients see them, with the corners in which Apache Kafka does what one would not guess."""
+
 import struct
 import subprocess
 
@@ -31,6 +32,7 @@ def steps(kafka_tools, java_classes):
 @pytest.fixture
 def make(request, broker):
     """Makes producers that are ready for a transaction."""
+
     def make(kind, transactional_id="writer", **options):
         if kind is Java:
             return Java(request.getfixturevalue("steps"), transactional_id, **options)
@@ -123,8 +125,11 @@ def test_a_commit_after_the_timeout_is_the_end_of_the_producer(broker, make, kin
 
 
 @pytest.mark.nightly
-@pytest.mark.parametrize("broker", [{
-    "transactional.id.expiration.ms": 4000, "transaction.remove.expired.transaction.cleanup.interval.ms": 100}], indirect=True)
+@pytest.mark.parametrize(
+    "broker",
+    [{"transactional.id.expiration.ms": 4000, "transaction.remove.expired.transaction.cleanup.interval.ms": 100}],
+    indirect=True,
+)
 def test_an_expired_id_ends_the_producer_of_java_and_not_that_of_confluent(broker, make):
     java, confluent = make(Java, "java"), make(Confluent, "confluent")
     wait_until(lambda: call(broker, "ListTransactions", 0)["transactionStates"] == [], seconds=120)
@@ -193,7 +198,10 @@ def test_neither_a_deleted_topic_nor_deleted_records_hold_up_a_commit(broker, ma
     clients.create_topic(broker, "gone")
     producer = begin_with(make(kind), "t", "deleted")
     producer.send("gone", "deleted")
-    assert call(broker, "DeleteTopics", 4, topicNames=["gone"], timeoutMs=30_000)["responses"][0]["errorCode"] == KafkaError.NO_ERROR
+    assert (
+        call(broker, "DeleteTopics", 4, topicNames=["gone"], timeoutMs=30_000)["responses"][0]["errorCode"]
+        == KafkaError.NO_ERROR
+    )
     call(broker, "DeleteRecords", 2, topics=[{"name": "t", "partitions": [{"offset": -1}]}], timeoutMs=30_000)
     assert transactions.ends([broker], "t", stable=True) == [1]
     producer.commit()

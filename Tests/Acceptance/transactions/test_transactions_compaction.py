@@ -1,4 +1,5 @@
 """Markers that compaction removes must not be missed afterwards."""
+
 import itertools
 
 import pytest
@@ -10,7 +11,12 @@ from testkit.transaction_protocol import Producer, Request
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
-EAGER = {"cleanup.policy": "compact", "segment.bytes": str(MIB), "delete.retention.ms": "1", "min.cleanable.dirty.ratio": "0"}
+EAGER = {
+    "cleanup.policy": "compact",
+    "segment.bytes": str(MIB),
+    "delete.retention.ms": "1",
+    "min.cleanable.dirty.ratio": "0",
+}
 KEYS = itertools.count()
 
 
@@ -55,10 +61,20 @@ def test_a_replica_that_was_away_for_longer_than_markers_are_kept_serves_no_abor
         replicas = list(cluster.brokers)
         coordinator = replicas.pop(protocol.coordinator(Peer(replicas[0]), "shop") - 1)
         leader, follower = replicas
-        Request("CreateTopics", 5, timeoutMs=60_000, topics=[{
-            "name": "t", "numPartitions": -1, "replicationFactor": -1,
-            "assignments": [{"brokerIds": [each.settings["node.id"] for each in replicas]}],
-            "configs": [{"name": name, "value": value} for name, value in EAGER.items()]}]).done(Peer(leader))
+        Request(
+            "CreateTopics",
+            5,
+            timeoutMs=60_000,
+            topics=[
+                {
+                    "name": "t",
+                    "numPartitions": -1,
+                    "replicationFactor": -1,
+                    "assignments": [{"brokerIds": [each.settings["node.id"] for each in replicas]}],
+                    "configs": [{"name": name, "value": value} for name, value in EAGER.items()],
+                }
+            ],
+        ).done(Peer(leader))
         producer = Producer(coordinator, version=2)
         write_doomed(leader, producer)
         follower.stop()

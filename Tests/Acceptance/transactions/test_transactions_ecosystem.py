@@ -1,4 +1,5 @@
 """Streams, Connect and MirrorMaker 2 with exactly-once delivery switched on, and kafka-transactions.sh."""
+
 import itertools
 import json
 import shutil
@@ -16,9 +17,15 @@ from testkit.waiting import wait_until
 from testkit.word_count import Counts, counts, send_lines
 
 WORKER = {
-    "exactly.once.source.support": "enabled", "plugin.discovery": "service_load", "scheduled.rebalance.max.delay.ms": 0,
-    "session.timeout.ms": 4000, "heartbeat.interval.ms": 500, "offset.storage.partitions": 1, "status.storage.partitions": 1,
-    **{f"{store}.storage.replication.factor": 1 for store in ("config", "offset", "status")}}
+    "exactly.once.source.support": "enabled",
+    "plugin.discovery": "service_load",
+    "scheduled.rebalance.max.delay.ms": 0,
+    "session.timeout.ms": 4000,
+    "heartbeat.interval.ms": 500,
+    "offset.storage.partitions": 1,
+    "status.storage.partitions": 1,
+    **{f"{store}.storage.replication.factor": 1 for store in ("config", "offset", "status")},
+}
 
 pytestmark = pytest.mark.nightly
 
@@ -42,7 +49,8 @@ class Worker:
     def has_committed_too_early(self):
         return any(
             f"{{id={self.task}}} failed to send record" in line and "InvalidTxnStateException" in reason
-            for line, reason in itertools.pairwise(self.program.lines))
+            for line, reason in itertools.pairwise(self.program.lines)
+        )
 
     def run_until(self, condition):
         def is_met():
@@ -68,9 +76,13 @@ class Worker:
 
 
 @pytest.mark.parametrize("protocol", ["classic", "streams"])
-def test_streams_counts_words_exactly_over_kills_and_the_loss_of_its_state(kafka_tools, broker, java_classes, tmp_path, protocol):
+def test_streams_counts_words_exactly_over_kills_and_the_loss_of_its_state(
+    kafka_tools, broker, java_classes, tmp_path, protocol
+):
     def application():
-        return kafka_tools.start_class(java_classes, "WordCount", broker.address, tmp_path / "state", "exactly_once_v2", protocol)
+        return kafka_tools.start_class(
+            java_classes, "WordCount", broker.address, tmp_path / "state", "exactly_once_v2", protocol
+        )
 
     def send_and_wait_until_taken_up(numbers):
         before = transactions.ends([broker], "word-count-words-repartition", 2)
@@ -99,7 +111,11 @@ def test_streams_counts_words_exactly_over_kills_and_the_loss_of_its_state(kafka
 def put_connector(rest, settings):
     """Whether the worker was ready to take it."""
     request = urllib.request.Request(
-        f"{rest}/connectors/source/config", json.dumps(settings).encode(), {"Content-Type": "application/json"}, method="PUT")
+        f"{rest}/connectors/source/config",
+        json.dumps(settings).encode(),
+        {"Content-Type": "application/json"},
+        method="PUT",
+    )
     try:
         urllib.request.urlopen(request).close()
         return True
@@ -110,13 +126,27 @@ def put_connector(rest, settings):
 def test_a_source_of_connect_writes_each_line_once_over_kills(kafka_tools, broker, tmp_path):
     rest, source = f"http://127.0.0.1:{reserve_port()}", tmp_path / "source.txt"
     converter = "org.apache.kafka.connect.storage.StringConverter"
-    settings = kafka_tools.properties("worker", WORKER | {
-        "bootstrap.servers": broker.address, "group.id": "connect", "listeners": rest, "key.converter": converter,
-        "value.converter": converter, **{f"{store}.storage.topic": store for store in ("config", "offset", "status")}})
+    settings = kafka_tools.properties(
+        "worker",
+        WORKER
+        | {
+            "bootstrap.servers": broker.address,
+            "group.id": "connect",
+            "listeners": rest,
+            "key.converter": converter,
+            "value.converter": converter,
+            **{f"{store}.storage.topic": store for store in ("config", "offset", "status")},
+        },
+    )
     # With the offsets in the worker's own topic, its next start would wait for the timeout of the open transaction.
     connector = {
-        "connector.class": "FileStreamSource", "file": str(source), "topic": "lines", "batch.size": 100,
-        "exactly.once.support": "required", "offsets.storage.topic": "source-offsets"}
+        "connector.class": "FileStreamSource",
+        "file": str(source),
+        "topic": "lines",
+        "batch.size": 100,
+        "exactly.once.support": "required",
+        "offsets.storage.topic": "source-offsets",
+    }
     lines = [f"line {number}" for number in range(30_000)]
 
     def append(more):
@@ -141,11 +171,23 @@ def test_a_source_of_connect_writes_each_line_once_over_kills(kafka_tools, broke
 
 def test_mirror_maker_copies_what_is_committed_once_over_a_kill_of_the_target(kafka_tools, broker, make_broker):
     target = make_broker("target", settings=transactions.SETTINGS).start()
-    settings = kafka_tools.properties("mirror", {f"b.{key}": value for key, value in WORKER.items()} | {
-        "clusters": "a, b", "a.bootstrap.servers": broker.address, "b.bootstrap.servers": target.address,
-        "a->b.enabled": "true", "a->b.topics": "t", "a.consumer.isolation.level": "read_committed",
-        "a.consumer.max.poll.records": 50, "dedicated.mode.enable.internal.rest": "true", "listeners": "http://127.0.0.1:0",
-        "replication.factor": 1, **{f"{each}.topic.replication.factor": 1 for each in ("checkpoints", "heartbeats", "offset-syncs")}})
+    settings = kafka_tools.properties(
+        "mirror",
+        {f"b.{key}": value for key, value in WORKER.items()}
+        | {
+            "clusters": "a, b",
+            "a.bootstrap.servers": broker.address,
+            "b.bootstrap.servers": target.address,
+            "a->b.enabled": "true",
+            "a->b.topics": "t",
+            "a.consumer.isolation.level": "read_committed",
+            "a.consumer.max.poll.records": 50,
+            "dedicated.mode.enable.internal.rest": "true",
+            "listeners": "http://127.0.0.1:0",
+            "replication.factor": 1,
+            **{f"{each}.topic.replication.factor": 1 for each in ("checkpoints", "heartbeats", "offset-syncs")},
+        },
+    )
     values = [f"record {number}" for number in range(10_000)]
     clients.create_topic(broker, "t")
     writer = Confluent(broker, "writer")
@@ -184,14 +226,28 @@ def test_the_tool_lists_describes_and_terminates_transactions(kafka_tools, broke
     done_id, busy_id = (described(broker, name)["producerId"] for name in ("done", "busy"))
 
     assert table(kafka_tools, "TransactionalId ProducerId TransactionState", "list") == [
-        f"busy {busy_id} Ongoing", f"done {done_id} CompleteCommit"]
-    assert table(kafka_tools, "TransactionalId", "list", "--transactional-id-pattern", "b.*", "--duration-filter", 1) == ["busy"]
+        f"busy {busy_id} Ongoing",
+        f"done {done_id} CompleteCommit",
+    ]
+    assert table(
+        kafka_tools, "TransactionalId", "list", "--transactional-id-pattern", "b.*", "--duration-filter", 1
+    ) == ["busy"]
     assert table(kafka_tools, "TransactionalId", "list", "--duration-filter", 3_600_000) == []
     assert table(
-        kafka_tools, "ProducerEpoch TransactionState TransactionTimeoutMs TopicPartitions", "describe", "--transactional-id", "busy"
+        kafka_tools,
+        "ProducerEpoch TransactionState TransactionTimeoutMs TopicPartitions",
+        "describe",
+        "--transactional-id",
+        "busy",
     ) == ["0 Ongoing 600000 t-0"]
     assert table(
-        kafka_tools, "LastSequence ProducerId CurrentTransactionStartOffset", "describe-producers", "--topic", "t", "--partition", 0
+        kafka_tools,
+        "LastSequence ProducerId CurrentTransactionStartOffset",
+        "describe-producers",
+        "--topic",
+        "t",
+        "--partition",
+        0,
     ) == [f"0 {done_id} None", f"1 {busy_id} 2"]
 
     assert kafka_tools.call("kafka-transactions", "forceTerminateTransaction", "--transactionalId", "busy") == ""
@@ -206,10 +262,23 @@ def leave_hanging(broker, transactional_id):
     """Writes a batch of an hour ago in a transaction of which the coordinator knows nothing; the producer id."""
     Confluent(broker, transactional_id).close()
     producer_id = described(broker, transactional_id)["producerId"]
-    batch = build_batch(["hanging"], timestamp=int(time.time() - 3600) * 1000, transactional=True, producer_id=producer_id, producer_epoch=0, sequence=0)
+    batch = build_batch(
+        ["hanging"],
+        timestamp=int(time.time() - 3600) * 1000,
+        transactional=True,
+        producer_id=producer_id,
+        producer_epoch=0,
+        sequence=0,
+    )
     response = call(
-        broker, "Produce", 11, transactionalId=transactional_id, acks=-1, timeoutMs=30_000,
-        topicData=[{"name": "t", "partitionData": [{"records": batch}]}])
+        broker,
+        "Produce",
+        11,
+        transactionalId=transactional_id,
+        acks=-1,
+        timeoutMs=30_000,
+        topicData=[{"name": "t", "partitionData": [{"records": batch}]}],
+    )
     assert response["responses"][0]["partitionResponses"][0]["errorCode"] == 0
     return producer_id
 
@@ -217,7 +286,9 @@ def leave_hanging(broker, transactional_id):
 @pytest.mark.parametrize("broker", [{"transaction.partition.verification.enable": "false"}], indirect=True)
 def test_the_tool_finds_and_aborts_hanging_transactions(kafka_tools, broker):
     def hanging(*where):
-        return table(kafka_tools, "StartOffset Topic ProducerId", "find-hanging", "--max-transaction-timeout", 0, *where)
+        return table(
+            kafka_tools, "StartOffset Topic ProducerId", "find-hanging", "--max-transaction-timeout", 0, *where
+        )
 
     def abort(*which):
         assert kafka_tools.call("kafka-transactions", "abort", "--topic", "t", "--partition", 0, *which) == ""

@@ -3,6 +3,7 @@
 TRANSACTION_KILLS is the number of kills.
 Apache Kafka 4.3.1 can fail here: if a transaction times out while its only broker starts again, it may write no marker.
 """
+
 import itertools
 import os
 import random
@@ -18,9 +19,15 @@ from testkit.selection import SEED
 RECORDS = 100_000
 KILLS = int(os.environ.get("TRANSACTION_KILLS", 20))
 # In the consumer protocol nobody takes a killed member's place before its session has ended.
-SETTINGS = transactions.SETTINGS | {"group.consumer.min.session.timeout.ms": 1500, "group.consumer.session.timeout.ms": 1500}
+SETTINGS = transactions.SETTINGS | {
+    "group.consumer.min.session.timeout.ms": 1500,
+    "group.consumer.session.timeout.ms": 1500,
+}
 REPLICATED = {
-    "offsets.topic.replication.factor": 3, "transaction.state.log.replication.factor": 3, "transaction.state.log.min.isr": 2}
+    "offsets.topic.replication.factor": 3,
+    "transaction.state.log.replication.factor": 3,
+    "transaction.state.log.min.isr": 2,
+}
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.nightly]
 
@@ -68,7 +75,9 @@ def fill(site, partitions):
         clients.create_topic(site.servers, topic, partitions, replicas=len(site.brokers))
         transactions.settled_ends(site.brokers, topic, partitions)
     values = [[f"record {number}" for number in range(first, RECORDS, partitions)] for first in range(partitions)]
-    producer = Producer({"bootstrap.servers": site.servers.address, "enable.idempotence": True, "batch.num.messages": 125})
+    producer = Producer(
+        {"bootstrap.servers": site.servers.address, "enable.idempotence": True, "batch.num.messages": 125}
+    )
     producer.list_topics("input")
     for partition in range(partitions):
         for value in values[partition]:
@@ -117,8 +126,10 @@ def kill_during_copy(site, copier, kills):
 def check_copy(request, site, kind, protocol, kills):
     expected = [list(map(kind.transform, values)) for values in fill(site, kind.partitions)]
     output = ("output", kind.partitions)
-    with (transactions.Reader(site.servers, *output) as follower,
-          kind(site.servers, protocol, lambda: request.getfixturevalue("java_classes")) as copier):
+    with (
+        transactions.Reader(site.servers, *output) as follower,
+        kind(site.servers, protocol, lambda: request.getfixturevalue("java_classes")) as copier,
+    ):
         kill_during_copy(site, copier, kills)
         copier.run_until(lambda: all(wanted[-1] in found[-1000:] for found, wanted in zip(follower.values, expected)))
         transactions.check_exactly_once(follower.up_to(transactions.settled_ends(site.brokers, *output)), expected)
@@ -130,17 +141,25 @@ def check_copy(request, site, kind, protocol, kills):
     print(f"{RECORDS} records, {kills} kills, {copier.deaths} deaths by timeout: 0 lost, 0 doubled, {aborted} aborted")
 
 
-@pytest.mark.parametrize("kind, protocol, kills", [
-    (copiers.Confluent, "consumer", KILLS), (copiers.KafkaTool, None, KILLS), (copiers.Java, "classic", KILLS),
-    (copiers.Streams, None, 3)])
+@pytest.mark.parametrize(
+    "kind, protocol, kills",
+    [
+        (copiers.Confluent, "consumer", KILLS),
+        (copiers.KafkaTool, None, KILLS),
+        (copiers.Java, "classic", KILLS),
+        (copiers.Streams, None, 3),
+    ],
+)
 def test_a_copy_on_one_broker_is_exact(request, make_broker, kind, protocol, kills):
     broker = make_broker(settings=SETTINGS | {"martlet.shards": 2}).start()
     check_copy(request, OneBroker(broker), kind, protocol, kills)
 
 
 @pytest.mark.martlet
-@pytest.mark.parametrize("kind, protocol, kills", [
-    (copiers.Confluent, "classic", KILLS), (copiers.KafkaTool, None, KILLS), (copiers.Java, "consumer", KILLS)])
+@pytest.mark.parametrize(
+    "kind, protocol, kills",
+    [(copiers.Confluent, "classic", KILLS), (copiers.KafkaTool, None, KILLS), (copiers.Java, "consumer", KILLS)],
+)
 def test_a_copy_on_three_brokers_is_exact(request, tmp_path, kind, protocol, kills):
     with Cluster(tmp_path, SETTINGS | REPLICATED) as cluster:
         request.node.brokers = cluster.brokers

@@ -1,4 +1,5 @@
 """Requests of one transaction that arrive during the next (KAFKA-17754), and writes that no coordinator would end."""
+
 import signal
 
 import pytest
@@ -44,7 +45,9 @@ def delay(producer, broker, late):
 
 
 def state(broker):
-    return transactions.described(broker, "shop"), [transactions.ends([broker], "t", 2, stable) for stable in (False, True)]
+    return transactions.described(broker, "shop"), [
+        transactions.ends([broker], "t", 2, stable) for stable in (False, True)
+    ]
 
 
 @pytest.mark.parametrize("late", LATE)
@@ -70,8 +73,9 @@ def test_version_1_refuses_a_late_request_on_an_older_connection(broker, late):
     assert transactions.read_settled(broker, "t") == (["third"] if late == "produce" else ["second", "third"])
 
 
-@pytest.mark.parametrize("late, committed", [
-    ("produce", ["late", "third"]), ("abort", ["third"]), ("abort-marker", ["third"])])
+@pytest.mark.parametrize(
+    "late, committed", [("produce", ["late", "third"]), ("abort", ["third"]), ("abort-marker", ["third"])]
+)
 def test_with_version_1_a_new_connection_still_acts_on_the_next_transaction(broker, late, committed):
     """docs/TRANSACTIONS.md names this: nothing tells such a request from one of the producer."""
     producer = Producer(broker)

@@ -1,4 +1,5 @@
 """Starts Martlet, a Kafka-compatible broker, for tests."""
+
 import json
 import os
 import subprocess
@@ -16,16 +17,24 @@ class Broker:
     """
 
     def __init__(self, settings=None):
-        options = [f"--set={key}={str(value).lower() if isinstance(value, bool) else value}" for key, value in (settings or {}).items()]
+        options = [
+            f"--set={key}={str(value).lower() if isinstance(value, bool) else value}"
+            for key, value in (settings or {}).items()
+        ]
         # These variables are meant for the application under test, or for another broker.
         environment = {name: value for name, value in os.environ.items() if not name.startswith(("MARTLET_", "KAFKA_"))}
         self._process = subprocess.Popen(
             [BINARY, "server", "--ephemeral", "--log-level=warning", *options],
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, env=environment)
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            env=environment,
+        )
         with self._process.stdout as output:
             line = output.readline()
         if not line:
-            raise RuntimeError(f"martlet ended with status {self._process.wait()} before it was ready: see standard error")
+            raise RuntimeError(
+                f"martlet ended with status {self._process.wait()} before it was ready: see standard error"
+            )
         ready = json.loads(line)
         self.bootstrap, self.registry_url, self.http_url = ready["bootstrap"], ready["registry_url"], ready["http_url"]
 

@@ -5,6 +5,7 @@ usage: codecs.py check DIR    unpacks every DIR/*.packed and compares it with th
 
 A packed file is called PLAIN.CODEC.HOW.packed.
 """
+
 import gzip
 import pathlib
 import struct
@@ -19,7 +20,7 @@ import zstandard
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[4]))
 from testkit import compression
 
-TEST_KIT_LIMIT = 70_000         # that side is plain Python, and slow
+TEST_KIT_LIMIT = 70_000  # that side is plain Python, and slow
 CODES = {"gzip": 1, "snappy": 2, "lz4": 3, "zstd": 4}
 XERIAL = b"\x82SNAPPY\0" + struct.pack(">ii", 1, 1)
 
@@ -28,12 +29,12 @@ def xerial_blocks(data):
     at = len(XERIAL)
     while at < len(data):
         size = struct.unpack_from(">i", data, at)[0]
-        yield data[at + 4:at + 4 + size]
+        yield data[at + 4 : at + 4 + size]
         at += 4 + size
 
 
 def xerial(data, size, pack):
-    blocks = [pack(data[at:at + size]) for at in range(0, len(data), size)]
+    blocks = [pack(data[at : at + size]) for at in range(0, len(data), size)]
     return XERIAL + b"".join(struct.pack(">i", len(block)) + block for block in blocks)
 
 
@@ -43,12 +44,16 @@ def unpack(codec, data):
         return [gzip.decompress(data), bytes(cramjam.gzip.decompress(data))]
     if codec == "snappy":
         assert data.startswith(XERIAL)
-        return [b"".join(f(block) for block in xerial_blocks(data))
-                for f in (snappy.uncompress, lambda block: bytes(cramjam.snappy.decompress_raw(block)))]
+        return [
+            b"".join(f(block) for block in xerial_blocks(data))
+            for f in (snappy.uncompress, lambda block: bytes(cramjam.snappy.decompress_raw(block)))
+        ]
     if codec == "lz4":
         return [lz4.frame.decompress(data), bytes(cramjam.lz4.decompress(data))]
-    return [zstandard.ZstdDecompressor().decompressobj().decompress(data) if data else b"",
-            bytes(cramjam.zstd.decompress(data))]
+    return [
+        zstandard.ZstdDecompressor().decompressobj().decompress(data) if data else b"",
+        bytes(cramjam.zstd.decompress(data)),
+    ]
 
 
 def ways(data):
@@ -59,8 +64,11 @@ def ways(data):
     yield "gzip", "members", gzip.compress(data[:half]) + gzip.compress(data[half:])
     named = zlib.compressobj(6, zlib.DEFLATED, -15)
     body = named.compress(data) + named.flush()
-    yield "gzip", "named", b"\x1f\x8b\x08\x08\0\0\0\0\0\x03name\0" + body + struct.pack(
-        "<II", zlib.crc32(data), len(data))
+    yield (
+        "gzip",
+        "named",
+        b"\x1f\x8b\x08\x08\0\0\0\0\0\x03name\0" + body + struct.pack("<II", zlib.crc32(data), len(data)),
+    )
     yield "gzip", "cramjam", bytes(cramjam.gzip.compress(data))
 
     for size in (1000, 32 << 10, 1 << 20):
@@ -71,14 +79,22 @@ def ways(data):
 
     for name, size in (("64k", 4), ("256k", 5), ("1m", 6), ("4m", 7)):
         for level in (0, 9):
-            yield "lz4", f"{name}level{level}", lz4.frame.compress(
-                data, block_size=size, block_linked=False, compression_level=level, store_size=False)
-    yield "lz4", "checksums", lz4.frame.compress(
-        data, block_linked=False, content_checksum=True, block_checksum=True, store_size=True)
+            yield (
+                "lz4",
+                f"{name}level{level}",
+                lz4.frame.compress(
+                    data, block_size=size, block_linked=False, compression_level=level, store_size=False
+                ),
+            )
+    yield (
+        "lz4",
+        "checksums",
+        lz4.frame.compress(data, block_linked=False, content_checksum=True, block_checksum=True, store_size=True),
+    )
 
-    for level in (-5, 1, 3, 19)[:4 if len(data) < 1_000_000 else 3]:
+    for level in (-5, 1, 3, 19)[: 4 if len(data) < 1_000_000 else 3]:
         yield "zstd", f"level{level}", zstandard.ZstdCompressor(level=level).compress(data)
-    for level in (3, 22)[:2 if len(data) < 1_000_000 else 1]:
+    for level in (3, 22)[: 2 if len(data) < 1_000_000 else 1]:
         stream = zstandard.ZstdCompressor(level=level).compressobj()
         yield "zstd", f"stream{level}", stream.compress(data) + stream.flush()
     yield "zstd", "checksum", zstandard.ZstdCompressor(write_checksum=True, write_content_size=False).compress(data)

@@ -7,6 +7,7 @@ It needs fastavro, and Java with these on the class path:
 - kafka-clients, swagger-annotations and jackson-datatype-jdk8, from Kafka's libs;
 - AvroSchema.java of confluentinc/schema-registry (794611bd86d), compiled with every src/main/java as -sourcepath.
 """
+
 import copy
 import datetime
 import decimal
@@ -62,9 +63,14 @@ def holder(*types, name="R"):
     return record(name, *(field(f"f{n}", type) for n, type in enumerate(types)))
 
 
-LOGICAL = [logical("int", "date"), logical("long", "timestamp-millis"), logical("long", "timestamp-micros"),
-           logical("string", "uuid"), logical("bytes", "decimal", scale=2, precision=9),
-           logical("bytes", "decimal", scale=0, precision=4)]
+LOGICAL = [
+    logical("int", "date"),
+    logical("long", "timestamp-millis"),
+    logical("long", "timestamp-micros"),
+    logical("string", "uuid"),
+    logical("bytes", "decimal", scale=2, precision=9),
+    logical("bytes", "decimal", scale=0, precision=4),
+]
 
 
 def random_type(names, depth, kinds=("plain", "plain", "logical", "enum", "fixed", "name")):
@@ -140,11 +146,27 @@ def pairs(factor):
     families = [
         PRIMITIVES + [[], ["null", "int"], ["double", "bytes"], array("int"), mapping("long")],
         LOGICAL + ["long"],
-        [enum("E"), enum("a.E", "ABC"), enum("E", "A", default="A"), enum("a.F", aliases=["E"]),
-         enum("a.G", aliases=[".E"]), fixed("E"), [enum("a.E", "A"), enum("b.E")], ["null", fixed("F", aliases=["E"])]],
-        [holder(), holder("int"), holder("int", "long"), holder(enum("E", default="A")), holder("long", ["null", "R"]),
-         holder("int", ["null", "R"]), record("R", field("f0", "int", aliases=["f1"])),
-         record("R", field("f0", "int", aliases=["f0"])), holder("int") | {"type": "error"}],
+        [
+            enum("E"),
+            enum("a.E", "ABC"),
+            enum("E", "A", default="A"),
+            enum("a.F", aliases=["E"]),
+            enum("a.G", aliases=[".E"]),
+            fixed("E"),
+            [enum("a.E", "A"), enum("b.E")],
+            ["null", fixed("F", aliases=["E"])],
+        ],
+        [
+            holder(),
+            holder("int"),
+            holder("int", "long"),
+            holder(enum("E", default="A")),
+            holder("long", ["null", "R"]),
+            holder("int", ["null", "R"]),
+            record("R", field("f0", "int", aliases=["f1"])),
+            record("R", field("f0", "int", aliases=["f0"])),
+            holder("int") | {"type": "error"},
+        ],
     ]
     for family in families:
         yield from itertools.product(family, repeat=2)
@@ -161,8 +183,14 @@ def decorated(schema):
         return [decorated(element) for element in schema]
     if not isinstance(schema, dict):
         return schema
-    extras = [("doc", ""), ("doc", 'é\n"/\x1f\x7f😀'), ("aliases", ["z", "a.y", "q.x", "z"]), ("order", "IGNORE"),
-              ("connect", {"z": [1e-5, None], "a": True}), ("x", chance.random() * 10 ** chance.randint(-9, 12))]
+    extras = [
+        ("doc", ""),
+        ("doc", 'é\n"/\x1f\x7f😀'),
+        ("aliases", ["z", "a.y", "q.x", "z"]),
+        ("order", "IGNORE"),
+        ("connect", {"z": [1e-5, None], "a": True}),
+        ("x", chance.random() * 10 ** chance.randint(-9, 12)),
+    ]
     members = [(key, decorated(value)) for key, value in schema.items()] + chance.sample(extras, chance.randint(0, 2))
     return dict(chance.sample(members, len(members)))
 
@@ -173,29 +201,66 @@ def odd_schemas():
     yield from [["int", LOGICAL[0]], [array("int"), array("long")], [enum("E"), "E"], enum("E", "AA"), enum("E", [1])]
     yield from (enum("E", default=default, x=1) for default in ["A", "C", 1, None])
     yield from (fixed("F", size) for size in [0, -1, "1", 1.0, 2**31])
-    for name in ["", "1a", "a-b", "é", "e\u0301", "이름", "𝒜", "int", "a.int", "record", ".a", "a.", "a..b", "a-b.c", 1]:
-        yield from [record(name), record("R", namespace=name), record("R", field(name, "int")), enum("E", [name]),
-                    record("a.R", aliases=[name])]
+    for name in [
+        "",
+        "1a",
+        "a-b",
+        "é",
+        "e\u0301",
+        "이름",
+        "𝒜",
+        "int",
+        "a.int",
+        "record",
+        ".a",
+        "a.",
+        "a..b",
+        "a-b.c",
+        1,
+    ]:
+        yield from [
+            record(name),
+            record("R", namespace=name),
+            record("R", field(name, "int")),
+            enum("E", [name]),
+            record("a.R", aliases=[name]),
+        ]
     yield enum("E", ["\u00c5", "\u212b"], **{"\u212b": 1, "\u00c5": 2, "\uffee": 3, "😀": 4})
     yield from (record("R", field("f", "int", order=order)) for order in ["ascending", "Descending", "up", 1])
-    yield from [record("R", field("f", "int"), field("f", "int")), record("R", {"name": "f"}),
-                holder() | {"type": "error"}]
-    for types in [["E", enum("E")], [enum("E"), {"type": "E", "x": 1}], [enum("E"), enum("E", doc="d")], ["R"], [".R"],
-                  [enum("E"), enum("E", "A")], [enum("b.E"), "E"], [enum("a.map"), "a.map"],
-                  [holder("int", name="S")] * 2,
-                  [holder("int", name="S"), holder("long", name="S")], [enum("E"), holder("E", name="b.S")]]:
+    yield from [
+        record("R", field("f", "int"), field("f", "int")),
+        record("R", {"name": "f"}),
+        holder() | {"type": "error"},
+    ]
+    for types in [
+        ["E", enum("E")],
+        [enum("E"), {"type": "E", "x": 1}],
+        [enum("E"), enum("E", doc="d")],
+        ["R"],
+        [".R"],
+        [enum("E"), enum("E", "A")],
+        [enum("b.E"), "E"],
+        [enum("a.map"), "a.map"],
+        [holder("int", name="S")] * 2,
+        [holder("int", name="S"), holder("long", name="S")],
+        [enum("E"), holder("E", name="b.S")],
+    ]:
         yield from [holder(*types), holder(*types, name="a.R")]
     for type in PRIMITIVES + [enum("E"), fixed("F"), ["float", "null"]]:
         for default in [None, True, 1, 10**10, 0.123456789012, "ÿ€", {"b": 1, "a": 2}]:
             yield record("R", field("f", type, default=default))
-    for type, defaults in [("double", ["NaN", "-Infinity", " 1.50f", "nan", ""]),
-                           (array("double"), [[], [1, 2.5], ["x"]]),
-                           (mapping("float"), [{"b": 1, "a": 2}]), (holder("double", name="S"), [{}, {"f0": 1}]),
-                           (record("S", field("g", "int", default=1)), [{}, {"h": 1}])]:
+    for type, defaults in [
+        ("double", ["NaN", "-Infinity", " 1.50f", "nan", ""]),
+        (array("double"), [[], [1, 2.5], ["x"]]),
+        (mapping("float"), [{"b": 1, "a": 2}]),
+        (holder("double", name="S"), [{}, {"f0": 1}]),
+        (record("S", field("g", "int", default=1)), [{}, {"h": 1}]),
+    ]:
         yield from (record("R", field("f", type, default=default)) for default in defaults)
     for name in ["uuid", "duration", "big-decimal", "time-millis", "local-timestamp-nanos", "other"]:
         yield [logical(type, name, a=1) for type in ["int", "long", "bytes", "string"]] + [
-            fixed(f"F{size}", size, a=1, logicalType=name) for size in [12, 16]]
+            fixed(f"F{size}", size, a=1, logicalType=name) for size in [12, 16]
+        ]
     for precision, scale in [(4, 0), (4, 4), (5, 1), (4, 5), (0, 0), ("4", 1), (4, -1)]:
         yield fixed("F", scale=scale, q=1, precision=precision, a=1, logicalType="decimal")
     for first in ["key", "metadata"]:
@@ -207,13 +272,29 @@ def texts(factor):
     for schema in [*odd_schemas(), *(decorated(evolved(random_type([], 2, ()))) for _ in range(80 * factor))]:
         yield {"text": compact(schema)}
     numbers = "-0,-0.0,1.10,1e2,1E7,9999999.5,0.001,0.00099,1e999,1e-999,4.9e-324,1.7976931348623157e308,12345678901"
-    for text in ["", '"int" 1', "int", '/*/ "int"', '/* " */ { // c\n"type" : "int", "x": "\\"//"}\n',
-                 '{"type":"long","b":1,"a":{"c":1,"c":2},"b":3,"type":"int"}', '{"type":"int","x":[%s]}' % numbers]:
+    for text in [
+        "",
+        '"int" 1',
+        "int",
+        '/*/ "int"',
+        '/* " */ { // c\n"type" : "int", "x": "\\"//"}\n',
+        '{"type":"long","b":1,"a":{"c":1,"c":2},"b":3,"type":"int"}',
+        '{"type":"int","x":[%s]}' % numbers,
+    ]:
         yield {"text": text}
     inner = record("Inner", field("f", "int"), z=1, a=2)
     dependencies = [compact(enum("a.E")), compact(holder("E", inner, name="a.Outer")), compact([fixed("F")])]
-    for schema in ["a.E", ["a.Outer", "a.E"], "F", enum("a.E"), enum("a.E", "A"), holder("E", "Outer", name="a.R"),
-                   holder("a.Inner", "a.Inner"), holder(enum("a.E")), holder(inner | {"doc": "d"}, name="a.R")]:
+    for schema in [
+        "a.E",
+        ["a.Outer", "a.E"],
+        "F",
+        enum("a.E"),
+        enum("a.E", "A"),
+        holder("E", "Outer", name="a.R"),
+        holder("a.Inner", "a.Inner"),
+        holder(enum("a.E")),
+        holder(inner | {"doc": "d"}, name="a.R"),
+    ]:
         yield {"text": compact(schema), "dependencies": dependencies}
 
 
@@ -221,22 +302,47 @@ def values():
     """A schema, a value for fastavro, and the same as readable JSON."""
     tree = holder("string", array("R"), mapping(["null", "double"]), enum("E"))
     leaf = {"f0": "é", "f1": [], "f2": {"a": None, "": 1.5}, "f3": "B"}
-    for schema, samples in [("null", [None]), ("boolean", [True, False]), ("int", [0, -1, 63, 64, -2**31, 2**31 - 1]),
-                            ("long", [-2**63, 2**63 - 1]), ("float", [0.1, -0.0]), ("double", [0.1, 1e300]),
-                            ("string", ["", "한😀" * 10]), (tree, [leaf, leaf | {"f1": [leaf, leaf]}]), (holder(), [{}]),
-                            (array("null"), [[None] * 3]), (["null", "int", "long", "string"], [None, 1, 2**40, "1"]),
-                            (LOGICAL[0], [2**31 - 1]), (LOGICAL[1], [-2**63])]:
+    for schema, samples in [
+        ("null", [None]),
+        ("boolean", [True, False]),
+        ("int", [0, -1, 63, 64, -(2**31), 2**31 - 1]),
+        ("long", [-(2**63), 2**63 - 1]),
+        ("float", [0.1, -0.0]),
+        ("double", [0.1, 1e300]),
+        ("string", ["", "한😀" * 10]),
+        (tree, [leaf, leaf | {"f1": [leaf, leaf]}]),
+        (holder(), [{}]),
+        (array("null"), [[None] * 3]),
+        (["null", "int", "long", "string"], [None, 1, 2**40, "1"]),
+        (LOGICAL[0], [2**31 - 1]),
+        (LOGICAL[1], [-(2**63)]),
+    ]:
         yield from ((schema, value, value) for value in samples)
     yield from [("double", float("-inf"), "-Infinity"), ("float", float("nan"), "NaN"), (fixed("F"), b"\0\xff", "\0ÿ")]
     twins = [holder("int"), holder("int", name="a.S"), mapping("int"), "int"]
-    for schema, branch, value in [(["int", "long"], "long", 1), (["float", "double"], "float", 0.5),
-                                  ([enum("E"), "string"], "string", "A"), (twins, "a.S", {"f0": 1}),
-                                  (twins, "map", {"f0": 1}), (twins, "map", {"int": 1})]:
+    for schema, branch, value in [
+        (["int", "long"], "long", 1),
+        (["float", "double"], "float", 0.5),
+        ([enum("E"), "string"], "string", "A"),
+        (twins, "a.S", {"f0": 1}),
+        (twins, "map", {"f0": 1}),
+        (twins, "map", {"int": 1}),
+    ]:
         yield schema, (branch, value), {branch: value}
     yield from [(twins, ("R", {"f0": 1}), {"f0": 1}), (twins, ("map", {"g": 1}), {"g": 1})]
     yield ["bytes", "string"], b"\x80", {"bytes": "\x80"}
-    for text in ["0.00", "0.01", "-0.01", "1.27", "1.28", "-1.29", "2.56", "-2.56",
-                 "9" * 36 + ".99", "-" + "9" * 36 + ".99"]:
+    for text in [
+        "0.00",
+        "0.01",
+        "-0.01",
+        "1.27",
+        "1.28",
+        "-1.29",
+        "2.56",
+        "-2.56",
+        "9" * 36 + ".99",
+        "-" + "9" * 36 + ".99",
+    ]:
         for type in [{"type": "bytes"}, fixed("F", 16)]:
             yield ["null", type | dict(logicalType="decimal", precision=38, scale=2)], decimal.Decimal(text), text
     id = uuid.UUID(int=chance.getrandbits(128))
