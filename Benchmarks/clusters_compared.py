@@ -1,19 +1,20 @@
-"""Three brokers of Martlet or of Apache Kafka on this machine, and steady producers that note when they were acknowledged."""
+"""Three brokers of Martlet or of Apache Kafka on this machine, and steady producers that note when they were
+acknowledged.
+"""
+
 import os
 import shutil
-import sys
 import threading
 import time
 
 from confluent_kafka import ElectionType, KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
+import producing
 import run
-import wire
-
-sys.path.append(str(run.HERE.parent / "Tests/Acceptance"))
-import clusters
-from reserved_ports import reserve_ports
+from testkit import clusters
+from testkit.record_batches import build_batch
+from testkit.reserved_ports import reserve_ports
 
 SETTINGS = {"min.insync.replicas": 2, "log.retention.check.interval.ms": 5_000, "log.segment.delete.delay.ms": 1_000}
 QUIET = {"log_level": 0}
@@ -97,7 +98,7 @@ class SteadyLoad:
         longest = 0
         for times in self.acknowledged.values():
             seen = times[:]
-            del times[:len(seen) - 1]
+            del times[: len(seen) - 1]
             longest = max([longest, *(later - earlier for earlier, later in zip(seen, seen[1:]))])
         return longest
 
@@ -121,23 +122,30 @@ class LibraryLoad(SteadyLoad):
         value, began = os.urandom(10_000), time.monotonic()
         while not self.stopping.wait(0.004):
             while self.sent < (time.monotonic() - began) * self.rate:
-                producer.produce(self.topic, value, partition=self.sent % len(self.acknowledged), on_delivery=self.delivered)
+                producer.produce(
+                    self.topic, value, partition=self.sent % len(self.acknowledged), on_delivery=self.delivered
+                )
                 self.sent += 1
             producer.poll(0)
         producer.flush()
 
 
 class RawLoad(SteadyLoad):
-    """One request at a time for the same partitions. After an error it asks the next broker, without a library's pauses."""
+    """One request at a time for the same partitions.
+
+    After an error it asks the next broker, without a library's pauses.
+    """
 
     def write(self):
-        request = wire.produce(self.topic, dict.fromkeys(self.acknowledged, wire.batch([(None, b"probe")])), acks=-1)
+        request = producing.produce(
+            self.topic, dict.fromkeys(self.acknowledged, build_batch([(None, b"probe")])), acks=-1
+        )
         connection, turn = None, 0
         while not self.stopping.wait(0.005):
             try:
-                connection = connection or wire.Connection(self.cluster.brokers[turn % 3].port)
-                connection.send(request)
-                wire.check_produced(connection.receive())
+                connection = connection or producing.Connection(self.cluster.brokers[turn % 3].port)
+                connection.socket.sendall(request)
+                producing.check_produced(connection.read_frame())
                 for times in self.acknowledged.values():
                     times.append(time.monotonic())
             except (OSError, RuntimeError):

@@ -4,9 +4,11 @@
     make dist image ENGINE=podman
     KAFKA_HOME=DIRECTORY Benchmarks/startup.py [--rounds 5]
 
-Each time runs from the start of the command to the line that says that the broker is ready. Martlet's is taken inside the container, and
-includes the entry point and the formatting of an empty volume. Kafka runs on the host, in a directory that was formatted before.
+Each time runs from the start of the command to the line that says that the broker is ready. Martlet's is taken inside
+the container, and includes the entry point and the formatting of an empty volume. Kafka runs on the host, in a
+directory that was formatted before.
 """
+
 import argparse
 import os
 import statistics
@@ -14,12 +16,9 @@ import subprocess
 import sys
 import tempfile
 import time
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[1]
-sys.path.append(str(ROOT / "Tests/Acceptance"))
-
-import brokers
+from testkit import brokers
+from testkit.paths import ROOT
 
 INSIDE = """
 start=$EPOCHREALTIME
@@ -31,7 +30,8 @@ read -r line < <(exec /usr/libexec/martlet/entrypoint 2> /dev/null)
 def in_container():
     times = subprocess.check_output(
         ["podman", "run", "--rm", "localhost/martlet:latest", "bash", "-c", INSIDE],
-        env={"CONTAINERS_CONF": ROOT / "Tests/Packaging/containers.conf", **os.environ})
+        env={"CONTAINERS_CONF": ROOT / "Tests/Packaging/containers.conf", **os.environ},
+    )
     start, end = map(float, times.split())
     return end - start
 
@@ -61,6 +61,7 @@ def main():
         os.sync()
         sys.path.append(site)
         import martlet
+
         columns = list(zip(*[(in_container(), until_entered(martlet.Broker), kafka()) for _ in range(rounds)]))
     medians = [statistics.median(times) for times in columns]
     for name, median, times in zip(["in the container", "pytest fixture", "Apache Kafka"], medians, columns):

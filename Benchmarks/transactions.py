@@ -1,18 +1,23 @@
 #!/usr/bin/env python3
-"""Transactions beside Apache Kafka: how many a second, how long they take, and what reading only committed records costs.
+"""Transactions beside Apache Kafka: how many a second, how long they take, and what reading only committed records
+costs.
 
     Benchmarks/transactions.py [--rounds N] [--seconds S] [--cells rate-1,…] [--clients java,lean] [--brokers martlet,…]
 
-Brokers: *martlet* in the page-cache class, *synced* as it is by default, *kafka* with its defaults, which is the page-cache
-class. Kafka lets a transaction wait for 20 ms if the markers of the one before are not written yet; *kafka-tuned*, which has
-to be asked for, waits for 1 ms. All are warmed; each round runs every cell on all, in turn and then in reverse.
+Brokers: *martlet* in the page-cache class, *synced* as it is by default, *kafka* with its defaults, which is the
+page-cache class. Kafka lets a transaction wait for 20 ms if the markers of the one before are not written yet;
+*kafka-tuned*, which has to be asked for, waits for 1 ms. All are warmed; each round runs every cell on all, in turn and
+then in reverse.
 
-Cells: in *rate-N*, N producers commit transactions of one record of 100 bytes, each on its own partition. In *paced-N* they
-begin them at half the rate that the last of the brokers had in rate-N of that round, and times count from when each was to
-begin. *read* fetches 1,600 transactions of 100 records, every tenth aborted, 1 MiB at a time, at both isolation levels in turn.
+Cells: in *rate-N*, N producers commit transactions of one record of 100 bytes, each on its own partition. In *paced-N*
+they begin them at half the rate that the last of the brokers had in rate-N of that round, and times count from when
+each was to begin. *read* fetches 1,600 transactions of 100 records, every tenth aborted, 1 MiB at a time, at both
+isolation levels in turn.
 
-Clients: *java* is Kafka's producer with its defaults, *lean* is transact.c. In the end Kafka's consumer counts the committed records.
+Clients: *java* is Kafka's producer with its defaults, *lean* is transact.c. In the end Kafka's consumer counts the
+committed records.
 """
+
 import argparse
 import collections
 import contextlib
@@ -24,9 +29,11 @@ import sys
 import tempfile
 import time
 
-import wire
-from groups import PAGE_CACHE, brokers, request
-from run import HERE, precise_cpu_seconds
+import producing
+from run import HERE, PAGE_CACHE, precise_cpu_seconds, use_martlet
+from testkit import brokers, wire
+from testkit.cli import martlet
+from testkit.paths import RELEASE_BINARY
 
 BROKERS = {
     "martlet": (brokers.Martlet, PAGE_CACHE),
@@ -40,14 +47,39 @@ PARTITIONS = 16
 
 class Clients:
     def __init__(self, folder, stack):
-        self.program, system, libraries = folder / "transact", HERE.parent / "Sources/System/CMartletSystem", f"{brokers.KAFKA_HOME}/libs/*"
+        self.program, system, libraries = (
+            folder / "transact",
+            HERE.parent / "Sources/System/CMartletSystem",
+            f"{brokers.KAFKA_HOME}/libs/*",
+        )
         subprocess.run(
-            ["cc", "-O2", "-D_GNU_SOURCE", f"-I{system}/include", "-o", self.program, HERE / "transact.c", system / "crc32c.c"],
-            check=True)
+            [
+                "cc",
+                "-O2",
+                "-D_GNU_SOURCE",
+                f"-I{system}/include",
+                "-o",
+                self.program,
+                HERE / "transact.c",
+                system / "crc32c.c",
+            ],
+            check=True,
+        )
         subprocess.run(["javac", "-proc:none", "-cp", libraries, "-d", folder, HERE / "Transact.java"], check=True)
         self.process = subprocess.Popen(
-            ["java", "-Xms512M", "-Xmx512M", f"-Dlog4j2.configurationFile={brokers.KAFKA_HOME}/config/tools-log4j2.yaml",
-             "-cp", f"{libraries}:{folder}", "Transact"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            [
+                "java",
+                "-Xms512M",
+                "-Xmx512M",
+                f"-Dlog4j2.configurationFile={brokers.KAFKA_HOME}/config/tools-log4j2.yaml",
+                "-cp",
+                f"{libraries}:{folder}",
+                "Transact",
+            ],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        )
         stack.callback(self.process.kill)
 
     def java(self, *words):
@@ -64,10 +96,22 @@ class Server:
     def __init__(self, name, folder, clients, stack):
         kind, settings = BROKERS[name]
         self.name, self.clients = name, clients
-        self.broker = stack.enter_context(kind(folder / name, settings, prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]))
-        subprocess.run(
-            [brokers.BINARY, "topic", "create", "written", "read", "--partitions", str(PARTITIONS), "--bootstrap",
-             self.broker.address, "--timeout", "60"], check=True, stdout=subprocess.DEVNULL)
+        self.broker = stack.enter_context(
+            kind(folder / name, settings, prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"])
+        )
+        martlet(
+            "topic",
+            "create",
+            "written",
+            "read",
+            "--partitions",
+            str(PARTITIONS),
+            "--timeout",
+            "60",
+            broker=self.broker,
+            status=0,
+            timeout=None,
+        )
         self.connection, self.buffer = None, bytearray(2 << 20)
         self.committed = {"read": int(clients.java("fill", self.broker.port, "read", PARTITIONS, 1600)), "written": 0}
 
@@ -85,11 +129,14 @@ class Server:
 
     def fetch(self, offset, isolation):
         """Fetch v4: the offset after the last whole batch, and the last stable offset."""
-        body = struct.pack(">iiiibi", -1, 0, 1, 1 << 20, isolation, 1) + wire.text("read")
-        self.connection.send(request(1, 4, body + struct.pack(">iiqi", 1, 0, offset, 1 << 20)))
+        values = wire.fetch_values("read", {0: offset}, isolationLevel=isolation)
+        self.connection.socket.sendall(wire.frame("Fetch", 4, values, client="load"))
+        # The response is scanned in its buffer: the codec would copy a megabyte while the time is measured.
         size, got = int.from_bytes(self.connection.exactly(4), "big"), 0
         while got < size:
-            got += self.connection.socket.recv_into(memoryview(self.buffer)[got:size]) or sys.exit(f"{self.name} hung up")
+            got += self.connection.socket.recv_into(memoryview(self.buffer)[got:size]) or sys.exit(
+                f"{self.name} hung up"
+            )
         error, _, stable, aborted = struct.unpack_from(">hqqi", self.buffer, 26)
         assert error == 0, error
         at = 52 + 16 * max(0, aborted)
@@ -101,7 +148,7 @@ class Server:
         return offset, stable
 
     def read(self, seconds):
-        self.connection = wire.Connection(self.broker.port)
+        self.connection = producing.Connection(self.broker.port)
         cpu, fetches, deadline = [0, 0], [0, 0], time.monotonic() + seconds
         while time.monotonic() < deadline:
             for isolation in (0, 1, 1, 0):
@@ -110,7 +157,10 @@ class Server:
                     offset, end = self.fetch(offset, isolation)
                     fetches[isolation] += 1
                 cpu[isolation] += self.cpu_seconds() - before
-        return {"times the CPU of uncommitted": cpu[1] / cpu[0], "us of CPU a committed fetch": cpu[1] / fetches[1] * 1e6}
+        return {
+            "times the CPU of uncommitted": cpu[1] / cpu[0],
+            "us of CPU a committed fetch": cpu[1] / fetches[1] * 1e6,
+        }
 
     def warm(self, options):
         """Martlet needs no warming, but Java's client does."""
@@ -160,7 +210,10 @@ def report(found, base):
             first, *others = rounds[0]
             parts = [f"{summary([each[first] for each in rounds])} {first}"]
             if name != base and cell != "read":
-                parts.append(f"{base} times {summary([one[first] / other[first] for one, other in zip(rounds, by_broker[base])])}")
+                parts.append(
+                    f"{base} times "
+                    f"{summary([one[first] / other[first] for one, other in zip(rounds, by_broker[base])])}"
+                )
             parts += [f"{statistics.median(each[unit] for each in rounds):.5g} {unit}" for unit in others]
             print(f"{cell:8} {client:4} {name:11} {', '.join(parts)}")
 
@@ -170,6 +223,7 @@ def some_of(known):
         if not set(text.split(",")) <= set(known):
             raise argparse.ArgumentTypeError(f"there are {','.join(known)}")
         return text.split(",")
+
     return names
 
 
@@ -180,12 +234,17 @@ def main():
     parser.add_argument("--warm", type=float, default=80, help="seconds of load for Kafka before the first round")
     parser.add_argument("--cells", type=some_of(CELLS), default=CELLS)
     parser.add_argument("--clients", type=some_of(["java", "lean"]), default="java,lean")
-    parser.add_argument("--brokers", type=some_of(BROKERS), default="martlet,synced,kafka", help="compared with the last")
-    parser.add_argument("--binary", default=str(brokers.BINARY))
-    parser.add_argument("--kafka", default=brokers.KAFKA_HOME, required=not brokers.KAFKA_HOME, help="by default KAFKA_HOME")
+    parser.add_argument(
+        "--brokers", type=some_of(BROKERS), default="martlet,synced,kafka", help="compared with the last"
+    )
+    parser.add_argument("--binary", default=str(RELEASE_BINARY))
+    parser.add_argument(
+        "--kafka", default=brokers.KAFKA_HOME, required=not brokers.KAFKA_HOME, help="by default KAFKA_HOME"
+    )
     options = parser.parse_args()
-    brokers.BINARY, brokers.KAFKA_HOME = options.binary, options.kafka
-    brokers.Martlet.binary = options.binary
+    use_martlet(options.binary)
+    brokers.KAFKA_HOME = options.kafka
+    use_martlet(options.binary)
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent)))
         clients = Clients(folder, stack)

@@ -2,6 +2,7 @@
 
 In production that is the work of systemd or Kubernetes. Each example's run.py says which parts it has.
 """
+
 import fcntl
 import json
 import os
@@ -21,7 +22,10 @@ RESTART_SECONDS = 1
 
 
 class Part(threading.Thread):
-    """One program. Its output goes to NAME.log and, unless it is quiet, to the terminal; NAME.pid has its process id."""
+    """One program.
+
+    Its output goes to NAME.log and, unless it is quiet, to the terminal; NAME.pid has its process id.
+    """
 
     def __init__(self, example, name, command, quiet, stop_signal, user):
         super().__init__(name=name, daemon=True)
@@ -50,9 +54,17 @@ class Part(threading.Thread):
                 return False
             # The program holds the lock too, so that no second run begins before it has ended.
             self.process = subprocess.Popen(
-                self.command, cwd=self.example.folder, env=self.example.environment, start_new_session=True,
+                self.command,
+                cwd=self.example.folder,
+                env=self.example.environment,
+                start_new_session=True,
                 pass_fds=[self.example.lock.fileno()],
-                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                text=True,
+                errors="replace",
+            )
             self.starts += 1
             draft = self.example.data / f"{self.name}.pid.new"
             draft.write_text(f"{self.process.pid}\n")
@@ -98,7 +110,10 @@ class Example:
         return inherited | self.variables | {"PATH": f"{self.path}:{os.environ['PATH']}:/usr/sbin"}
 
     def port(self, variable):
-        """Reserves a port of the loopback, which the parts find in this variable. It is that of the last run, if possible."""
+        """Reserves a port of the loopback, which the parts find in this variable.
+
+        It is that of the last run, if possible.
+        """
         file = self.data / "ports.json"
         ports = json.loads(file.read_text()) if file.exists() else {}
         port = ports.pop(variable, None)
@@ -111,7 +126,10 @@ class Example:
         return port
 
     def reserve(self, port, was_ours=False):
-        """Binds the port without listening, so that it is still free when a killed part comes back. False if it is taken."""
+        """Binds the port without listening, so that it is still free when a killed part comes back.
+
+        False if it is taken.
+        """
         reservation = socket.socket()
         # Connections of the last run may linger on the port.
         reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, was_ours)
@@ -140,18 +158,38 @@ class Example:
         self.variables["BOOTSTRAP"] = self.variables["MARTLET_BOOTSTRAP"] = address = f"127.0.0.1:{port}"
         options = [f"--set={setting}" for setting in ("group.initial.rebalance.delay.ms=0", *settings)]
         self.start(
-            "broker", MARTLET, "server", "--listen", address, "--data", self.data / "broker", *options, port=port, quiet=True)
+            "broker",
+            MARTLET,
+            "server",
+            "--listen",
+            address,
+            "--data",
+            self.data / "broker",
+            *options,
+            port=port,
+            quiet=True,
+        )
 
     def martlet(self, *arguments, **options):
         """Runs a command of Martlet against the broker."""
-        subprocess.run([MARTLET, *arguments], cwd=self.folder, env=self.environment, check=True, stdout=subprocess.DEVNULL, **options)
+        subprocess.run(
+            [MARTLET, *arguments],
+            cwd=self.folder,
+            env=self.environment,
+            check=True,
+            stdout=subprocess.DEVNULL,
+            **options,
+        )
 
     def serve(self, advice):
         """Says that everything runs and what to try, and waits for Ctrl-C."""
         lines = [f"export {name}={shlex.quote(value)}" for name, value in self.variables.items()]
         lines += [f'export PATH={shlex.quote(self.path)}:"$PATH"', f"cd {shlex.quote(str(self.folder))}"]
         (self.data / "env").write_text("\n".join(lines) + "\n")
-        print(f"\nThe example is running; Ctrl-C stops it. {advice}\nIn a second terminal: source {self.data}/env\n", flush=True)
+        print(
+            f"\nThe example is running; Ctrl-C stops it. {advice}\nIn a second terminal: source {self.data}/env\n",
+            flush=True,
+        )
         while True:
             signal.pause()
 

@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
-"""Writes inputs from real bytes, from which fuzzing starts: Fuzz/seed.py FOLDER makes FOLDER/TARGET/….
+"""Writes inputs from real bytes, from which fuzzing starts: `PYTHONPATH=Tests Fuzz/seed.py FOLDER` makes
+FOLDER/TARGET/….
 
-They come from the vectors and data directories that the tests have, and from the properties files of KAFKA_HOME and the
-vectors of WIRE_HOME where these are set.
+They come from the vectors and data directories that the tests have, and from the properties files of KAFKA_HOME if that
+is set.
 """
+
 import hashlib
 import json
 import os
@@ -13,7 +15,10 @@ import sys
 import tarfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[1]
+from testkit.paths import ROOT
+from testkit.record_batches import split_batches
+from testkit.wire import CODEC
+
 FIXTURES = ROOT / "Tests/Fixtures"
 KINDS = {".log": 0, ".index": 1, ".timeindex": 2, ".txnindex": 3, ".snapshot": 4}
 BASES = {0: 0, 1: 1, 3: 2, 10: 3, 100: 4, 1000: 5}
@@ -38,33 +43,23 @@ def part(content):
 
 def messages(seeds):
     """Every message in every version, behind a header."""
-    keys, flexible = {}, {}
-    for path in sorted((ROOT / "Protocol").glob("*.message")):
-        text = path.read_text()
-        api = re.search(r"^api (\d+) (\w+)", text, re.M)
-        if api:
-            keys[api[2]] = int(api[1])
-            for kind, first in re.findall(r"^(request|response) .*?flexible (\d+)\+", text, re.M):
-                flexible[api[2] + kind.capitalize()] = int(first)
     stored = ROOT / "Tests/Unit/Wire/KafkaMessagesTests/Resources/vectors.txt"
     vectors = [line.split() for line in stored.read_text().splitlines()]
     vectors = [(words[0], int(words[1]), words[2] if len(words) > 2 else "") for words in vectors if words[0] != "#"]
-    if os.environ.get("WIRE_HOME"):
-        with_code = {name for name, _, _ in vectors}
-        for line in Path(os.environ["WIRE_HOME"], "wire/vectors.jsonl").read_text().splitlines():
-            vector = json.loads(line)
-            if vector["message"] in with_code:
-                vectors.append((vector["message"], vector["version"], vector["bytes"]))
+    with_code = {name for name, _, _ in vectors}
+    for line in (ROOT / "Tests/Conformance/vectors.jsonl").read_text().splitlines():
+        vector = json.loads(line)
+        if vector["message"] in with_code:
+            vectors.append((vector["message"], vector["version"], vector["bytes"]))
     contents = sorted({name for name, _, _ in vectors if not name.endswith(("Request", "Response"))})
     for name, version, text in vectors:
         body = bytes.fromhex(text)
-        tags = b"\0" if version >= flexible.get(name, 1 << 15) else b""
+        message = CODEC.messages.get(name)
         if name.endswith("Request"):
-            header = struct.pack(">hhih", keys[name.removesuffix("Request")], version, 7, 1) + b"c" + tags
-            seeds.add("requests", header + body)
+            seeds.add("requests", CODEC.request_header(message.api, version, 7, "c") + body)
         elif name.endswith("Response"):
-            key = keys[name.removesuffix("Response")]
-            seeds.add("responses", struct.pack(">hhi", key, version, 7) + (b"" if key == 18 else tags) + body)
+            tags = b"\0" if CODEC.response_header_has_tags(message.api, version) else b""
+            seeds.add("responses", struct.pack(">hhi", message.key, version, 7) + tags + body)
         else:
             seeds.add("contents", bytes([contents.index(name)]) + struct.pack(">h", version) + body)
 
@@ -74,16 +69,6 @@ def archives():
     for path in sorted(FIXTURES.glob("*.tar.gz")):
         with tarfile.open(path) as archive:
             yield {member.name: archive.extractfile(member).read() for member in archive if member.isfile()}
-
-
-def batches_of(log):
-    at = 0
-    while at + 61 <= len(log):
-        size = 12 + struct.unpack_from(">i", log, at + 8)[0]
-        if size < 61 or at + size > len(log):
-            return
-        yield log[at:at + size]
-        at += size
 
 
 def logs(seeds, files):
@@ -101,10 +86,10 @@ def logs(seeds, files):
                 seeds.add("checkpoints", b"\0" + content)
             elif suffix in KINDS and name.split(".")[0].isdigit():
                 if suffix == ".log":
-                    for number, batch in enumerate(batches_of(content)):
+                    for number, batch in enumerate(split_batches(content)):
                         if number < 4:
                             batch_seeds(seeds, batch)
-                    content = b"".join(list(batches_of(content))[:4])
+                    content = b"".join(list(split_batches(content))[:4])
                 base = int(name.split(".")[0])
                 if base in BASES and len(content) < 4096:
                     segment += bytes([KINDS[suffix], BASES[base]]) + part(content)
@@ -141,7 +126,7 @@ def metadata(seeds, files):
             inside = at + 32
             while inside + 4 <= end:
                 size = struct.unpack_from(">I", journal, inside)[0]
-                records += part(journal[inside + 4:inside + 4 + size])
+                records += part(journal[inside + 4 : inside + 4 + size])
                 inside += 4 + size
             at = end
         seeds.add("metadata", records[:8000])
@@ -152,15 +137,22 @@ def metadata(seeds, files):
 def logins(seeds):
     key = "A" * 43 + "="
     for mechanism, *steps in (
-            (0, "u\0u\0p"), (1, "n,,n=u=2C,r=x,tokenauth=true", f"c=biws,r=xAAAA,p={key}"), (2, "n,a=u,n=u,r=x"),
-            (1, "r=AAAAx,s=AAAA,i=4096", f"v={key}"), (3, "n,,\1auth=Bearer eyJhbGciOiJSUzI1NiJ9.e30.AA\1\1", "\1")):
+        (0, "u\0u\0p"),
+        (1, "n,,n=u=2C,r=x,tokenauth=true", f"c=biws,r=xAAAA,p={key}"),
+        (2, "n,a=u,n=u,r=x"),
+        (1, "r=AAAAx,s=AAAA,i=4096", f"v={key}"),
+        (3, "n,,\1auth=Bearer eyJhbGciOiJSUzI1NiJ9.e30.AA\1\1", "\1"),
+    ):
         seeds.add("sasl", bytes([mechanism]) + b"".join(part(step.encode()) for step in steps))
     rsa = {"kty": "RSA", "n": "_" * 342, "e": "AQAB", "use": "sig"}
     point = {"x": "axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY", "y": "T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"}
     claims = {"sub": "u", "aud": ["a"], "exp": 1e9, "nbf": 0, "iat": -1, "realm": {"roles": ["r"]}}
     for algorithm, public, size in (
-            ("RS256", rsa, 256), ("PS512", rsa, 256), ("ES256", {"kty": "EC", "crv": "P-256"} | point, 64),
-            ("EdDSA", {"kty": "OKP", "crv": "Ed25519"} | point, 64)):
+        ("RS256", rsa, 256),
+        ("PS512", rsa, 256),
+        ("ES256", {"kty": "EC", "crv": "P-256"} | point, 64),
+        ("EdDSA", {"kty": "OKP", "crv": "Ed25519"} | point, 64),
+    ):
         texts = ({"keys": [public | {"kid": "k"}]}, {"alg": algorithm, "kid": "k"}, claims)
         seeds.add("jwt", b"".join(part(json.dumps(text).encode()) for text in texts) + part(b"\1" * size))
     seeds.add("jaas", rb"""a.B required /* c */ d=e f="\"\101\n" g='h'; // i""")
@@ -196,13 +188,16 @@ def properties(seeds, files):
 
 def write_ahead_logs(seeds):
     """Two writes and a release, with each kind of fault in the frame between them."""
+
     def write(end, position):
         return b"\1" + bytes(20) + struct.pack(">qqii", end, 0, position, 70) + bytes([end]) * 70
 
     release = b"\2" + bytes(20) + struct.pack(">q", 1)
     for choices in (0, 1, 2, 4, 8, 16, 32):
         frames = [(0, write(1, 100)), (choices, release), (0, write(2, 170))]
-        seeds.add("wal", b"".join(bytes([how, number, 0]) + part(entries) for number, (how, entries) in enumerate(frames)))
+        seeds.add(
+            "wal", b"".join(bytes([how, number, 0]) + part(entries) for number, (how, entries) in enumerate(frames))
+        )
 
 
 def main():

@@ -1,4 +1,5 @@
 """These tests use what `make dist image ENGINE=podman` has made. MARTLET_IMAGE names another image."""
+
 import os
 import shutil
 import subprocess
@@ -6,9 +7,9 @@ from contextlib import closing
 
 import pytest
 
-from clients import wait_until
 from containers import Network, podman, unique_name
-from programs import need_program
+from testkit.programs import need_program
+from testkit.waiting import wait_until
 
 
 @pytest.fixture(scope="session")
@@ -22,7 +23,9 @@ def image():
 
 @pytest.fixture(scope="session")
 def etcd_image(image):
-    """Stands in for etcd's official image, so that no registry is needed: the installed etcd at the same path, run by root."""
+    """Stands in for etcd's official image, so that no registry is needed: the installed etcd at the same path, run by
+    root.
+    """
     program, name = need_program("etcd"), unique_name()
     podman("create", "--name", name, "--no-healthcheck", image)
     try:
@@ -58,5 +61,7 @@ def pytest_runtest_makereport(item):
     report = yield
     if report.failed:
         for container in getattr(item, "containers", []):
-            report.sections.append((f"log of {container.name}", subprocess.getoutput(f"podman logs --tail=40 {container.name}")))
+            report.sections.append(
+                (f"log of {container.name}", subprocess.getoutput(f"podman logs --tail=40 {container.name}"))
+            )
     return report

@@ -1,4 +1,5 @@
 """The files of `make dist`."""
+
 import json
 import os
 import re
@@ -10,8 +11,8 @@ import pytest
 from cyclonedx.schema import SchemaVersion
 from cyclonedx.validation.json import JsonStrictValidator
 
-from brokers import BINARY, ROOT
 from containers import DIST, run
+from testkit.paths import RELEASE_BINARY, ROOT
 
 pytestmark = pytest.mark.nightly
 USERS_TEST = """
@@ -32,7 +33,8 @@ def test_each_test_has_an_empty_broker(martlet, record):
     call("produce", "orders")
     assert call("consume", "orders", "--from=beginning", "--until-end") == record
     request = urllib.request.Request(
-        f"{martlet.registry_url}/subjects/a/versions", json.dumps({"schema": '"int"'}).encode(), {"Content-Type": "application/json"})
+        f"{martlet.registry_url}/subjects/a/versions", json.dumps({"schema": '"int"'}).encode(),
+        {"Content-Type": "application/json"})
     assert json.load(urllib.request.urlopen(request))["id"] == 1
 
 def test_a_refusal_is_told(capfd):
@@ -42,14 +44,14 @@ def test_a_refusal_is_told(capfd):
 
 
 def artifact(pattern):
-    path, = DIST.glob(pattern)
+    (path,) = DIST.glob(pattern)
     return path
 
 
 def test_every_file_has_a_checksum_and_the_programs_version():
     checked = run("sha256sum", "--check", "SHA256SUMS", cwd=DIST).splitlines()
     assert len(checked) == len(list(DIST.iterdir())) - 1 == 6
-    version = run(BINARY, "--version").split()[1]
+    version = run(RELEASE_BINARY, "--version").split()[1]
     assert run("dpkg-deb", "--field", artifact("*.deb"), "Version") == version.replace("-", "~")
     assert artifact("*.whl").name.startswith(f"martlet-{version.replace('-dev.', '.dev')}-py3-none-manylinux_")
     assert artifact(f"martlet-{version}-*-image.tar.gz").stat().st_size <= 60_000_000
@@ -57,8 +59,8 @@ def test_every_file_has_a_checksum_and_the_programs_version():
 
 def test_the_symbols_are_apart_and_fit_the_program(tmp_path):
     shutil.unpack_archive(artifact(f"*-{os.uname().machine}.tar.gz"), tmp_path)
-    program, = tmp_path.glob("*/bin/martlet")
-    assert run(program, "--version") == run(BINARY, "--version")
+    (program,) = tmp_path.glob("*/bin/martlet")
+    assert run(program, "--version") == run(RELEASE_BINARY, "--version")
     assert "no symbols" in run("nm", program)
     assert "OpenSSL" in (program.parents[1] / "share/doc/martlet/THIRD-PARTY-LICENSES").read_text()
     shutil.unpack_archive(artifact("*-symbols.tar.gz"), tmp_path)
@@ -71,19 +73,33 @@ def test_the_sbom_is_valid_and_shows_an_update_of_openssl(tmp_path):
     assert JsonStrictValidator(SchemaVersion.V1_6).validate_str(text) is None
     sbom = json.loads(text)
     parts = {part["name"]: {each["name"]: each for each in part["components"]} for part in sbom["components"]}
-    assert {"swift-runtime", "libssl-dev", "libzstd-dev", "libprotobuf-dev", "libjs-chart.js"} <= parts["program"].keys()
+    assert {"swift-runtime", "libssl-dev", "libzstd-dev", "libprotobuf-dev", "libjs-chart.js"} <= parts[
+        "program"
+    ].keys()
     assert "libgnutls30" in parts["wheel"] and "libc6" in parts["image"]
     for each in [*parts["program"].values(), *parts["wheel"].values()]:
         each["version"] = "3.0.0-1" if each["name"] == "libssl-dev" else "9:9"
     (tmp_path / "old.json").write_text(json.dumps(sbom))
-    update, = run(ROOT / "packaging/components.py", "outdated", tmp_path / "old.json", status=1).splitlines()
+    (update,) = run(ROOT / "packaging/components.py", "outdated", tmp_path / "old.json", status=1).splitlines()
     assert update.startswith("libssl-dev: the release has 3.0.0-1")
 
 
 def test_the_wheel_needs_no_library_beyond_the_c_and_cpp_runtimes(network, tmp_path):
-    """In the image, with this machine's Python, and without the libraries that the wheel has to bring or to do without."""
+    """In the image, with this machine's Python, and without the libraries that the wheel has to bring or to do
+    without.
+    """
     python, site = Path(sys.executable).resolve(), tmp_path / "site"
-    run(sys.executable, "-m", "pip", "install", "-q", "--target", site, artifact("*.whl"), f"pytest=={pytest.__version__}")
+    run(
+        sys.executable,
+        "-m",
+        "pip",
+        "install",
+        "-q",
+        "--target",
+        site,
+        artifact("*.whl"),
+        f"pytest=={pytest.__version__}",
+    )
     (site / "test_orders.py").write_text(USERS_TEST)
     borrowed = [python, Path(os.__file__).parent, *re.findall(r"=> (\S*lib(?:expat|python)\S*)", run("ldd", python))]
     script = f"""
@@ -91,7 +107,12 @@ def test_the_wheel_needs_no_library_beyond_the_c_and_cpp_runtimes(network, tmp_p
         mkdir /data; TMPDIR=/data {python} -m pytest /site/test_orders.py
         until rmdir /data; do sleep 0.1; done"""
     container = network.start(
-        "--user=0", f"--volume={site}:/site", f"--volume={python}:{sys.executable}:ro", *(f"--volume={path}:{path}:ro" for path in borrowed),
-        environment={"PYTHONPATH": "/site"}, command=["sh", "-ec", script])
+        "--user=0",
+        f"--volume={site}:/site",
+        f"--volume={python}:{sys.executable}:ro",
+        *(f"--volume={path}:{path}:ro" for path in borrowed),
+        environment={"PYTHONPATH": "/site"},
+        command=["sh", "-ec", script],
+    )
     assert container.wait() == 0
     assert "6 passed" in container.log()

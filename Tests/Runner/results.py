@@ -1,4 +1,5 @@
 """The result of each test, read from the reports of Swift Testing and pytest."""
+
 import enum
 import json
 import re
@@ -50,7 +51,9 @@ def read_junit(path):
 
 
 class SwiftEvents:
-    """Swift Testing's event stream, version 0 (swift-testing, Documentation/ABI/JSON.md), as far as it has been written."""
+    """Swift Testing's event stream, version 0 (swift-testing, Documentation/ABI/JSON.md), as far as it has been
+    written.
+    """
 
     def __init__(self, path):
         self.functions, self.results, self.has_ended = set(), [], False
@@ -80,7 +83,9 @@ class SwiftEvents:
             if test in self.functions:
                 self.issues.setdefault(test, []).append(reason)
             else:
-                self.results.append(Result(short_name(test) or "a thread outside of the tests", Outcome.FAILED, 0, reason))
+                self.results.append(
+                    Result(short_name(test) or "a thread outside of the tests", Outcome.FAILED, 0, reason)
+                )
         elif test not in self.functions:
             return
         elif kind == "testStarted":
@@ -88,7 +93,9 @@ class SwiftEvents:
         elif kind == "testEnded":
             issues = self.issues.pop(test, [])
             outcome = Outcome.FAILED if issues else Outcome.PASSED
-            self.results.append(Result(short_name(test), outcome, now - self.started.pop(test, now), "\n".join(issues[:10])))
+            self.results.append(
+                Result(short_name(test), outcome, now - self.started.pop(test, now), "\n".join(issues[:10]))
+            )
         elif kind == "testSkipped":
             reason = match[1] if (match := re.search(r'skipped: "(.*)"', text)) else "no reason is given"
             if reason != OTHER_TIER:

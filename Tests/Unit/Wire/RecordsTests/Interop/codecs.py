@@ -1,12 +1,12 @@
-"""The other side of CodecInteropTests: codecs of Python's libraries, and of the comparison tool where WIRE_HOME is set.
+"""The other side of CodecInteropTests: codecs of Python's libraries, and of the test kit.
 
 usage: codecs.py check DIR    unpacks every DIR/*.packed and compares it with the plain file that its name starts with
        codecs.py make DIR     packs every DIR/*.plain in as many ways as clients do
 
 A packed file is called PLAIN.CODEC.HOW.packed.
 """
+
 import gzip
-import os
 import pathlib
 import struct
 import sys
@@ -17,12 +17,10 @@ import lz4.frame
 import snappy
 import zstandard
 
-wire = None
-if os.environ.get("WIRE_HOME"):
-    sys.path.insert(0, os.environ["WIRE_HOME"])
-    from wire import compress as wire
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[4]))
+from testkit import compression
 
-WIRE_LIMIT = 70_000         # that side is plain Python, and slow
+TEST_KIT_LIMIT = 70_000  # that side is plain Python, and slow
 CODES = {"gzip": 1, "snappy": 2, "lz4": 3, "zstd": 4}
 XERIAL = b"\x82SNAPPY\0" + struct.pack(">ii", 1, 1)
 
@@ -31,12 +29,12 @@ def xerial_blocks(data):
     at = len(XERIAL)
     while at < len(data):
         size = struct.unpack_from(">i", data, at)[0]
-        yield data[at + 4:at + 4 + size]
+        yield data[at + 4 : at + 4 + size]
         at += 4 + size
 
 
 def xerial(data, size, pack):
-    blocks = [pack(data[at:at + size]) for at in range(0, len(data), size)]
+    blocks = [pack(data[at : at + size]) for at in range(0, len(data), size)]
     return XERIAL + b"".join(struct.pack(">i", len(block)) + block for block in blocks)
 
 
@@ -46,12 +44,16 @@ def unpack(codec, data):
         return [gzip.decompress(data), bytes(cramjam.gzip.decompress(data))]
     if codec == "snappy":
         assert data.startswith(XERIAL)
-        return [b"".join(f(block) for block in xerial_blocks(data))
-                for f in (snappy.uncompress, lambda block: bytes(cramjam.snappy.decompress_raw(block)))]
+        return [
+            b"".join(f(block) for block in xerial_blocks(data))
+            for f in (snappy.uncompress, lambda block: bytes(cramjam.snappy.decompress_raw(block)))
+        ]
     if codec == "lz4":
         return [lz4.frame.decompress(data), bytes(cramjam.lz4.decompress(data))]
-    return [zstandard.ZstdDecompressor().decompressobj().decompress(data) if data else b"",
-            bytes(cramjam.zstd.decompress(data))]
+    return [
+        zstandard.ZstdDecompressor().decompressobj().decompress(data) if data else b"",
+        bytes(cramjam.zstd.decompress(data)),
+    ]
 
 
 def ways(data):
@@ -62,8 +64,11 @@ def ways(data):
     yield "gzip", "members", gzip.compress(data[:half]) + gzip.compress(data[half:])
     named = zlib.compressobj(6, zlib.DEFLATED, -15)
     body = named.compress(data) + named.flush()
-    yield "gzip", "named", b"\x1f\x8b\x08\x08\0\0\0\0\0\x03name\0" + body + struct.pack(
-        "<II", zlib.crc32(data), len(data))
+    yield (
+        "gzip",
+        "named",
+        b"\x1f\x8b\x08\x08\0\0\0\0\0\x03name\0" + body + struct.pack("<II", zlib.crc32(data), len(data)),
+    )
     yield "gzip", "cramjam", bytes(cramjam.gzip.compress(data))
 
     for size in (1000, 32 << 10, 1 << 20):
@@ -74,14 +79,22 @@ def ways(data):
 
     for name, size in (("64k", 4), ("256k", 5), ("1m", 6), ("4m", 7)):
         for level in (0, 9):
-            yield "lz4", f"{name}level{level}", lz4.frame.compress(
-                data, block_size=size, block_linked=False, compression_level=level, store_size=False)
-    yield "lz4", "checksums", lz4.frame.compress(
-        data, block_linked=False, content_checksum=True, block_checksum=True, store_size=True)
+            yield (
+                "lz4",
+                f"{name}level{level}",
+                lz4.frame.compress(
+                    data, block_size=size, block_linked=False, compression_level=level, store_size=False
+                ),
+            )
+    yield (
+        "lz4",
+        "checksums",
+        lz4.frame.compress(data, block_linked=False, content_checksum=True, block_checksum=True, store_size=True),
+    )
 
-    for level in (-5, 1, 3, 19)[:4 if len(data) < 1_000_000 else 3]:
+    for level in (-5, 1, 3, 19)[: 4 if len(data) < 1_000_000 else 3]:
         yield "zstd", f"level{level}", zstandard.ZstdCompressor(level=level).compress(data)
-    for level in (3, 22)[:2 if len(data) < 1_000_000 else 1]:
+    for level in (3, 22)[: 2 if len(data) < 1_000_000 else 1]:
         stream = zstandard.ZstdCompressor(level=level).compressobj()
         yield "zstd", f"stream{level}", stream.compress(data) + stream.flush()
     yield "zstd", "checksum", zstandard.ZstdCompressor(write_checksum=True, write_content_size=False).compress(data)
@@ -89,9 +102,9 @@ def ways(data):
     skippable = b"\x50\x2a\x4d\x18" + struct.pack("<I", 3) + b"abc"
     yield "zstd", "frames", pack(data[:half]) + skippable + pack(data[half:])
 
-    if wire and len(data) <= WIRE_LIMIT:
+    if len(data) <= TEST_KIT_LIMIT:
         for codec, code in CODES.items():
-            yield codec, "wire", wire.compress(code, data)
+            yield codec, "wire", compression.compress(code, data)
 
 
 def main(action, folder):
@@ -106,8 +119,8 @@ def main(action, folder):
             name, codec, _ = path.name.split(".", 2)
             plain, packed = (folder / f"{name}.plain").read_bytes(), path.read_bytes()
             views = unpack(codec, packed)
-            if wire and len(plain) <= WIRE_LIMIT:
-                views.append(wire.decompress(CODES[codec], packed))
+            if len(plain) <= TEST_KIT_LIMIT:
+                views.append(compression.decompress(CODES[codec], packed))
             for view in views:
                 if view != plain:
                     sys.exit(f"{path.name}: other bytes")

@@ -1,0 +1,68 @@
+"""A new producer's second batch does not overtake a first one that was refused.
+
+librdkafka 2.16.0 (in confluent-kafka 2.16.1) reports a refused batch as delivered once a later one has succeeded.
+"""
+
+import pytest
+
+from testkit import wire
+from testkit.cli import call
+from testkit.clusters import Cluster
+from testkit.hostile import Peer
+from testkit.record_batches import build_batch
+from testkit.transaction_protocol import Request
+from testkit.waiting import wait_until
+
+pytestmark = pytest.mark.martlet
+UNKNOWN_TOPIC_OR_PARTITION = 3
+NOT_LEADER_OR_FOLLOWER = 6
+NOT_ENOUGH_REPLICAS = 19
+
+
+def send(peer, sequence=None, partition=0):
+    """The error code of one batch. Without a sequence its producer is not idempotent."""
+    producer = {} if sequence is None else {"producer_id": 7, "producer_epoch": 0, "sequence": sequence}
+    values = wire.produce_values("t", {partition: build_batch(["value"], **producer)})
+    return max(Request("Produce", 8, **values).errors(peer), default=0)
+
+
+def check_order(peer, partition=0):
+    wait_until(lambda: send(peer, partition=partition) == 0)
+    assert [send(peer, sequence, partition) for sequence in (1, 0, 1)] == [NOT_ENOUGH_REPLICAS, 0, 0]
+
+
+def test_when_the_topic_or_the_partition_was_not_known(make_broker):
+    broker = make_broker(settings={"martlet.shards": 3}).start()
+    peer = Peer(broker)
+    for command, partitions in ("create", range(3)), ("alter", range(3, 6)):
+        for partition in partitions:
+            assert send(peer, 0, partition) == UNKNOWN_TOPIC_OR_PARTITION
+        call(broker, "topic", command, "t", "--partitions", str(partitions.stop))
+        for partition in partitions:
+            check_order(peer, partition)
+
+
+def test_a_producer_that_gives_its_first_batch_up_is_not_held_for_good(broker):
+    peer = Peer(broker)
+    assert send(peer, 0) == UNKNOWN_TOPIC_OR_PARTITION
+    call(broker, "topic", "create", "t")
+    assert [send(peer, 1) for _ in range(11)] == [NOT_ENOUGH_REPLICAS] * 10 + [0]
+
+
+@pytest.mark.nightly
+def test_when_the_broker_did_not_lead_or_had_too_few_replicas(tmp_path):
+    with Cluster(tmp_path) as cluster:
+        peer = Peer(cluster.brokers[0])
+        cluster.call("topic", "create", "t", "--partitions", "2", "--config", "min.insync.replicas=2")
+        cluster.call("cluster", "move", "t", "--to", "2")
+        wait_until(lambda: send(peer) == NOT_LEADER_OR_FOLLOWER)
+        assert send(peer, 0) == NOT_LEADER_OR_FOLLOWER
+        cluster.call("cluster", "move", "t", "--to", "1")
+        check_order(peer)
+
+        cluster.call("cluster", "move", "t", "--to", "1,2")
+        cluster.brokers[1].stop()
+        wait_until(lambda: send(peer, partition=1) == NOT_ENOUGH_REPLICAS)
+        assert send(peer, 0, partition=1) == NOT_ENOUGH_REPLICAS
+        call(cluster.brokers[0], "config", "set", "--topic", "t", "min.insync.replicas=1")
+        check_order(peer, partition=1)

@@ -1,0 +1,104 @@
+"""Writes docs/COMPATIBILITY.md from the lists of differences that the conformance suite accepts."""
+
+from itertools import groupby
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+ACCEPTED = ROOT / "Tests/Conformance/accepted.txt"
+ACCEPTED_IN_A_CLUSTER = ROOT / "Tests/Conformance/accepted-in-a-cluster.txt"
+DOCUMENT = ROOT / "docs/COMPATIBILITY.md"
+
+INTRODUCTION = """\
+# Where Martlet differs from Apache Kafka 4.3
+
+This page is made by `make compatibility` from `accepted.txt` and `accepted-in-a-cluster.txt` in `Tests/Conformance`: do not edit it.
+
+Martlet's responses to some 690 scenarios of raw requests (framing, ApiVersions, Metadata, Produce, idempotence, Fetch and
+fetch sessions, offsets, topics, configuration, the cluster's own APIs, and groups: coordinators, the classic protocol, the
+consumer protocol of KIP-848, share groups, streams groups, and committed offsets) are compared with those of Apache Kafka 4.3.1, field by field. These
+are the differences that are known and meant; any other fails the tests. A line goes when the feature that it waits for
+comes.
+
+Some 850 further responses are [compared on three brokers](../Tests/Conformance/test_three_brokers.py): at a partition's leader, at its
+follower, at a broker without it, at the wrong coordinator, while a broker is stopped, and with names that a request repeats.
+
+What the comparison leaves open, because a broker is free there: ids, epochs and addresses of its own, the texts of error
+messages, and throttle times.
+
+Not among the scenarios, and different:
+
+* A running broker cannot be unregistered (Kafka lets it be, and it stops working).
+* DeleteRecords gets a response when every replica that could be elected has deleted the records. While an eligible leader replica is down it times out,
+  although the running replicas have deleted them.
+* A fetch session belongs to the shard of the connection that opened it. From a new connection it may get FETCH_SESSION_ID_NOT_FOUND, as after an
+  eviction, and the client opens another one.
+* If a partition does not know a producer, and has just refused one of its batches with a retriable error, its later batches get NOT_ENOUGH_REPLICAS
+  until that one arrives again, but at most ten times in a row.
+* A Fetch response has unknown partitions where the request has them. Kafka puts them last.
+* ListOffsets for the largest timestamp (-3) never returns the offset of a record that DeleteRecords has deleted. Kafka can return one.
+* A streams topology has at most 1,000 subtopologies. If they read more than 5,000 partitions that another subtopology reads too, the group gets no tasks,
+  and its status says why. Kafka Streams itself reads each topic in only one subtopology.
+* `listeners` and `listener.security.protocol.map` change at a restart only.
+* A lowered `retention.ms` or `retention.bytes` deletes old segments at once; Kafka waits for its next check, up to 5 minutes.
+* The patterns of client metrics subscriptions are not compiled: of wrong ones only unbalanced brackets are refused.
+* The address of an `ip` quota is numbers, not a host's name.
+* A fetch counts with its records' bytes for a quota, and not with what is around them.
+* The time of a request, for `request_percentage`, is that of its shard and of the worker threads that check its batches, without the disk's.
+* A classic group that has not had a generation yet is not written to `__consumer_offsets`.
+* An address's `connection_creation_rate` counts for this machine's own addresses too; other limits of connections do not.
+
+Logins by SASL:
+
+* A user who does not exist gets a salt and iterations that look like a real user's, and is refused at the last step of SCRAM. Kafka
+  refuses at the first, which tells everybody which users there are. The text of a refusal never says why.
+* PLAIN accepts the users of SCRAM, and needs TLS unless `martlet.sasl.plain.without.tls=true`.
+* GSSAPI and OAuth tokens without a signature are not served. Settings for SASL change at a restart only.
+* In the middle of a login any request but SaslAuthenticate closes the connection; Kafka responds with ILLEGAL_SASL_STATE first.
+* Before a login a frame may have 32 KiB, not 512, unless `sasl.server.max.receive.size` is set.
+* A user's name and a salt have at most 1,024 bytes. The owner of a delegation token must be a `User`. There are at most 20,000 tokens,
+  2,000 of one requester, each with 2,048 bytes of principals; a further one gets POLICY_VIOLATION.
+
+With an authorizer ([the comparison](../Tests/Acceptance/security/test_authorization_matrix.py) has each difference):
+
+* A fetch session serves only the user who has opened it.
+* A rule or filter with a wrong code fails by itself, where Kafka fails the whole request or closes the connection.
+* A topic that is named twice without the right to it is refused for the lack of that right.
+* AlterShareGroupOffsets does not tell the id of a topic that it refuses.
+"""  # noqa: E501 (the lines of a Markdown page)
+
+
+def differences(text):
+    """(scenario, part of the response, reason) of every line."""
+    for line in text.splitlines():
+        if line.strip() and not line.startswith("#"):
+            yield tuple(cell.strip() for cell in line.split("|", 2))
+
+
+def sections(text):
+    """The comments of the list, each with the differences that follow it."""
+    section, rows = "", []
+    for line in text.splitlines():
+        if line.startswith("#"):
+            if rows:
+                yield section, rows
+                section, rows = "", []
+            section = (section + " " + line.lstrip("# ").strip()).strip()
+        else:
+            rows += differences(line)
+    if rows:
+        yield section, rows
+
+
+def document():
+    parts = [INTRODUCTION]
+    for section, rows in sections(ACCEPTED.read_text() + ACCEPTED_IN_A_CLUSTER.read_text()):
+        parts.append(f"\n{section}\n\n| Why | Part of the response | Scenarios |\n|---|---|---|\n")
+        for (reason, part), group in groupby(rows, key=lambda row: (row[2], row[1])):
+            part = "the whole response" if part == "*" else f"`{part}`"
+            scenarios = ", ".join(f"`{row[0]}`" for row in group)
+            parts.append(f"| {reason} | {part} | {scenarios} |\n")
+    return "".join(parts)
+
+
+if __name__ == "__main__":
+    DOCUMENT.write_text(document())
