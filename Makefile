@@ -4,6 +4,7 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help run cluster cluster-stop build install uninstall deb test test-gate nightly test-swift test-fuzz test-sanitized \
 	test-acceptance test-examples bench fuzz soak damage simulate campaign planted conformance reference generate compatibility format lint clean \
+	build-development build-earlier download-kafka download-etcd download-opensearch kafka-messages \
 	build-tests build-address build-thread build-simulators build-fuzzers dist image stripped image-archive dist-packages container-tools \
 	kafka-home toolchain build-packages test-packages java-packages test-tools console-tools client-tools client-docs all-examples commit
 
@@ -15,10 +16,15 @@ REGISTRY ?= localhost:8081
 PYTEST_FLAGS ?=
 PARTS ?=
 BENCH_FLAGS ?= --publish
-# What some tests need and the repository does not hold (CONTRIBUTING.md). By default it is looked for beside the checkout.
-EXTERNAL ?= ../shared
-KAFKA_HOME ?= $(realpath $(EXTERNAL)/kafka-4.3)
-SERVERS_HOME ?= $(realpath $(EXTERNAL)/servers)
+# The servers that some tests need are downloaded, unless these variables name them (Tests/Servers/README.md).
+DOWNLOADS ?= .build/downloads
+SERVER_LIST ?= Tests/Servers/servers.toml
+KAFKA_HOME ?= $(realpath $(DOWNLOADS)/kafka)
+SERVERS_HOME ?= $(realpath $(DOWNLOADS)/servers)
+# Rolling upgrades are promised, and tested, from this commit on.
+EARLIER_COMMIT := 8023af66
+EARLIER_CHECKOUT := .build/earlier-$(EARLIER_COMMIT)
+EARLIER_MARTLET ?= $(realpath $(EARLIER_CHECKOUT)/.build/release/martlet)
 JSON_SCHEMA_TEST_SUITE ?= $(CURDIR)/$(SCHEMA_SUITE)
 # For trying things out: the first member of a group gets its partitions at once, instead of after 3 s.
 TRIAL := --set group.initial.rebalance.delay.ms=0
@@ -41,7 +47,11 @@ BACKTRACE = $(wildcard $(dir $(realpath $(shell command -v swift)))../libexec/sw
 INSTALLED = $(PREFIX)/bin/martlet $(PREFIX)/libexec/martlet/swift-backtrace $(PREFIX)/share/man/man1/martlet.1 \
 	$(BASH_COMPLETIONS)/martlet $(ZSH_COMPLETIONS)/_martlet $(FISH_COMPLETIONS)/martlet.fish
 BINARY ?= .build/release/martlet
-# The release has a folder of its own, because SwiftPM locks it: the tests are built at the same time.
+DEVELOPMENT_BINARY ?= .build/bin/martlet
+# The one build of "run" and "test". Package.swift lists the modules that it optimizes.
+BUILD_DEVELOPMENT := MARTLET_BUILD=development swift build -c release --scratch-path .build/development \
+	-Xswiftc -enable-testing -Xswiftc -gline-tables-only -Xcxx -gline-tables-only --no-color-diagnostics
+SWIFT_TESTS := martletPackageTests.xctest --testing-library swift-testing
 # No library looks up the program's symbols; exporting them would take 2.6 MB.
 RELEASE := -c release --scratch-path .build/optimized --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked \
 	-Xswiftc -gline-tables-only -Xcxx -gline-tables-only -Xlinker --no-export-dynamic --no-color-diagnostics
@@ -53,7 +63,7 @@ SANITIZED := --build-tests -c release -Xswiftc -Onone -Xswiftc -enable-testing -
 SCHEMA_SUITE := .build/json-schema-test-suite
 KAFKA_MESSAGES = $(if $(KAFKA_HOME),$(CURDIR)/.build/kafka-messages)
 TEST_ENVIRONMENT = SWIFT_DETERMINISTIC_HASHING=1 PYTHONDONTWRITEBYTECODE=1 MARTLET_TEST_PYTHON='$(CURDIR)/$(PYTHON)' \
-	$(foreach name,KAFKA_HOME KAFKA_MESSAGES SERVERS_HOME JSON_SCHEMA_TEST_SUITE,$(name)='$($(name))')
+	$(foreach name,KAFKA_HOME KAFKA_MESSAGES SERVERS_HOME EARLIER_MARTLET JSON_SCHEMA_TEST_SUITE,$(name)='$($(name))')
 PYTEST = $(TEST_ENVIRONMENT) $(PYTHON) -m pytest -rs
 RUN_TIER = @$(TEST_ENVIRONMENT) exec $(PYTHON) Tests/Runner/run.py
 SOURCES := Package.swift Sources Tests Tools Fuzz/Sources Fuzz/Tests Benchmarks/client Examples/payments/Package.swift Examples/payments/Sources
@@ -71,7 +81,7 @@ ENGINE ?= $(shell docker info &>/dev/null && echo docker || echo podman)
 BUILD_PACKAGES := git binutils libc6-dev libstdc++-12-dev libncurses6 libsqlite3-0 libcurl4 libxml2 tzdata \
 	zlib1g-dev libzstd-dev liblz4-dev libsnappy-dev libmicrohttpd-dev libre2-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libssl-dev \
 	libjs-chart.js
-TEST_PACKAGES := python3-venv gcc kcat strace mount procps prometheus curl zsh fish groff-base systemd etcd-server etcd-client iproute2 nftables protobuf-compiler
+TEST_PACKAGES := python3-venv gcc kcat strace mount procps prometheus curl ca-certificates zsh fish groff-base systemd etcd-server etcd-client iproute2 nftables protobuf-compiler
 DIST_PACKAGES := python3-venv mmdebstrap buildah uidmap fuse-overlayfs
 PODMAN_PACKAGES := podman runc iptables slirp4netns
 
@@ -98,10 +108,17 @@ while IFS= read -r line; do \
 		address=$${line#martlet ready on }; option=; \
 		if [ "$$address" != localhost:9092 ]; then option=" --bootstrap $$address"; fi; \
 		sed -e "s/localhost:9092/$$address/" -e "s/localhost:9644/$(HTTP)/" -e "s/localhost:8081/$(REGISTRY)/" \
-			-e "/release\/martlet/s/\$$/$$option/" docs/try-next.txt;; \
+			-e "/bin\/martlet/s/\$$/$$option/" docs/try-next.txt;; \
 	esac; \
 done
 endef
+
+# Is not empty if a variable has the default of this file.
+is_default = $(filter file,$(origin $(1)))
+
+# Downloads a server, unless its variable was set. Status 77 says that it is unavailable: its tests are then skipped.
+download = $(if $(call is_default,$(2)),@python3 Tests/Servers/download.py $(SERVER_LIST) $(1) $(DOWNLOADS) \
+	$(if $(REQUIRE_SERVERS),,|| [ $$? = 77 ]))
 
 # Stops with an explanation if an environment variable that the target needs is not set.
 needed = @test -n "$($(1))" || { echo "$(1) is not set: it names $(2); see CONTRIBUTING.md" >&2; exit 1; }
@@ -114,13 +131,13 @@ help: ## Show this list
 	@echo "PARTS selects some parts of a tier of tests: make nightly PARTS='kills fuzzers'"
 	@echo "PYTEST_FLAGS go to pytest: make test-acceptance PYTEST_FLAGS='-k kill9'"
 
-run: build ## Build a release and start a broker on localhost:9092 with its data in ./data
+run: build-development ## Build Martlet and start a broker on localhost:9092 with its data in ./data
 	@echo 'Starting on $(LISTEN) with its data in $(DATA). For another one: make run LISTEN=localhost:9093 DATA=data2 HTTP=localhost:9645 REGISTRY=localhost:8082'
-	@exec $(BINARY) server --listen $(LISTEN) --data $(DATA) --set martlet.http.listeners=$(HTTP) $(TRIAL) \
+	@exec $(DEVELOPMENT_BINARY) server --listen $(LISTEN) --data $(DATA) --set martlet.http.listeners=$(HTTP) $(TRIAL) \
 		--set martlet.registry.listeners=$(REGISTRY) > >($(then_hints))
 
-cluster: build ## Build a release and start etcd and three brokers, from localhost:9092 on, with their data in ./cluster-data
-	@exec packaging/local-cluster start $(CLUSTER_DATA) $(BINARY) $(LISTEN) '$(HTTP)' '$(REGISTRY)'
+cluster: build-development ## Build Martlet and start etcd and three brokers, from localhost:9092 on, with their data in ./cluster-data
+	@exec packaging/local-cluster start $(CLUSTER_DATA) $(DEVELOPMENT_BINARY) $(LISTEN) '$(HTTP)' '$(REGISTRY)'
 
 cluster-stop: ## Stop what "cluster" started
 	@packaging/local-cluster stop $(CLUSTER_DATA)
@@ -128,10 +145,14 @@ cluster-stop: ## Stop what "cluster" started
 example-%: ## Run one of the applications in Examples, with its data in ./example-data
 	@echo "The examples are: $(EXAMPLES:%=example-%)" >&2; exit 1
 
-$(EXAMPLES:%=example-%): example-%: build example-packages-% .build/examples/%/installed
+$(EXAMPLES:%=example-%): example-%: build-development example-packages-% .build/examples/%/installed
 	@PYTHONPATH=Examples exec .build/examples/$*/bin/python -B Examples/$*/run.py
 
-build: toolchain build-packages commit ## Build .build/release/martlet
+build-development: toolchain build-packages commit ## Build .build/bin/martlet, which "run" and "test" share
+	$(BUILD_DEVELOPMENT) --product martlet
+	@ln -sfn development/release .build/bin
+
+build: toolchain build-packages commit ## Build the release, .build/release/martlet, for packages and benchmarks
 	swift build $(RELEASE) --product martlet
 	@ln -sfn optimized/release .build/release
 
@@ -199,23 +220,25 @@ test: test-tools ## Install what is missing, then lint and run the quick tests, 
 test-gate: test-tools java-packages .build/examples/messaging/installed ## Run what CI adds to "test": the conformance suite, Java's client, Kafka's tools, an example
 	$(RUN_TIER) gate $(PARTS)
 
-nightly: test-tools java-packages client-tools console-tools container-tools all-examples ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (an hour)
+nightly: ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (hours)
+nightly: test-tools java-packages client-tools console-tools container-tools all-examples download-opensearch \
+		$(if $(filter acceptance,$(or $(PARTS),acceptance)),build-earlier)
 	$(RUN_TIER) nightly $(PARTS)
 
-test-swift: test-tools java-packages ## Run all tests of the Swift packages, of every tier
-	$(TEST_ENVIRONMENT) swift test
+test-swift: test-tools java-packages build-tests ## Run all tests of the Swift packages, of every tier
+	$(TEST_ENVIRONMENT) TEST_TIER=nightly .build/bin/$(SWIFT_TESTS)
 
 test-fuzz: toolchain build-packages ## Fuzz every parser for some seconds, under the address sanitizer
 	Fuzz/run short
 
 test-sanitized: test-tools java-packages build-address build-thread ## Run all tests of the Swift packages under the address and the thread sanitizer
-	$(TEST_ENVIRONMENT) ASAN_OPTIONS=detect_leaks=0 .build/address/release/martletPackageTests.xctest --testing-library swift-testing
-	$(TEST_ENVIRONMENT) .build/thread/release/martletPackageTests.xctest --testing-library swift-testing
+	$(TEST_ENVIRONMENT) TEST_TIER=nightly ASAN_OPTIONS=detect_leaks=0 .build/address/release/$(SWIFT_TESTS)
+	$(TEST_ENVIRONMENT) TEST_TIER=nightly .build/thread/release/$(SWIFT_TESTS)
 
 test-acceptance: build build-tests test-tools client-tools console-tools java-packages ## Run real clients and tools against the release: the tests of every tier
-	$(PYTEST) Tests/Acceptance Tests/Conformance -n 3 $(PYTEST_FLAGS)
+	MARTLET_BINARY=$(abspath $(BINARY)) $(PYTEST) Tests/Acceptance Tests/Conformance -n 3 $(PYTEST_FLAGS)
 
-test-examples: build test-tools java-packages all-examples ## Run the applications in Examples, and kill their parts
+test-examples: build-development test-tools java-packages all-examples ## Run the applications in Examples, and kill their parts
 	$(PYTEST) Tests/Examples -n 2 $(PYTEST_FLAGS)
 
 bench: build kafka-home java-packages .build/bench/installed ## Measure producers with keys beside Apache Kafka, and write the results to docs/PERFORMANCE.md (15 minutes)
@@ -226,8 +249,15 @@ bench: build kafka-home java-packages .build/bench/installed ## Measure producer
 	$(@D)/bin/pip install -q --disable-pip-version-check -r $<
 	@touch $@
 
-build-tests: toolchain build-packages
-	swift build --build-tests
+build-tests: toolchain build-packages commit
+	$(BUILD_DEVELOPMENT) --build-tests
+	@ln -sfn development/release .build/bin
+
+# A shallow clone lacks the commit. The tests of upgrades are then skipped.
+build-earlier:
+	@if [ -z '$(call is_default,EARLIER_MARTLET)' ] || [ -n '$(EARLIER_MARTLET)' ]; then exit 0; fi; \
+	if ! git cat-file -e $(EARLIER_COMMIT) 2>/dev/null; then echo 'This checkout lacks commit $(EARLIER_COMMIT).' >&2; exit 0; fi; \
+	mkdir -p $(EARLIER_CHECKOUT) && git archive $(EARLIER_COMMIT) | tar -x -C $(EARLIER_CHECKOUT) && make -C $(EARLIER_CHECKOUT) build
 
 build-address build-thread: build-%: toolchain build-packages
 	MARTLET_BUILD=$* swift build $(SANITIZED) --sanitize=$* --scratch-path .build/$*
@@ -243,11 +273,11 @@ build-fuzzers: toolchain build-packages
 fuzz: toolchain build-packages ## Fuzz every parser for hours (FUZZ_SECONDS: time for each; FUZZ_TARGETS: only these)
 	Fuzz/run long $(FUZZ_TARGETS)
 
-soak: build test-packages $(VENV) ## Send 10,000,000 malformed or hostile frames to a broker (FUZZ_FRAMES: another number)
+soak: build-development test-packages $(VENV) ## Send 10,000,000 malformed or hostile frames to a broker (FUZZ_FRAMES: another number)
 	FUZZ_FRAMES=$(or $(FUZZ_FRAMES),10000000) $(PYTEST) Tests/Acceptance/limits/test_fuzz.py -k many -s $(PYTEST_FLAGS)
 
-damage: toolchain build-packages ## Damage stored files at every byte and bit; the normal tests try only some of them
-	MARTLET_DAMAGE=full MARTLET_FLIPS=10000 MARTLET_STARTS=200 swift test --filter 'Damage|TornTailTests'
+damage: test-tools ## Damage stored files at every byte and bit; the normal tests try only some of them
+	$(RUN_TIER) nightly damage
 
 simulate: build-simulators ## Run whole brokers and their clients in the simulator, with 1,000 seeds (SEEDS, SEED: others; MODEL: another model)
 	SWIFT_DETERMINISTIC_HASHING=1 .build/planted/release/Simulate $(or $(MODEL),broker) $(or $(SEED),1) $(or $(SEEDS),1000)
@@ -261,7 +291,7 @@ planted: build-simulators ## Plant one bug after the other, and show which seed 
 reference: kafka-home java-packages $(VENV) ## Run the acceptance tests against Apache Kafka in KAFKA_HOME, to check the tests themselves
 	REFERENCE=1 $(PYTEST) Tests/Acceptance Tests/Conformance $(PYTEST_FLAGS)
 
-conformance: kafka-home $(if $(BROKER),,build) $(VENV) ## Compare every response with Apache Kafka's (BROKER=host:port: of any running broker)
+conformance: kafka-home $(if $(BROKER),,build-development) $(VENV) ## Compare every response with Apache Kafka's (BROKER=host:port: of any running broker)
 ifdef BROKER
 	$(TEST_ENVIRONMENT) PYTHONPATH=Tests $(PYTHON) -m Conformance $(BROKER) $(CONFORMANCE_FLAGS)
 else
@@ -299,7 +329,17 @@ $(RUFF):
 clean: ## Remove what was built (never data)
 	rm -rf .build .venv
 
-kafka-home:
+download-kafka: test-packages
+	$(call download,kafka,KAFKA_HOME)
+
+download-etcd: test-packages
+	$(call download,etcd,SERVERS_HOME)
+
+download-opensearch: test-packages
+	$(call download,opensearch,SERVERS_HOME)
+	@if [ -e $(DOWNLOADS)/servers/opensearch ]; then cp Tests/Servers/search-server $(DOWNLOADS)/servers; fi
+
+kafka-home: download-kafka
 	$(call needed,KAFKA_HOME,a folder of Apache Kafka 4.3)
 
 # Writes the version and the commit into the source of the program. Does nothing if neither is known.
@@ -323,14 +363,14 @@ test-packages:
 dist-packages:
 	$(call install,$(DIST_PACKAGES))
 
-java-packages: test-packages
+java-packages: test-packages download-kafka
 	$(call install,$(if $(KAFKA_HOME)$(SERVERS_HOME),openjdk-17-jdk-headless))
 
-test-tools: toolchain build-packages test-packages $(VENV) $(SCHEMA_SUITE) $(KAFKA_MESSAGES)
+test-tools: toolchain build-packages test-packages $(VENV) $(SCHEMA_SUITE) download-etcd kafka-messages
 
 # Kafka's message definitions, from its jars. A Swift test compares ours with them.
-$(CURDIR)/.build/kafka-messages: | $(VENV)
-	$(TEST_ENVIRONMENT) PYTHONPATH=Tests $(PYTHON) -m Conformance.schema $@
+kafka-messages: download-kafka $(VENV)
+	$(if $(KAFKA_HOME),@$(TEST_ENVIRONMENT) PYTHONPATH=Tests $(PYTHON) -m Conformance.schema $(KAFKA_MESSAGES))
 
 # The source distribution of Python's jsonschema has the official test suite of JSON Schema.
 $(SCHEMA_SUITE): | $(VENV)

@@ -17,7 +17,7 @@ import time
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
-MARTLET = Path(os.environ.get("MARTLET_BINARY", ROOT / ".build/release/martlet")).resolve()
+MARTLET = Path(os.environ.get("MARTLET_BINARY", ROOT / ".build/bin/martlet")).resolve()
 RESTART_SECONDS = 1
 
 

@@ -8,6 +8,9 @@ permissions:
 concurrency:
   group: gate-${{ github.ref }}
   cancel-in-progress: true
+env:
+  # A test that is skipped for want of Kafka or another server fails.
+  REQUIRE_SERVERS: "1"
 jobs:
   gate:
     runs-on: ubuntu-24.04

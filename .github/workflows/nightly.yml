@@ -5,6 +5,9 @@ on:
   workflow_dispatch:
 permissions:
   contents: read
+env:
+  # A test that is skipped for want of Kafka or another server fails.
+  REQUIRE_SERVERS: "1"
 jobs:
   tests:
     runs-on: ubuntu-24.04

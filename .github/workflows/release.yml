@@ -4,6 +4,9 @@ on:
     tags: ["v[0-9]+.[0-9]+.[0-9]+"]
 permissions:
   contents: read
+env:
+  # A test that is skipped for want of Kafka or another server fails.
+  REQUIRE_SERVERS: "1"
 jobs:
   build:
     runs-on: ubuntu-24.04

@@ -35,7 +35,7 @@ def log_directories(broker):
     return [str(broker.directory / name) for name in ("data", "more-data")]
 
 
-class KafkaNode(brokers.Broker):
+class KafkaNode(brokers.Kafka):
     """A broker of a Kafka cluster. Node 1 is its controller too."""
 
     CLUSTER_ID = "d2lyZS1jb21wYXJpc29uMw"
@@ -44,12 +44,7 @@ class KafkaNode(brokers.Broker):
     def __init__(self, directory, node, port, controller_port):
         super().__init__(
             directory,
-            prefix=[
-                "env",
-                "KAFKA_HEAP_OPTS=-Xmx320m",
-                "KAFKA_OPTS=-XX:TieredStopAtLevel=1",
-                f"KAFKA_LOG4J={directory}/log4j2.yaml",
-            ],
+            prefix=["env", "KAFKA_HEAP_OPTS=-Xmx320m", "KAFKA_OPTS=-XX:TieredStopAtLevel=1"],
         )
         self.port = port
         listener, controller = f"PLAINTEXT://{self.address}", f"127.0.0.1:{controller_port}"
@@ -69,11 +64,8 @@ class KafkaNode(brokers.Broker):
     def command(self):
         properties = self.directory / "server.properties"
         properties.write_text("".join(f"{key}={value}\n" for key, value in self.settings.items()))
-        (self.directory / "log4j2.yaml").write_text(brokers.LOGGING)
         brokers.format_kafka_directory(properties, self.CLUSTER_ID)
-        return [f"{brokers.KAFKA_HOME}/bin/kafka-run-class.sh", "kafka.Kafka", str(properties)]
-
-    ready_port = brokers.Kafka.ready_port
+        return super().command()
 
 
 @contextlib.contextmanager

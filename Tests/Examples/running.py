@@ -20,7 +20,7 @@ class Running:
     def __enter__(self):
         with open(self.terminal, "w") as terminal:
             self.make = subprocess.Popen(
-                ["make", "--assume-old=build", f"example-{self.name}"],
+                ["make", "--assume-old=build-development", f"example-{self.name}"],
                 cwd=ROOT,
                 env=self.environment,
                 stdin=subprocess.DEVNULL,

@@ -85,7 +85,7 @@ def opensearch(tmp_path):
     # Without the optimizing compiler and a concurrent collector, Java leaves the processors to the test.
     options = {"SEARCH_HEAP": "-Xms256m -Xmx512m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData"}
     with Program(server, "-dir", tmp_path / "opensearch", "-port", port, env=os.environ | options) as program:
-        program.wait_for("^started on ")
+        program.wait_for(r"^started on |\] started$")
         yield f"http://127.0.0.1:{port}"
 
 

@@ -25,6 +25,8 @@ from results import Outcome, Result, count, summary
 from steps import ROOT
 
 PROGRESS_SECONDS = 15
+# The variables for what `make` downloads or builds. A test that is skipped for want of one names it in its reason.
+PROVIDED_BY_MAKE = ["KAFKA_HOME", "KAFKA_MESSAGES", "SERVERS_HOME", "EARLIER_MARTLET", "JSON_SCHEMA_TEST_SUITE"]
 
 
 def main():
@@ -128,13 +130,18 @@ def finish(step):
 
 
 def refuse_needless_skip(result):
-    """A test must not skip for want of a variable that is set: it is in a tier that hides the variable."""
-    match = re.fullmatch(r"(\w+) is not set", result.reason)
-    if result.outcome == Outcome.SKIPPED and match and os.environ.get(match[1]):
-        return dataclasses.replace(
-            result, outcome=Outcome.FAILED, reason=f"needs {match[1]}: mark it as gate or nightly"
-        )
-    return result
+    """Turns a skipped test into a failed one, if it should have run."""
+    if result.outcome != Outcome.SKIPPED:
+        return result
+    unset = re.fullmatch(r"(\w+) is not set", result.reason)
+    if unset and os.environ.get(unset[1]):
+        # The test is in a tier that hides the variable, so it would never run.
+        reason = f"needs {unset[1]}: mark it as gate or nightly"
+    elif os.environ.get("REQUIRE_SERVERS") and any(variable in result.reason for variable in PROVIDED_BY_MAKE):
+        reason = f"REQUIRE_SERVERS forbids this skip: {result.reason}"
+    else:
+        return result
+    return dataclasses.replace(result, outcome=Outcome.FAILED, reason=reason)
 
 
 def write_durations(path, finished):

@@ -85,6 +85,16 @@ def test_hidden(): "HIDDEN_HOME" in os.environ or pytest.skip("HIDDEN_HOME is no
     assert {"what the broker logged", "SKIPPED: ABSENT_HOME is not set"} <= set(lines)
 
 
+@pytest.mark.parametrize("required, summary", [("", "0 failed, 2 skipped"), ("1", "1 failed, 1 skipped")])
+def test_a_skip_for_want_of_a_server_fails_where_servers_are_required(run_parts, monkeypatch, required, summary):
+    monkeypatch.setenv("REQUIRE_SERVERS", required)
+    monkeypatch.delenv("KAFKA_HOME", raising=False)
+    _, lines = run_parts(
+        shell("kafka", "echo KAFKA_HOME is not set; exit 77"), shell("other", "echo there is no IPv6; exit 77")
+    )
+    assert lines[-1] == f"0 passed, {summary}"
+
+
 def test_a_background_part_runs_beside_the_later_ones_and_its_failure_counts(run_parts, tmp_path):
     waiting = shell(
         "waiting", f"until [ -e {tmp_path}/later ]; do sleep 0.05; done; echo has waited; exit 1", timeout=60

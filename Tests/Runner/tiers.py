@@ -17,7 +17,11 @@ from steps import PROCESSORS, ROOT, Command, Pytest, SwiftTests
 
 BUILD = "build"
 SIMULATORS = ".build/planted/release"
-DEBUG_BUILD, ADDRESS_BUILD, THREAD_BUILD = ".build/debug", ".build/address/release", ".build/thread/release"
+DEVELOPMENT_BUILD = ".build/bin"
+ADDRESS_BUILD = ".build/address/release"
+THREAD_BUILD = ".build/thread/release"
+# The quick tier runs the binary of `make run`. The later tiers run the one that is shipped.
+WITH_RELEASE = {"MARTLET_BINARY": os.environ.get("MARTLET_BINARY") or str(ROOT / ".build/release/martlet")}
 # For tests that wait about a third of their time, and for those that wait more than half of it.
 SOME_WAITING, MUCH_WAITING = PROCESSORS * 3 // 2, PROCESSORS * 2
 # Patterns of Swift suites: those of the part `damage`; those whose models the part `simulations` runs with far more
@@ -119,18 +123,19 @@ def swift_tests(name, build, only="", without=None, by_suite=False, **variables)
 
 
 def quick_swift():
-    return swift_tests("swift", DEBUG_BUILD, TEST_TIER="quick")
+    return swift_tests("swift", DEVELOPMENT_BUILD, TEST_TIER="quick")
 
 
-def quick_acceptance():
+def quick_acceptance(name, **variables):
     # Without these variables the tier is the same on every machine.
     yield Pytest(
-        "acceptance",
-        [*ACCEPTANCE_FOLDERS, "Tests/Examples", "Tests/Runner"],
+        name,
+        [*ACCEPTANCE_FOLDERS, "Tests/Examples", "Tests/Runner", "Tests/Servers"],
         "not gate and not nightly",
         MUCH_WAITING,
         KAFKA_HOME=None,
         SERVERS_HOME=None,
+        **variables,
     )
 
 
@@ -147,11 +152,18 @@ def nightly_acceptance(name):
         own, workers = files(ACCEPTANCE_FILES[name]), PROCESSORS
     else:
         own, workers = files(["test_*.py"]) - files(sum(ACCEPTANCE_FILES.values(), [])), MUCH_WAITING
-    # Clusters are killed over Debian's etcd 3.4, which `make cluster` uses. The other parts have version 3.6.
-    variables = {"SERVERS_HOME": None} if name == "kills" else {}
+    variables = dict(WITH_RELEASE)
+    if name == "kills":
+        # Clusters are killed over Debian's etcd 3.4, which `make cluster` uses. The other parts have version 3.6.
+        variables["SERVERS_HOME"] = None
     if name == "client":
         return Part(
-            name, lambda: [Pytest(name, sorted(own), "nightly", workers), make("client-docs")], ("build", "build-tests")
+            name,
+            lambda: [
+                Pytest(name, sorted(own), "nightly", workers, TEST_TIER="nightly", **variables),
+                make("client-docs"),
+            ],
+            ("build", "build-tests"),
         )
     if name == "mixed":
         variables["MIXED_MINUTES"] = str(minutes := setting("MIXED_MINUTES", 30))
@@ -166,7 +178,7 @@ def nightly_acceptance(name):
 
 def containers():
     yield Command("dist", "make", "--no-print-directory", "dist", "image", "ENGINE=podman")
-    yield Pytest("containers", ["Tests/Packaging"], "nightly")
+    yield Pytest("containers", ["Tests/Packaging"], "nightly", **WITH_RELEASE)
 
 
 def address_sanitizer():
@@ -180,15 +192,16 @@ def address_sanitizer():
         MARTLET_SEED="1",
         **ADDRESS_SANITIZER,
     )
-    yield from swift_tests("address", ADDRESS_BUILD, without=LONG_SIMULATIONS, **ADDRESS_SANITIZER)
+    yield from swift_tests("address", ADDRESS_BUILD, without=LONG_SIMULATIONS, TEST_TIER="nightly", **ADDRESS_SANITIZER)
 
 
 def damage():
     return swift_tests(
         "damage",
-        DEBUG_BUILD,
+        DEVELOPMENT_BUILD,
         only=DAMAGE,
         by_suite=True,
+        TEST_TIER="nightly",
         MARTLET_DAMAGE="full",
         MARTLET_FLIPS="10000",
         MARTLET_STARTS="200",
@@ -228,14 +241,18 @@ TIERS = {
         [
             Part("lint", lambda: [make("lint")], is_precondition=True),
             Part("swift", quick_swift, ("build-tests",), width=SOME_WAITING),
-            Part("acceptance", quick_acceptance, ("build",)),
+            Part("acceptance", lambda: quick_acceptance("acceptance"), ("build-tests",)),
         ],
     ),
     "gate": Tier(
         "test-gate",
         lambda: 1,
         [
-            Part("gate", lambda: [Pytest("gate", [*ACCEPTANCE_FOLDERS, "Tests/Examples"], "gate")], ("build",)),
+            Part(
+                "gate",
+                lambda: [Pytest("gate", [*ACCEPTANCE_FOLDERS, "Tests/Examples"], "gate", **WITH_RELEASE)],
+                ("build",),
+            ),
         ],
     ),
     "nightly": Tier(
@@ -243,9 +260,10 @@ TIERS = {
         lambda: random.randrange(2, 1_000_000_000),
         goes_on_after_failed_build=True,
         parts=[
+            Part("release", lambda: quick_acceptance("release", **WITH_RELEASE), ("build",)),
             Part("containers", containers, ("build",)),
             *map(nightly_acceptance, ["acceptance", *ACCEPTANCE_FILES]),
-            Part("examples", lambda: [Pytest("examples", ["Tests/Examples"], "nightly")], ("build",)),
+            Part("examples", lambda: [Pytest("examples", ["Tests/Examples"], "nightly", **WITH_RELEASE)], ("build",)),
             Part("address", address_sanitizer, ("build-address",), width=SOME_WAITING),
             Part("thread", thread_sanitizer, ("build-thread",), width=SOME_WAITING),
             Part("damage", damage, ("build-tests",), width=PROCESSORS),

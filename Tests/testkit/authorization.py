@@ -181,17 +181,10 @@ def staged(kind, directory, settings=None):
         broker.port, broker.controller_port = inner, controller
         broker.write_configuration()
         # An optimizing compiler and a line for each refusal would take more time than the requests.
-        logging = directory / "quiet.yaml"
-        logging.write_text(
-            brokers.LOGGING.replace("level: INFO", "level: FATAL").replace(
-                "org.apache.kafka.common.config, level: WARN", "kafka.server.KafkaRaftServer, level: INFO"
-            )
+        broker.logging = brokers.LOGGING.replace("level: INFO", "level: FATAL").replace(
+            "org.apache.kafka.common.config, level: WARN", "kafka.server.KafkaRaftServer, level: INFO"
         )
-        broker.prefix = [
-            "env",
-            f"KAFKA_LOG4J={logging}",
-            "KAFKA_OPTS=-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC",
-        ]
+        broker.prefix = ["env", "KAFKA_OPTS=-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC"]
     else:
         # Many users send the requests of one transaction, each on its own connection.
         broker.settings |= {

@@ -165,12 +165,31 @@ class Martlet(Broker):
         return int(ready[1]) if ready else None
 
 
+LOGGING = """\
+Configuration:
+  Appenders:
+    Console: {name: STDOUT, PatternLayout: {pattern: "%d %p %m (%c)%n"}}
+  Loggers:
+    Root: {level: INFO, AppenderRef: {ref: STDOUT}}
+    Logger: {name: org.apache.kafka.common.config, level: WARN}
+"""
+
+
 class Kafka(Broker):
+    logging = LOGGING
+
     def command(self):
         if not self.port:
             self.port, self.controller_port = reserve_ports(2)
             self.write_configuration()
-        return [f"{KAFKA_HOME}/bin/kafka-run-class.sh", "kafka.Kafka", str(self.directory / "server.properties")]
+        logging = self.directory / "log4j2.yaml"
+        logging.write_text(self.logging)
+        return [
+            f"{KAFKA_HOME}/bin/kafka-run-class.sh",
+            f"-Dlog4j2.configurationFile={logging}",
+            "kafka.Kafka",
+            str(self.directory / "server.properties"),
+        ]
 
     def ready_port(self, line):
         return self.port if "Kafka Server started" in line else None
@@ -197,20 +216,7 @@ class Kafka(Broker):
         }
         properties = self.directory / "server.properties"
         properties.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
-        logging = self.directory / "log4j2.yaml"
-        logging.write_text(LOGGING)
-        os.environ["KAFKA_LOG4J"] = str(logging)
         format_kafka_directory(properties)
-
-
-LOGGING = """\
-Configuration:
-  Appenders:
-    Console: {name: STDOUT, PatternLayout: {pattern: "%d %p %m (%c)%n"}}
-  Loggers:
-    Root: {level: INFO, AppenderRef: {ref: STDOUT}}
-    Logger: {name: org.apache.kafka.common.config, level: WARN}
-"""
 
 
 def format_kafka_directory(properties, cluster=None):

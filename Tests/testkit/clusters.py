@@ -176,10 +176,9 @@ class KafkaNode(brokers.Kafka):
             "controller.listener.names": "CONTROLLER",
             "controller.quorum.voters": f"0@127.0.0.1:{ports[0]}",
         }
-        properties, logging = self.directory / "server.properties", self.directory / "log4j2.yaml"
+        properties = self.directory / "server.properties"
         properties.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
-        logging.write_text(brokers.LOGGING)
-        self.prefix = ["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G", f"KAFKA_LOG4J={logging}"]
+        self.prefix = ["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]
         brokers.format_kafka_directory(properties, "bWFydGxldC1jb21wYXJlZA")
 
 

@@ -119,7 +119,8 @@ class KafkaTool(Copier):
 
     def launch(self):
         return self.tools.start(
-            "kafka-transactional-message-copier",
+            "kafka-run-class",
+            "org.apache.kafka.tools.TransactionalMessageCopier",
             "--broker-list",
             self.servers.address,
             "--input-topic",

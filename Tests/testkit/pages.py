@@ -28,8 +28,8 @@ def run_script(script, timeout=200, **options):
 
 
 def checkout(place, broker):
-    """A folder in which .build/release/martlet talks to this broker, as the reader's does to the one on port 9092."""
-    command = place / ".build/release/martlet"
+    """A folder in which .build/bin/martlet talks to this broker, as the reader's does to the one on port 9092."""
+    command = place / ".build/bin/martlet"
     command.parent.mkdir(parents=True)
     command.write_text(
         "#!/bin/bash\n"

@@ -7,6 +7,6 @@ TESTS = Path(__file__).resolve().parents[1]
 ROOT = TESTS.parent
 JAVA_SOURCES = TESTS / "testkit/java"
 # What the tests run.
-BINARY = Path(os.environ.get("MARTLET_BINARY", ROOT / ".build/release/martlet")).absolute()
+BINARY = Path(os.environ.get("MARTLET_BINARY", ROOT / ".build/bin/martlet")).absolute()
 # What the benchmarks measure, and what the packages contain.
 RELEASE_BINARY = Path(os.environ.get("MARTLET_BINARY", ROOT / ".build/release/martlet")).absolute()

@@ -57,8 +57,7 @@ class Tools:
         )
 
     def environment_with(self, options):
-        inherited = {name: value for name, value in os.environ.items() if name != "KAFKA_LOG4J"}
-        return {**inherited, "LOG_DIR": str(self.broker.directory), "KAFKA_OPTS": options}
+        return {**os.environ, "LOG_DIR": str(self.broker.directory), "KAFKA_OPTS": options}
 
     def make_classes(self):
         """Done by the first test that needs them; the others wait."""

@@ -31,7 +31,7 @@ from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.nightly, pytest.mark.martlet, pytest.mark.timeout(900)]
 
-BUILD = Path(os.environ.get("CLIENT_BUILD", ROOT / ".build/debug"))
+BUILD = Path(os.environ.get("CLIENT_BUILD", ROOT / ".build/bin"))
 EXERCISER = [BUILD / "ClientExerciser"]
 SETTINGS = {
     "offsets.topic.num.partitions": 3,

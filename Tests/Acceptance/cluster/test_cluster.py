@@ -21,7 +21,16 @@ pytestmark = [pytest.mark.martlet, pytest.mark.skipif(not shutil.which("make"), 
 
 
 def make(target, data, *variables):
-    return ["make", "-s", "-o", "build", target, f"BINARY={BINARY}", f"CLUSTER_DATA={data}", *variables]
+    return [
+        "make",
+        "-s",
+        "-o",
+        "build-development",
+        target,
+        f"DEVELOPMENT_BINARY={BINARY}",
+        f"CLUSTER_DATA={data}",
+        *variables,
+    ]
 
 
 def run(script, place):
@@ -69,7 +78,7 @@ def stop_cluster(place):
 
 
 def test_the_hints_of_make_cluster_work_and_make_cluster_stop_ends_it(tmp_path, cluster):
-    program = tmp_path / ".build/release/martlet"
+    program = tmp_path / ".build/bin/martlet"
     program.parent.mkdir(parents=True)
     program.symlink_to(BINARY.resolve())
     create, produce, describe, kill, again, consume = [

@@ -282,7 +282,16 @@ def test_the_start_is_logged_with_version_addresses_and_directory(broker, make_b
 @pytest.mark.skipif(not shutil.which("make"), reason="there is no make")
 def test_make_run_says_what_to_try_once_it_is_ready(tmp_path):
     broker = subprocess.Popen(
-        ["make", "-s", "-o", "build", "run", f"BINARY={BINARY}", "LISTEN=localhost:0", f"DATA={tmp_path}/data"],
+        [
+            "make",
+            "-s",
+            "-o",
+            "build-development",
+            "run",
+            f"DEVELOPMENT_BINARY={BINARY}",
+            "LISTEN=localhost:0",
+            f"DATA={tmp_path}/data",
+        ],
         cwd=ROOT,
         text=True,
         stdout=subprocess.PIPE,
@@ -294,7 +303,7 @@ def test_make_run_says_what_to_try_once_it_is_ready(tmp_path):
         lines = iter(broker.stdout.readline, "")
         assert "make run LISTEN=" in next(lines)
         address = re.fullmatch(r"martlet ready on (localhost:\d+)\n", next(lines))[1]
-        hints = [line for line in lines_until(lines, "bootstrap.servers=") if "release/martlet" in line]
+        hints = [line for line in lines_until(lines, "bootstrap.servers=") if "bin/martlet" in line]
         assert len(hints) == 3 and all(line.endswith(f" --bootstrap {address}\n") for line in hints)
     finally:
         os.killpg(broker.pid, 15)
@@ -308,11 +317,8 @@ def lines_until(lines, text):
             return
 
 
-@pytest.mark.parametrize("target, variable", [("reference", "KAFKA_HOME"), ("conformance", "KAFKA_HOME")])
-def test_make_says_which_variable_is_missing(target, variable):
-    environment = {name: value for name, value in os.environ.items() if name != variable}
-    done = subprocess.run(
-        ["make", target, "EXTERNAL=/nowhere"], cwd=ROOT, env=environment, capture_output=True, text=True, timeout=60
-    )
+@pytest.mark.parametrize("target", ["reference", "conformance"])
+def test_make_says_which_variable_is_missing(target):
+    done = subprocess.run(["make", target, "KAFKA_HOME="], cwd=ROOT, capture_output=True, text=True, timeout=60)
     assert done.returncode == 2
-    assert f"{variable} is not set" in done.stderr
+    assert "KAFKA_HOME is not set" in done.stderr

@@ -2,12 +2,15 @@
 
 import re
 import subprocess
+import sys
 
 import pytest
 
 from testkit import brokers
+from testkit.cli import call
 from testkit.pages import checkout, code_blocks, run_script, shell_blocks
 from testkit.paths import BINARY, ROOT
+from testkit.programs import Program
 from testkit.reserved_ports import reserve_port, reserve_ports
 
 pytestmark = pytest.mark.martlet
@@ -97,7 +100,7 @@ def test_the_commands_of_the_page_about_queues(make_broker, tmp_path):
     http = f"127.0.0.1:{reserve_port()}"
     broker = make_broker(settings={"martlet.http.listeners": http}).start()
     script = "".join(shell_blocks("docs/QUEUES.md")).replace("localhost:9644", http)
-    done = run_script(f"PATH=.build/release:$PATH\n{script}", cwd=checkout(tmp_path, broker))
+    done = run_script(script, cwd=checkout(tmp_path, broker))
     assert (
         done.stdout.index("to ann\nto nobody\n")
         < done.stdout.index("__dlq.errors.group")
@@ -105,11 +108,18 @@ def test_the_commands_of_the_page_about_queues(make_broker, tmp_path):
     )
 
 
+def test_the_worker_of_the_page_about_queues(broker, tmp_path):
+    run_script(shell_blocks("docs/QUEUES.md")[0], cwd=checkout(tmp_path, broker))
+    [(_, source)] = code_blocks("docs/QUEUES.md", "## A worker")
+    with Program(sys.executable, "-c", source.replace("localhost:9092", broker.address)) as worker:
+        worker.wait_for("^sent a mail to ann$")
+        worker.wait_for("^sent a mail to bob$")
+        assert call(broker, "consume", "dlq.mails", "--from", "beginning", "--count", "1") == "to nobody\n"
+
+
 def test_the_commands_of_the_page_about_mirrors(broker, tmp_path):
     (_, script), (_, printed) = code_blocks("docs/MIRRORS.md")
-    script = script.replace("localhost:9192", f"localhost:{reserve_port()}").replace(
-        ".build/release/martlet", str(BINARY)
-    )
+    script = script.replace("localhost:9192", f"localhost:{reserve_port()}").replace(".build/bin/martlet", str(BINARY))
     done = run_script(
         script, env=brokers.broker_environment() | {"MARTLET_BOOTSTRAP": broker.address, "TMPDIR": str(tmp_path)}
     )
