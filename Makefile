@@ -33,6 +33,9 @@ FISH_COMPLETIONS ?= $(PREFIX)/share/fish/vendor_completions.d
 SUDO := $(if $(filter 0,$(shell id -u)),,sudo)
 PYTHON := .venv/bin/python
 VENV := .venv/installed
+RUFF_VERSION := 0.17.8
+RUFF_HOME := .build/ruff-$(RUFF_VERSION)
+RUFF := $(RUFF_HOME)/bin/ruff
 # The program that prints the stack when a process crashes.
 BACKTRACE = $(wildcard $(dir $(realpath $(shell command -v swift)))../libexec/swift/linux/swift-backtrace-static)
 INSTALLED = $(PREFIX)/bin/martlet $(PREFIX)/libexec/martlet/swift-backtrace $(PREFIX)/share/man/man1/martlet.1 \
@@ -278,11 +281,20 @@ client-docs: toolchain build-packages ## Build the documentation of the Swift cl
 compatibility: ## Write docs/COMPATIBILITY.md from the list of accepted differences
 	python3 Tests/Conformance/compatibility.py
 
-format: ## Format the Swift sources
+format: $(RUFF) ## Format the Swift and Python sources
 	swift format -i -p -r $(SOURCES)
+	$(RUFF) check -q --fix-only
+	$(RUFF) format -q
 
-lint: ## Check the format of the Swift sources
+lint: $(RUFF) ## Check the format of the Swift and Python sources, and lint the latter
 	swift format lint --strict -p -r $(SOURCES)
+	$(RUFF) check -q
+	$(RUFF) format -q --check
+
+$(RUFF):
+	$(call install,python3-venv)
+	python3 -m venv $(RUFF_HOME)
+	$(RUFF_HOME)/bin/pip install -q --disable-pip-version-check ruff==$(RUFF_VERSION)
 
 clean: ## Remove what was built (never data)
 	rm -rf .build .venv

@@ -3,8 +3,8 @@
 
     Benchmarks/acls.py [--binary .build/release/martlet] [--cell produce-1k] [--acls 10000] [--starts 12] [--rounds 6]
 
-Three brokers run side by side, and take short loads in every order. The third has no authorizer either: its ratio to the
-first shows how much of a difference is chance.
+Three brokers run side by side, and take short loads in every order. The third has no authorizer either: its ratio to
+the first shows how much of a difference is chance.
 """
 
 import argparse

@@ -3,11 +3,11 @@
 
     .venv/bin/python Benchmarks/cluster.py [--runs 20] [--kafka-runs 20] [--minutes 10] CELL...
 
-kill, restart  the longest time without an acknowledgement at 25 MB/s, when a leader is killed, or is stopped and started again
-partitions     creating 2,000 partitions, and the time until others lead and acknowledge those of a killed broker
-cost           CPU and memory of the brokers for produces of 64 KiB at 25 MB/s, the clusters in turn
-latency        produces of 1 KiB with acks=all, 1,000 a second, the clusters in turn
-etcd           a producer and a consumer group while etcd is away
+kill, restart  the longest time without an acknowledgement at 25 MB/s, when a leader is killed, or is stopped and
+started again partitions     creating 2,000 partitions, and the time until others lead and acknowledge those of a killed
+broker cost           CPU and memory of the brokers for produces of 64 KiB at 25 MB/s, the clusters in turn latency
+produces of 1 KiB with acks=all, 1,000 a second, the clusters in turn etcd           a producer and a consumer group
+while etcd is away
 """
 
 import argparse
@@ -97,7 +97,10 @@ def partitions(cluster, runs, topic):
 
 
 def replicate(cluster, topic, size, records, requests, rate):
-    """Has the load generator write to partition 0. Returns the 50th and 99th percentile of its requests' times, in ms."""
+    """Has the load generator write to partition 0.
+
+    Returns the 50th and 99th percentile of its requests' times, in ms.
+    """
     words = [
         cluster.directory.parent / "load",
         cluster.brokers[0].port,
@@ -173,7 +176,8 @@ def etcd(cluster, minutes):
     read_until(lambda: read >= load.sent - len(load.errors))
     consumer.close()
     print(
-        f"etcd is back: {load.sent} sent, {len(load.errors)} failed, {read} read, longest gap {load.take_longest_gap() * 1000:.0f} ms"
+        f"etcd is back: {load.sent} sent, {len(load.errors)} failed, {read} read, "
+        f"longest gap {load.take_longest_gap() * 1000:.0f} ms"
     )
 
 

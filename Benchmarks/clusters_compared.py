@@ -1,4 +1,6 @@
-"""Three brokers of Martlet or of Apache Kafka on this machine, and steady producers that note when they were acknowledged."""
+"""Three brokers of Martlet or of Apache Kafka on this machine, and steady producers that note when they were
+acknowledged.
+"""
 
 import os
 import shutil
@@ -129,7 +131,10 @@ class LibraryLoad(SteadyLoad):
 
 
 class RawLoad(SteadyLoad):
-    """One request at a time for the same partitions. After an error it asks the next broker, without a library's pauses."""
+    """One request at a time for the same partitions.
+
+    After an error it asks the next broker, without a library's pauses.
+    """
 
     def write(self):
         request = producing.produce(

@@ -59,7 +59,8 @@ def timed(action):
 
 def show(name, values, unit, digits=2):
     print(
-        f"{name:44} {statistics.median(values):10,.{digits}f} {unit} ({min(values):,.{digits}f}–{max(values):,.{digits}f})",
+        f"{name:44} {statistics.median(values):10,.{digits}f} {unit} "
+        f"({min(values):,.{digits}f}–{max(values):,.{digits}f})",
         flush=True,
     )
 
@@ -67,7 +68,8 @@ def show(name, values, unit, digits=2):
 def order(number, state="paid"):
     return (
         f'{{"id":{number},"customer":"customer-{number % 9973}","state":"{state}","total":{number % 500}.5,'
-        f'"items":[{{"sku":"sku-{number % 101}","count":2}}],"address":{{"city":"Springfield","street":"{number % 97} Main Street"}}}}'
+        f'"items":[{{"sku":"sku-{number % 101}","count":2}}],'
+        f'"address":{{"city":"Springfield","street":"{number % 97} Main Street"}}}}'
     )
 
 
@@ -129,7 +131,8 @@ def lists(options, start, _):
     assert (api("/topics")["total"], api("/groups")["total"]) == (4000, 10_000)
     assert api("/groups?sort=lag")["items"][0]["lag"] == api("/groups?sort=-lag")["items"][0]["lag"] == 1
     for path in (
-        "/cluster /topics /topics?sort=-size /topics?filter=99 /topics/topic-7 /groups /groups?filter=99 /groups?sort=-lag "
+        "/cluster /topics /topics?sort=-size /topics?filter=99 /topics/topic-7 /groups /groups?filter=99 "
+        "/groups?sort=-lag "
         "/groups?topic=topic-7 /groups/group-7 /clients /transactions /schemas /findings"
     ).split():
         show(f"GET {path}", [1000 * timed(lambda: api(path)) for _ in range(options.rounds)], "ms", 0)

@@ -3,11 +3,12 @@
 
     Benchmarks/groups.py [--rounds N] [--kafka DIR] [--shards N] [--cells simple-1,simple-10,…]
 
-Each round runs every cell on Martlet in the page-cache class, on Martlet as it is by default (a response is synced first)
-and, where --kafka (or KAFKA_HOME) names one, on Apache Kafka with its defaults, which is the page-cache class; in turn, and
-then in reverse. Every connection commits for a group of its own: *simple* ones are nobody's, as those of tools; behind
-*group* stands a member of a classic group, and a generation. The number says how many partitions a request commits. There
-are 64 connections, each with one request under way; *few* are 4 with 16, of which Kafka takes one after the other.
+Each round runs every cell on Martlet in the page-cache class, on Martlet as it is by default (a response is synced
+first) and, where --kafka (or KAFKA_HOME) names one, on Apache Kafka with its defaults, which is the page-cache class;
+in turn, and then in reverse. Every connection commits for a group of its own: *simple* ones are nobody's, as those of
+tools; behind *group* stands a member of a classic group, and a generation. The number says how many partitions a
+request commits. There are 64 connections, each with one request under way; *few* are 4 with 16, of which Kafka takes
+one after the other.
 """
 
 import argparse
@@ -191,7 +192,8 @@ def report(servers, cells, found):
         for server in servers:
             rates, cpu = zip(*found[cell][server.name])
             line = (
-                f"{cell:10} {server.name:16} {statistics.median(rates):9.0f} commits/s ({min(rates):.0f}-{max(rates):.0f}), "
+                f"{cell:10} {server.name:16} {statistics.median(rates):9.0f} commits/s "
+                f"({min(rates):.0f}-{max(rates):.0f}), "
                 f"{statistics.median(cpu):6.2f} s of CPU a million"
             )
             if base and server.name != "Kafka":

@@ -4,8 +4,8 @@
     Benchmarks/instructions.py [--binary .build/release/martlet] [--cells produce-1k,…] [--functions N] [--acls N]
 
 Instructions: callgrind counts a short and a long run, and the difference is divided by the requests between them. The
-binary is stripped for it, as valgrind cannot read Swift's debug information. System calls: strace over one run. --functions
-says which functions the instructions are of. Needs valgrind, strace and cc.
+binary is stripped for it, as valgrind cannot read Swift's debug information. System calls: strace over one run.
+--functions says which functions the instructions are of. Needs valgrind, strace and cc.
 """
 
 import argparse

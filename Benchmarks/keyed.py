@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
-"""Producers with keys on one broker: Martlet beside Apache Kafka, both with their default settings. `make bench` runs this.
+"""Producers with keys on one broker: Martlet beside Apache Kafka, both with their default settings.
 
-Each round gives every load to each broker in turn, every other round in reverse. The results are printed as Markdown, with ratios taken
-within each round. `--publish` puts them, and plots, into docs/PERFORMANCE.md.
+`make bench` runs this.
+
+Each round gives every load to each broker in turn, every other round in reverse. The results are printed as Markdown,
+with ratios taken within each round. `--publish` puts them, and plots, into docs/PERFORMANCE.md.
 """
 
 import argparse
@@ -44,7 +46,8 @@ class Load:
     pace: int = 0
     # A key of CONSUMERS: who reads meanwhile.
     consumers: str = ""
-    # The most unacknowledged records of a real client, which then has linger.ms=0. Without a limit it fills large batches.
+    # The most unacknowledged records of a real client, which then has linger.ms=0. Without a limit it fills large
+    # batches.
     window: int = 0
 
     @property
@@ -64,7 +67,9 @@ GROUPS = {
 
 
 class Clients:
-    """Each kind of producer returns its bytes, its seconds, and the 50th and 99th percentile of its latency in milliseconds."""
+    """Each kind of producer returns its bytes, its seconds, and the 50th and 99th percentile of its latency in
+    milliseconds.
+    """
 
     def __init__(self, folder, stack, has_java):
         self.program, system, libraries = (

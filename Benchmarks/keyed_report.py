@@ -47,7 +47,8 @@ def table(results):
 def conditions(version, kafka_home, rounds, seconds):
     kafka = next(pathlib.Path(kafka_home).glob("libs/kafka-clients-*.jar")).stem.removeprefix("kafka-clients-")
     return (
-        f"\nMedians of {rounds} rounds of {seconds:g} s on {datetime.date.today()}: {version} beside Apache Kafka {kafka}. "
+        f"\nMedians of {rounds} rounds of {seconds:g} s on {datetime.date.today()}: "
+        f"{version} beside Apache Kafka {kafka}. "
         f"Brokers and clients share {os.cpu_count()} cores.\n"
     )
 

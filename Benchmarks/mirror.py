@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
-"""A mirror beside MirrorMaker 2, from the same Apache Kafka: how fast a backlog is mirrored, at what cost, and how late a record comes.
+"""A mirror beside MirrorMaker 2, from the same Apache Kafka: how fast a backlog is mirrored, at what cost, and how late
+a record comes.
 
     Benchmarks/mirror.py [--rounds N] [--megabytes M] [--seconds S]
 
-Targets: *martlet* in the page-cache class, *synced* as it is by default, and *mm2*, which writes to a second Apache Kafka. All have their
-defaults otherwise. The CPU is that of the whole broker for Martlet; for mm2 it is told with and without that of the second Kafka.
+Targets: *martlet* in the page-cache class, *synced* as it is by default, and *mm2*, which writes to a second Apache
+Kafka. All have their defaults otherwise. The CPU is that of the whole broker for Martlet; for mm2 it is told with and
+without that of the second Kafka.
 
-In each round all targets are stopped while 8 partitions are filled with records of 1 KiB, and then mirror them one after the other. Then each
-gets 10 MB/s, timed from the source's acknowledgement to a reader of the mirrored topic. A first round warms, and does not count.
+In each round all targets are stopped while 8 partitions are filled with records of 1 KiB, and then mirror them one
+after the other. Then each gets 10 MB/s, timed from the source's acknowledgement to a reader of the mirrored topic. A
+first round warms, and does not count.
 """
 
 import argparse

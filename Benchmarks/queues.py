@@ -3,11 +3,13 @@
 
     Benchmarks/queues.py [--rounds N] [--seconds S] [--binary FILE] [--without-kafka] [--loads rate,work,latency]
 
-Both brokers have their defaults, so Martlet syncs and Kafka does not. Kafka is warmed; each round runs every load on both, in
-turn and then in reverse. The client is queues.c, with a new group each time. Topics have 6 partitions, values 100 bytes.
+Both brokers have their defaults, so Martlet syncs and Kafka does not. Kafka is warmed; each round runs every load on
+both, in turn and then in reverse. The client is queues.c, with a new group each time. Topics have 6 partitions, values
+100 bytes.
 
-Loads: in *rate* 16 members accept a backlog of batches of 16 KiB without work. In *work* 100 members take 5 ms for each of its
-records. In *latency* 16 members wait for 1,000 records a second, which are produced with acks=all and without lingering.
+Loads: in *rate* 16 members accept a backlog of batches of 16 KiB without work. In *work* 100 members take 5 ms for each
+of its records. In *latency* 16 members wait for 1,000 records a second, which are produced with acks=all and without
+lingering.
 """
 
 import argparse

@@ -53,9 +53,8 @@ def schema_of(kind, number):
     """A schema of its own for each number, which may follow any other. In Avro it has 700 bytes."""
     names = [f"field_{index}_{number:07}" for index in range(10)]
     if kind == "PROTOBUF":
-        return 'syntax = "proto3"; message View {%s}' % "".join(
-            f"string {name} = {n};" for n, name in enumerate(names, 1)
-        )
+        fields = "".join(f"string {name} = {n};" for n, name in enumerate(names, 1))
+        return f'syntax = "proto3"; message View {{{fields}}}'
     if kind == "JSON":
         return compact({"description": str(number), "properties": {name[:7]: {"type": "string"} for name in names}})
     fields = [{"name": name, "type": ["null", "string"], "default": None} for name in names]

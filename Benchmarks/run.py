@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
 """The broker's CPU beside that of the least C server (limit.c), interleaved in one run.
 
-    Benchmarks/run.py [--rounds N] [--binary .build/release/martlet] [--cells produce-64k,produce-16k,produce-1k,fetch-64k]
-                      [--beside OTHER_BINARY]
+    Benchmarks/run.py [--rounds N] [--binary .build/release/martlet] [--beside OTHER_BINARY]
+                      [--cells produce-64k,produce-16k,produce-1k,fetch-64k]
 
-Each round runs every cell on the C server and on Martlet, in turn and then in reverse. What is compared is the server's CPU
-time per request; the ratio of a round is taken within the round, and the median of the ratios is printed with its range.
-The time in the program itself is printed beside it. That in the kernel varies between rounds for both servers where the
-machine is a virtual one: page cache that the host has to find memory for first costs about five times as much as other.
-Martlet runs in the page-cache class (flush.messages at Kafka's default), as the C server does.
-With --beside another build of Martlet takes the place of the C server.
+Each round runs every cell on the C server and on Martlet, in turn and then in reverse. What is compared is the server's
+CPU time per request; the ratio of a round is taken within the round, and the median of the ratios is printed with its
+range. The time in the program itself is printed beside it. That in the kernel varies between rounds for both servers
+where the machine is a virtual one: page cache that the host has to find memory for first costs about five times as much
+as other. Martlet runs in the page-cache class (flush.messages at Kafka's default), as the C server does. With --beside
+another build of Martlet takes the place of the C server.
 """
 
 import argparse
@@ -168,7 +168,8 @@ def main():
                     results[cell][name].append(measure(server_class, folder, binary, CELLS[cell]))
             print(f"round {round_number + 1} of {options.rounds}", file=sys.stderr, flush=True)
     print(
-        f"{'cell':12} {other + ' us':>8} {'user':>6} {'Martlet us':>11} {'user':>6} {'ratio':>6} {'range':>12} {'Martlet/s':>10}"
+        f"{'cell':12} {other + ' us':>8} {'user':>6} {'Martlet us':>11} {'user':>6} {'ratio':>6} {'range':>12} "
+        f"{'Martlet/s':>10}"
     )
     for cell, found in results.items():
         ratios = [m[0] / c[0] for m, c in zip(found["Martlet"], found[other])]

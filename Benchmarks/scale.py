@@ -142,7 +142,8 @@ def partitions(options, data):
     before = broker.cpu()
     size = len(broker.metrics())
     print(
-        f"/metrics, {size / 1e6:.2f} MB           {time.monotonic() - began:6.3f} s, {broker.cpu() - before:.2f} s of CPU"
+        f"/metrics, {size / 1e6:.2f} MB           {time.monotonic() - began:6.3f} s, "
+        f"{broker.cpu() - before:.2f} s of CPU"
     )
     report_memory(broker)
     before = broker.cpu()
@@ -224,7 +225,8 @@ def replay(options, data):
         )
         print(
             f"{megabytes} MB written with at most {memory:.0f} MB of memory, {replayed / 1e6:.0f} MB replayed: "
-            f"ready in {broker.start_seconds:.2f} s, {broker.start_cpu:.2f} s of CPU, at most {broker.memory()[1]:.0f} MB"
+            f"ready in {broker.start_seconds:.2f} s, {broker.start_cpu:.2f} s of CPU, "
+            f"at most {broker.memory()[1]:.0f} MB"
         )
         broker.stop()
         broker = Broker(options.binary, data)
@@ -249,7 +251,9 @@ def compaction(options, data):
 
 
 def compact(options, data, folder):
-    """Every key several times over, loaded while nothing is compacted; then two starts, one with and one without a cleaner."""
+    """Every key several times over, loaded while nothing is compacted; then two starts, one with and one without a
+    cleaner.
+    """
     settings = [f"log.flush.interval.messages={1 << 62}", "log.cleaner.backoff.ms=2000"]
     broker = Broker(options.binary, data, "log.cleaner.enable=false", *settings)
     broker.create("c", 1, "cleanup.policy=compact", "segment.bytes=268435456", "min.cleanable.dirty.ratio=0.01")
@@ -264,7 +268,8 @@ def compact(options, data, folder):
     producing.Connection(broker.port).pour(requests * rounds, in_flight=64)
     total = sum(map(len, batches)) * rounds
     print(
-        f"{options.keys} keys, each {rounds} times, {total / 1e6:.0f} MB in batches of {each} records of about 110 bytes"
+        f"{options.keys} keys, each {rounds} times, {total / 1e6:.0f} MB in batches of {each} records of about 110 "
+        f"bytes"
     )
     broker.stop()
     for cleaner in ("false", "true"):
@@ -302,7 +307,8 @@ def compact(options, data, folder):
                 fields = dict(word.split("=", 1) for word in line.split() if "=" in word)
                 print(
                     f"compacted {int(fields['before']) / 1e6:.0f} MB to {int(fields['after']) / 1e6:.0f} MB, "
-                    f"{fields['keys']} keys, in {fields['ms']} ms: {int(fields['before']) / 1e3 / int(fields['ms']):.0f} MB/s"
+                    f"{fields['keys']} keys, in {fields['ms']} ms: "
+                    f"{int(fields['before']) / 1e3 / int(fields['ms']):.0f} MB/s"
                 )
         broker.stop()
     return 0

@@ -4,8 +4,9 @@
     make dist image ENGINE=podman
     KAFKA_HOME=DIRECTORY Benchmarks/startup.py [--rounds 5]
 
-Each time runs from the start of the command to the line that says that the broker is ready. Martlet's is taken inside the container, and
-includes the entry point and the formatting of an empty volume. Kafka runs on the host, in a directory that was formatted before.
+Each time runs from the start of the command to the line that says that the broker is ready. Martlet's is taken inside
+the container, and includes the entry point and the formatting of an empty volume. Kafka runs on the host, in a
+directory that was formatted before.
 """
 
 import argparse

@@ -5,9 +5,9 @@
     make build test-tools
     .venv/bin/python Benchmarks/swift_client.py [--rounds 5] [--unsynced] [--directory /dev/shm]
 
-The library is that of the tests' confluent-kafka, which is newer than Debian's. Both clients have their defaults, except that librdkafka is
-idempotent too, has the same partitioner, and does not pause for a second whenever its consumer's queue is full. It checks no checksums;
-MartletClient does.
+The library is that of the tests' confluent-kafka, which is newer than Debian's. Both clients have their defaults,
+except that librdkafka is idempotent too, has the same partitioner, and does not pause for a second whenever its
+consumer's queue is full. It checks no checksums; MartletClient does.
 """
 
 import argparse
@@ -72,14 +72,16 @@ def measure(broker, rounds):
 
 def report(results):
     print(
-        f"| librdkafka {subprocess.check_output([PROGRAMS['C']], text=True).strip()} | records/s: Swift | C | ratio | µs of CPU: Swift | C | ratio |"
+        f"| librdkafka {subprocess.check_output([PROGRAMS['C']], text=True).strip()} | records/s: Swift | C | ratio | "
+        f"µs of CPU: Swift | C | ratio |"
     )
     print("|---|--:|--:|--:|--:|--:|--:|")
     for (mode, size), runs in results.items():
         (swift, swift_cpu), (c, c_cpu) = (map(statistics.median, zip(*runs[client])) for client in PROGRAMS)
         ratios = [theirs[0] / ours[0] for ours, theirs in zip(runs["Swift"], runs["C"])]
         print(
-            f"| {mode}, {size:,} bytes | {1e6 / swift:,.0f} | {1e6 / c:,.0f} | {c / swift:.2f} ({min(ratios):.2f}–{max(ratios):.2f}) "
+            f"| {mode}, {size:,} bytes | {1e6 / swift:,.0f} | {1e6 / c:,.0f} | "
+            f"{c / swift:.2f} ({min(ratios):.2f}–{max(ratios):.2f}) "
             f"| {swift_cpu:.2f} | {c_cpu:.2f} | {swift_cpu / c_cpu:.2f} |"
         )
 

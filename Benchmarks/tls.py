@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
-"""TLS beside Apache Kafka: the broker's CPU for a produce of 64 KiB and for a fetch of 1 MiB, and the rate of full handshakes.
+"""TLS beside Apache Kafka: the broker's CPU for a produce of 64 KiB and for a fetch of 1 MiB, and the rate of full
+handshakes.
 
     Benchmarks/tls.py [--rounds N] [--scale X] [--suite NAME]
 
-Both brokers are in the page-cache class, and have TLS 1.3 with the same cipher suite and certificates on P-256. Both are
-warmed; each round runs every cell on both, in turn and then in reverse. A handshake counts when ApiVersions gets a response over
-its connection. The clients share the machine, so the broker's CPU says more than the rate.
-It needs 5 GB of disk.
+Both brokers are in the page-cache class, and have TLS 1.3 with the same cipher suite and certificates on P-256. Both
+are warmed; each round runs every cell on both, in turn and then in reverse. A handshake counts when ApiVersions gets a
+response over its connection. The clients share the machine, so the broker's CPU says more than the rate. It needs 5 GB
+of disk.
 """
 
 import argparse
@@ -152,7 +153,8 @@ def main():
     for (cell, unit), values in found.items():
         ratios = [own / other for own, other in zip(*values.values())]
         print(
-            f"{cell:9} {unit:14} martlet {summary(values['martlet'])}, kafka {summary(values['kafka'])}: kafka times {summary(ratios)}"
+            f"{cell:9} {unit:14} martlet {summary(values['martlet'])}, kafka {summary(values['kafka'])}: "
+            f"kafka times {summary(ratios)}"
         )
 
 

@@ -1,17 +1,21 @@
 #!/usr/bin/env python3
-"""Transactions beside Apache Kafka: how many a second, how long they take, and what reading only committed records costs.
+"""Transactions beside Apache Kafka: how many a second, how long they take, and what reading only committed records
+costs.
 
     Benchmarks/transactions.py [--rounds N] [--seconds S] [--cells rate-1,…] [--clients java,lean] [--brokers martlet,…]
 
-Brokers: *martlet* in the page-cache class, *synced* as it is by default, *kafka* with its defaults, which is the page-cache
-class. Kafka lets a transaction wait for 20 ms if the markers of the one before are not written yet; *kafka-tuned*, which has
-to be asked for, waits for 1 ms. All are warmed; each round runs every cell on all, in turn and then in reverse.
+Brokers: *martlet* in the page-cache class, *synced* as it is by default, *kafka* with its defaults, which is the
+page-cache class. Kafka lets a transaction wait for 20 ms if the markers of the one before are not written yet;
+*kafka-tuned*, which has to be asked for, waits for 1 ms. All are warmed; each round runs every cell on all, in turn and
+then in reverse.
 
-Cells: in *rate-N*, N producers commit transactions of one record of 100 bytes, each on its own partition. In *paced-N* they
-begin them at half the rate that the last of the brokers had in rate-N of that round, and times count from when each was to
-begin. *read* fetches 1,600 transactions of 100 records, every tenth aborted, 1 MiB at a time, at both isolation levels in turn.
+Cells: in *rate-N*, N producers commit transactions of one record of 100 bytes, each on its own partition. In *paced-N*
+they begin them at half the rate that the last of the brokers had in rate-N of that round, and times count from when
+each was to begin. *read* fetches 1,600 transactions of 100 records, every tenth aborted, 1 MiB at a time, at both
+isolation levels in turn.
 
-Clients: *java* is Kafka's producer with its defaults, *lean* is transact.c. In the end Kafka's consumer counts the committed records.
+Clients: *java* is Kafka's producer with its defaults, *lean* is transact.c. In the end Kafka's consumer counts the
+committed records.
 """
 
 import argparse
@@ -207,7 +211,8 @@ def report(found, base):
             parts = [f"{summary([each[first] for each in rounds])} {first}"]
             if name != base and cell != "read":
                 parts.append(
-                    f"{base} times {summary([one[first] / other[first] for one, other in zip(rounds, by_broker[base])])}"
+                    f"{base} times "
+                    f"{summary([one[first] / other[first] for one, other in zip(rounds, by_broker[base])])}"
                 )
             parts += [f"{statistics.median(each[unit] for each in rounds):.5g} {unit}" for unit in others]
             print(f"{cell:8} {client:4} {name:11} {', '.join(parts)}")

@@ -22,7 +22,10 @@ RESTART_SECONDS = 1
 
 
 class Part(threading.Thread):
-    """One program. Its output goes to NAME.log and, unless it is quiet, to the terminal; NAME.pid has its process id."""
+    """One program.
+
+    Its output goes to NAME.log and, unless it is quiet, to the terminal; NAME.pid has its process id.
+    """
 
     def __init__(self, example, name, command, quiet, stop_signal, user):
         super().__init__(name=name, daemon=True)
@@ -107,7 +110,10 @@ class Example:
         return inherited | self.variables | {"PATH": f"{self.path}:{os.environ['PATH']}:/usr/sbin"}
 
     def port(self, variable):
-        """Reserves a port of the loopback, which the parts find in this variable. It is that of the last run, if possible."""
+        """Reserves a port of the loopback, which the parts find in this variable.
+
+        It is that of the last run, if possible.
+        """
         file = self.data / "ports.json"
         ports = json.loads(file.read_text()) if file.exists() else {}
         port = ports.pop(variable, None)
@@ -120,7 +126,10 @@ class Example:
         return port
 
     def reserve(self, port, was_ours=False):
-        """Binds the port without listening, so that it is still free when a killed part comes back. False if it is taken."""
+        """Binds the port without listening, so that it is still free when a killed part comes back.
+
+        False if it is taken.
+        """
         reservation = socket.socket()
         # Connections of the last run may linger on the port.
         reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, was_ours)

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
-"""Writes inputs from real bytes, from which fuzzing starts: `PYTHONPATH=Tests Fuzz/seed.py FOLDER` makes FOLDER/TARGET/….
+"""Writes inputs from real bytes, from which fuzzing starts: `PYTHONPATH=Tests Fuzz/seed.py FOLDER` makes
+FOLDER/TARGET/….
 
-They come from the vectors and data directories that the tests have, and from the properties files of KAFKA_HOME if that is set.
+They come from the vectors and data directories that the tests have, and from the properties files of KAFKA_HOME if that
+is set.
 """
 
 import hashlib

@@ -32,7 +32,10 @@ def pytest_collection_modifyitems(items):
 
 
 def shares_servers(item):
-    """Whether the test uses a fixture of its whole file. One worker runs all such tests of a file, and starts the servers once."""
+    """Whether the test uses a fixture of its whole file.
+
+    One worker runs all such tests of a file, and starts the servers once.
+    """
     fixtures = item._fixtureinfo.name2fixturedefs
     return any(
         definitions[-1].scope == "module" for name, definitions in fixtures.items() if name != "port_reservations"

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""What a release contains of other projects, according to the packages of this machine, which has to be the one that built it.
+"""What a release contains of other projects, according to the packages of this machine, which has to be the one that
+built it.
 
 components.py licenses program|wheel    prints their licences
 components.py sbom VERSION BASE.tar     prints the bill of materials, as CycloneDX
@@ -77,7 +78,10 @@ def component(package):
     name, version = package["Package"], package["Version"]
     # Debian's advisories name source packages.
     source = package.get("Source", name).split()[0]
-    purl = f"pkg:deb/debian/{quote(name)}@{quote(version)}?arch={package['Architecture']}&distro=debian-12&upstream={quote(source)}"
+    purl = (
+        f"pkg:deb/debian/{quote(name)}@{quote(version)}"
+        f"?arch={package['Architecture']}&distro=debian-12&upstream={quote(source)}"
+    )
     return {"type": "library", "name": name, "version": version, "purl": purl}
 
 

@@ -1,4 +1,6 @@
-"""Raw requests to each of three brokers, Martlet's or Apache Kafka's, with the responses in a form that can be compared."""
+"""Raw requests to each of three brokers, Martlet's or Apache Kafka's, with the responses in a form that can be
+compared.
+"""
 
 import contextlib
 import itertools
@@ -96,8 +98,10 @@ def martlet_cluster(directory):
 
 
 def name_in_partition(prefix, partition):
-    """A group id or transactional id whose coordinator leads that one of two partitions. Java's hash of a string has the
-    parity of the sum of its characters."""
+    """A group id or transactional id whose coordinator leads that one of two partitions.
+
+    Java's hash of a string has the parity of the sum of its characters.
+    """
     names = (f"{prefix}-{number}" for number in itertools.count())
     return next(name for name in names if sum(name.encode()) % 2 == partition)
 
@@ -155,7 +159,10 @@ class Session:
         return wait_for_value(lambda: self.call(node, api, version, fields), is_done, seconds=90)
 
     def settle(self):
-        """Waits until all running brokers have applied the changes so far. Kafka shows a change before it has applied it."""
+        """Waits until all running brokers have applied the changes so far.
+
+        Kafka shows a change before it has applied it.
+        """
         resource = {"ResourceType": 2, "ResourceName": "barrier"}
         for value in map(str, itertools.islice(self.changes, 2)):
             self.call(

@@ -1,7 +1,7 @@
 """The requests of the comparison on three brokers. The scenarios run in this order, on one cluster.
 
-Unless a scenario says otherwise, broker 1 leads a partition, broker 2 follows, and broker 3 does not have it. That is also true of the
-partition with GROUP and TRANSACTION. In the later scenarios broker 3 is stopped.
+Unless a scenario says otherwise, broker 1 leads a partition, broker 2 follows, and broker 3 does not have it. That is
+also true of the partition with GROUP and TRANSACTION. In the later scenarios broker 3 is stopped.
 """
 
 from Conformance.cluster import assigned, election, log_directories, name_in_partition, reassignment
@@ -11,7 +11,8 @@ GROUP, TRANSACTION = name_in_partition("group", 0), name_in_partition("transacti
 # Only broker 3 has their partitions.
 GROUP_OF_3, TRANSACTION_OF_3 = name_in_partition("group", 1), name_in_partition("transaction", 1)
 CONSUMER, DEBUGGING, FUTURE = -1, -2, -3
-# The topic "t" has two plain records, two idempotent ones, an aborted transaction with its marker, and an open transaction.
+# The topic "t" has two plain records, two idempotent ones, an aborted transaction with its marker, and an open
+# transaction.
 END = 9
 TIMEOUT = {"TimeoutMs": 30_000}
 
@@ -95,7 +96,9 @@ def epochs(session, topic):
 
 
 def directories_with(session, node, topic, is_done=bool):
-    """The numbers of the broker's log directories that have the topic, each with whether the topic is still on its way there."""
+    """The numbers of the broker's log directories that have the topic, each with whether the topic is still on its way
+    there.
+    """
 
     def places(response):
         return sorted(
@@ -257,7 +260,10 @@ def log_directories_of_replicas(session):
 
 @scenario
 def log_directory_of_a_coming_replica(session):
-    """What kafka-reassign-partitions.sh does with `log_dirs`. Left alone, the broker would take its directories by turns."""
+    """What kafka-reassign-partitions.sh does with `log_dirs`.
+
+    Left alone, the broker would take its directories by turns.
+    """
     for topic in "coming-a", "coming-b", "coming-c":
         session.create(topic, [1])
         path = log_directories(session.brokers[3])[1]
@@ -421,7 +427,10 @@ def assignments(session):
 
 
 def twice(fields, *path):
-    """The request with each element of one of its arrays twice. `path` leads to that array, through the first element of others."""
+    """The request with each element of one of its arrays twice.
+
+    `path` leads to that array, through the first element of others.
+    """
     name, *rest = path
     return fields | {name: [twice(fields[name][0], *rest)] if rest else fields[name] * 2}
 

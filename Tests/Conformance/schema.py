@@ -1,7 +1,7 @@
 """The codec with Kafka's own definitions, so that a mistake in Martlet's cannot hide on both sides of a comparison.
 
-It follows the conventions of Kafka's Java code: a UUID is 22 characters of base64, and a tagged field that is absent is the
-same as one with its default. `python3 -m Conformance.schema FOLDER` unpacks the definitions for the Swift tests.
+It follows the conventions of Kafka's Java code: a UUID is 22 characters of base64, and a tagged field that is absent is
+the same as one with its default. `python3 -m Conformance.schema FOLDER` unpacks the definitions for the Swift tests.
 """
 
 import base64

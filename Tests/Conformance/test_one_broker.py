@@ -10,7 +10,8 @@ from testkit import brokers
 from testkit.paths import TESTS
 from testkit.selection import need
 
-# A fetch session belongs to one shard, and which shard gets a new connection depends on the scenarios that run beside this one.
+# A fetch session belongs to one shard, and which shard gets a new connection depends on the scenarios that run beside
+# this one.
 OF_ONE_SHARD = "session_other_connection"
 SETTINGS = {
     "num.partitions": 1,

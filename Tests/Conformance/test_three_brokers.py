@@ -1,5 +1,7 @@
-"""The same raw requests at three brokers of Martlet and at three of Apache Kafka: at a partition's leader, at its follower, at a broker
-without it, and while a broker is stopped. The responses are the same, except as accepted-in-a-cluster.txt says.
+"""The same raw requests at three brokers of Martlet and at three of Apache Kafka: at a partition's leader, at its
+follower, at a broker without it, and while a broker is stopped.
+
+The responses are the same, except as accepted-in-a-cluster.txt says.
 
 With REFERENCE=1 Kafka is compared with a second Kafka, which shows that the responses do not depend on chance.
 """

@@ -11,7 +11,7 @@ import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta, timezone
 
 import pytest
 from confluent_kafka import Consumer, TopicPartition
@@ -21,7 +21,7 @@ from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.nightly
 # The example runs in a time zone in which it is about noon, so that "today" does not end during a test.
-HOURS_EAST = 12 - datetime.now(timezone.utc).hour
+HOURS_EAST = 12 - datetime.now(UTC).hour
 NOW = datetime.now(timezone(timedelta(hours=HOURS_EAST)))
 MIDNIGHT = int(NOW.replace(hour=0, minute=0, second=0).timestamp()) * 1000
 MINUTE = 60_000

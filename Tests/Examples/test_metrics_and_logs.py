@@ -72,7 +72,9 @@ def test_postgres_then_sqlite(directory):
 
 @pytest.fixture
 def opensearch(tmp_path):
-    """The URL of OpenSearch: OPENSEARCH_URL, or that of a server which the program `search-server` in SERVERS_HOME runs for one test."""
+    """The URL of OpenSearch: OPENSEARCH_URL, or that of a server which the program `search-server` in SERVERS_HOME runs
+    for one test.
+    """
     if url := os.environ.get("OPENSEARCH_URL"):
         yield url
         return

@@ -15,7 +15,8 @@ pytestmark = [pytest.mark.nightly, pytest.mark.timeout(1200)]
 
 def records(example, topic):
     lines = example.shell(
-        f'martlet consume {topic} --from beginning --until-end --json --isolation read_committed --command-config "$CLIENT_PROPERTIES"'
+        f"martlet consume {topic} --from beginning --until-end --json --isolation read_committed --command-config "
+        f'"$CLIENT_PROPERTIES"'
     )
     return [json.loads(line) for line in lines.splitlines()]
 

@@ -23,7 +23,9 @@ def image():
 
 @pytest.fixture(scope="session")
 def etcd_image(image):
-    """Stands in for etcd's official image, so that no registry is needed: the installed etcd at the same path, run by root."""
+    """Stands in for etcd's official image, so that no registry is needed: the installed etcd at the same path, run by
+    root.
+    """
     program, name = need_program("etcd"), unique_name()
     podman("create", "--name", name, "--no-healthcheck", image)
     try:

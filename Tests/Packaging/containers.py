@@ -1,4 +1,7 @@
-"""Containers of podman, in networks of their own. The tests reach a container at its `address`, other containers by its host name."""
+"""Containers of podman, in networks of their own.
+
+The tests reach a container at its `address`, other containers by its host name.
+"""
 
 import json
 import os

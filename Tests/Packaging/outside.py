@@ -4,7 +4,9 @@ from containers import run
 
 
 def carry_record(container, port=9092, topic="orders", settings=None):
-    """Writes a record and reads it. kcat first connects where a published port leads, and resolves names as the container does."""
+    """Writes a record and reads it. kcat first connects where a published port leads, and resolves names as the
+    container does.
+    """
     facts = container.inspect()
     kcat = [
         "nsenter",

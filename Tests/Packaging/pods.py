@@ -1,4 +1,6 @@
-"""Runs a pod of a rendered StatefulSet as a container, with the command, environment, mounts and probes that a kubelet would use."""
+"""Runs a pod of a rendered StatefulSet as a container, with the command, environment, mounts and probes that a kubelet
+would use.
+"""
 
 import json
 import os

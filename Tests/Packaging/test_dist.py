@@ -33,7 +33,8 @@ def test_each_test_has_an_empty_broker(martlet, record):
     call("produce", "orders")
     assert call("consume", "orders", "--from=beginning", "--until-end") == record
     request = urllib.request.Request(
-        f"{martlet.registry_url}/subjects/a/versions", json.dumps({"schema": '"int"'}).encode(), {"Content-Type": "application/json"})
+        f"{martlet.registry_url}/subjects/a/versions", json.dumps({"schema": '"int"'}).encode(),
+        {"Content-Type": "application/json"})
     assert json.load(urllib.request.urlopen(request))["id"] == 1
 
 def test_a_refusal_is_told(capfd):
@@ -84,7 +85,9 @@ def test_the_sbom_is_valid_and_shows_an_update_of_openssl(tmp_path):
 
 
 def test_the_wheel_needs_no_library_beyond_the_c_and_cpp_runtimes(network, tmp_path):
-    """In the image, with this machine's Python, and without the libraries that the wheel has to bring or to do without."""
+    """In the image, with this machine's Python, and without the libraries that the wheel has to bring or to do
+    without.
+    """
     python, site = Path(sys.executable).resolve(), tmp_path / "site"
     run(
         sys.executable,

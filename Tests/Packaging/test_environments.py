@@ -1,4 +1,7 @@
-"""The broker's service of public compose files, with only the image changed. The files that they mount are generated."""
+"""The broker's service of public compose files, with only the image changed.
+
+The files that they mount are generated.
+"""
 
 import json
 import re

@@ -121,7 +121,8 @@ def test_the_console_is_closed_where_clients_log_in(network):
         "client.properties",
         input=(
             "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="
-            'org.apache.kafka.common.security.plain.PlainLoginModule required username="ann" password="not-for-the-log";\n'
+            'org.apache.kafka.common.security.plain.PlainLoginModule required username="ann" '
+            'password="not-for-the-log";\n'
         ),
     )
     broker.exec("kafka-topics", "--bootstrap-server", "kafka:9092", "--list", "--command-config", "client.properties")
@@ -152,7 +153,8 @@ def test_an_init_container_manages_topics_with_kafkas_commands(network):
         return client.exec(*shlex.split(command), "--bootstrap-server=PLAINTEXT://kafka:9092", status=status)
 
     call(
-        "/opt/kafka/bin/kafka-topics.sh --create --topic a --partitions 2 --replication-factor 1 --config=cleanup.policy=compact"
+        "/opt/kafka/bin/kafka-topics.sh --create --topic a --partitions 2 --replication-factor 1 "
+        "--config=cleanup.policy=compact"
     )
     call("/opt/bitnami/kafka/bin/kafka-topics.sh --create --topic a --if-not-exists")
     call("kafka-topics.sh --create --topic a", status=1)

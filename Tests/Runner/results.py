@@ -51,7 +51,9 @@ def read_junit(path):
 
 
 class SwiftEvents:
-    """Swift Testing's event stream, version 0 (swift-testing, Documentation/ABI/JSON.md), as far as it has been written."""
+    """Swift Testing's event stream, version 0 (swift-testing, Documentation/ABI/JSON.md), as far as it has been
+    written.
+    """
 
     def __init__(self, path):
         self.functions, self.results, self.has_ended = set(), [], False

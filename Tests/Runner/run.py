@@ -36,7 +36,8 @@ def main():
     tier = tiers.TIERS[options.tier]
     if unknown := set(options.parts) - {part.name for part in tier.parts}:
         sys.exit(
-            f"make {tier.target} has no part {min(unknown)}; its parts are: {' '.join(part.name for part in tier.parts)}"
+            f"make {tier.target} has no part {min(unknown)}; its parts are: "
+            f"{' '.join(part.name for part in tier.parts)}"
         )
     seed = os.environ["MARTLET_SEED"] = os.environ.get("MARTLET_SEED") or str(tier.seed())
     if not re.fullmatch(r"[0-9]{1,9}", seed):

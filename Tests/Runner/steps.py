@@ -31,7 +31,8 @@ PROCESSORS = usable_processors()
 class Command:
     """A process that counts as one test.
 
-    `variables` are added to the environment; the value None removes one. After `timeout` seconds the process is killed, and fails.
+    `variables` are added to the environment; the value None removes one. After `timeout` seconds the process is killed,
+    and fails.
     """
 
     def __init__(self, name, *command, timeout=3600, **variables):
@@ -123,7 +124,10 @@ class Command:
 
 
 class SwiftTests(Command):
-    """The `expected` Swift tests of `program` that match `pattern`. They run serially: only then are the reported durations theirs."""
+    """The `expected` Swift tests of `program` that match `pattern`.
+
+    They run serially: only then are the reported durations theirs.
+    """
 
     def __init__(self, name, program, pattern, expected, **variables):
         super().__init__(

@@ -1,7 +1,8 @@
 """What each tier runs, in which order. CONTRIBUTING.md says which test belongs where.
 
-Parts run one after the other, so tests with real processes and timeouts never compete with a build. Within a part, as many
-processes run at a time as keep the processors busy without a queue. Only `mixed`, which mostly waits, runs beside the parts after it.
+Parts run one after the other, so tests with real processes and timeouts never compete with a build. Within a part, as
+many processes run at a time as keep the processors busy without a queue. Only `mixed`, which mostly waits, runs beside
+the parts after it.
 """
 
 import os
@@ -19,8 +20,8 @@ SIMULATORS = ".build/planted/release"
 DEBUG_BUILD, ADDRESS_BUILD, THREAD_BUILD = ".build/debug", ".build/address/release", ".build/thread/release"
 # For tests that wait about a third of their time, and for those that wait more than half of it.
 SOME_WAITING, MUCH_WAITING = PROCESSORS * 3 // 2, PROCESSORS * 2
-# Patterns of Swift suites: those of the part `damage`; those whose models the part `simulations` runs with far more seeds, in an
-# optimized build; and those that are long and have one thread.
+# Patterns of Swift suites: those of the part `damage`; those whose models the part `simulations` runs with far more
+# seeds, in an optimized build; and those that are long and have one thread.
 DAMAGE = "Damage|TornTailTests"
 LONG_SIMULATIONS = (
     r"^BrokerTests\.(Cluster|Combined|Transaction)ModelTests|\.(Log|Compaction)ModelTests|EtcdLogRunTests"
@@ -50,7 +51,10 @@ class NotBuilt(Exception):
 
 @dataclass(frozen=True)
 class Part:
-    """One row of the closing table. `builds` are the targets of the Makefile that its steps need; `width` steps run at a time."""
+    """One row of the closing table.
+
+    `builds` are the targets of the Makefile that its steps need; `width` steps run at a time.
+    """
 
     name: str
     steps: Callable[[], Iterable[Command]]

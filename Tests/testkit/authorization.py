@@ -102,7 +102,10 @@ User = collections.namedtuple(
 
 
 def make_users():
-    """By name. `topic_read_allowed_host` may only read, by a rule for its host; `topic_read_denied_host` may do all but that."""
+    """By name.
+
+    `topic_read_allowed_host` may only read, by a rule for its host; `topic_read_denied_host` may do all but that.
+    """
 
     def all_but(*resources):
         return [rule(each, "all") for each in OPERATIONS if each not in resources]
@@ -257,7 +260,10 @@ TOLD_IF_NOT_EMPTY = {
 
 
 def comparable(value, asked, topics, name=""):
-    """Rows are sorted, ids become the names in `topics`. Of an error's text the names are left that the frame `asked` does not have."""
+    """Rows are sorted, ids become the names in `topics`.
+
+    Of an error's text the names are left that the frame `asked` does not have.
+    """
     if name in TOLD_IF_NOT_NEGATIVE:
         return value >= 0
     if name in TOLD_IF_POSITIVE:
@@ -342,7 +348,10 @@ class Stage:
         )
 
     def settle(self):
-        """Kafka responds to a change before it applies it. Once a second change shows, all its parts have applied the first."""
+        """Kafka responds to a change before it applies it.
+
+        Once a second change shows, all its parts have applied the first.
+        """
         self.marks += 1
         principal = f"Mark:{self.marks}"
         self.arrange("CreateAcls", 3, creations=[rule("token", "describe", "mark", principal=principal)])

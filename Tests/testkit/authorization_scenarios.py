@@ -35,7 +35,8 @@ TOPIC_CONFIG, BROKER_CONFIG, LOGGER_CONFIG, METRICS_CONFIG, GROUP_CONFIG = 2, 4,
 class Scenario:
     """A request, the versions in which it is sent, and the rights that make a difference to its response.
 
-    `then` are requests of the administrator after each: their responses show what the request has done, and they undo it.
+    `then` are requests of the administrator after each: their responses show what the request has done, and they undo
+    it.
     """
 
     def __init__(self, name, versions, needs, then=(), **values):
@@ -45,7 +46,8 @@ class Scenario:
     def users(self, version):
         """Those whose rules are about a resource that it needs: every operation by a literal rule.
 
-        The other kinds of rules are tried in the newest version, for the rights that it needs or that its bit fields show.
+        The other kinds of rules are tried in the newest version, for the rights that it needs or that its bit fields
+        show.
         """
 
         def by_every_kind(user):

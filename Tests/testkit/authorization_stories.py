@@ -63,7 +63,10 @@ def fetch_session(stage):
 
 
 def share_session(stage):
-    """A member acquires the first record and loses its right. That it can accept the record in the end shows that it still held it."""
+    """A member acquires the first record and loses its right.
+
+    That it can accept the record in the end shows that it still held it.
+    """
 
     def request(epoch, **partition):
         return share_request("session", epoch, [RULED], **partition) | {

@@ -25,7 +25,9 @@ class StartFailed(Exception):
 
 
 def broker_environment():
-    """With a report should the broker trap, and without MARTLET_BINARY and the like, which it would take for settings."""
+    """With a report should the broker trap, and without MARTLET_BINARY and the like, which it would take for
+    settings.
+    """
     environment = {name: value for name, value in os.environ.items() if not name.startswith("MARTLET_")}
     swift = shutil.which("swift")
     reporter = swift and Path(swift).resolve().parents[1] / "libexec/swift/linux/swift-backtrace-static"
@@ -109,7 +111,10 @@ class Broker:
         return self.process.wait(within)
 
     def suspend(self):
-        """SIGSTOP. The other threads go on until one of them has had a processor to take the signal, so that is awaited."""
+        """SIGSTOP.
+
+        The other threads go on until one of them has had a processor to take the signal, so that is awaited.
+        """
         self.process.send_signal(signal.SIGSTOP)
         os.waitid(os.P_PID, self.pid, os.WSTOPPED)
 

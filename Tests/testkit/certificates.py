@@ -3,7 +3,7 @@
 import ipaddress
 import ssl
 import uuid
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
@@ -12,7 +12,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, pkcs12
 
 
 def in_days(days):
-    return datetime.now(timezone.utc) + timedelta(days)
+    return datetime.now(UTC) + timedelta(days)
 
 
 def encryption(password):
@@ -20,7 +20,10 @@ def encryption(password):
 
 
 class Identity:
-    """A key with its certificate, by default that of a root. `file` has the key and the chain, `chain_file` only the chain."""
+    """A key with its certificate, by default that of a root.
+
+    `file` has the key and the chain, `chain_file` only the chain.
+    """
 
     def __init__(self, directory, name="CN=root", issuer=None, host=None, days=365, key=None):
         """Without a host it is an authority."""

@@ -17,7 +17,8 @@ from testkit.paths import BINARY
 def martlet(*arguments, broker=None, status=None, timeout=60, **options):
     """Runs a command to its end, and returns the CompletedProcess, with both outputs as text.
 
-    `broker` is a broker or a cluster. If `status` is given, the command has to end with it. `options`, such as `input`, go to `subprocess.run`.
+    `broker` is a broker or a cluster. If `status` is given, the command has to end with it. `options`, such as `input`,
+    go to `subprocess.run`.
     """
     bootstrap = ["--bootstrap", broker.address] if broker else []
     options = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE} | options
@@ -37,7 +38,9 @@ def call(broker, *arguments):
 
 
 class Terminal:
-    """A command on a pseudo-terminal: its error stream, its output unless that goes to a file, and its input if it `reads`."""
+    """A command on a pseudo-terminal: its error stream, its output unless that goes to a file, and its input if it
+    `reads`.
+    """
 
     def __init__(self, *arguments, output=None, reads=False, columns=0):
         self.master, slave = pty.openpty()

@@ -115,7 +115,9 @@ class Cluster:
             self.start(victims)
 
     def pause(self, broker):
-        """Stops a broker's process in the middle of what it does until the others take it for dead, then lets it go on."""
+        """Stops a broker's process in the middle of what it does until the others take it for dead, then lets it go
+        on.
+        """
         broker.process.send_signal(signal.SIGSTOP)
         try:
             self.await_fence(broker)
@@ -132,7 +134,10 @@ class Cluster:
             machine.repair()
 
     def refuse(self, broker, meanwhile):
-        """Has a firewall refuse whoever connects to a broker. The others lead then, and the broker only follows them."""
+        """Has a firewall refuse whoever connects to a broker.
+
+        The others lead then, and the broker only follows them.
+        """
         machine = self.machines[self.brokers.index(broker)]
         machine.refuse()
         try:

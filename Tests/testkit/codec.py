@@ -1,7 +1,8 @@
 """Encodes and decodes any message of Kafka's protocol by its definition.
 
-A structure is a dict by field names, an array is a list, a UUID is 16 bytes, and null is None. A field that is not given
-has its default. The key `_tags` of a structure holds the tagged fields that the definition lacks, as {tag: bytes}.
+A structure is a dict by field names, an array is a list, a UUID is 16 bytes, and null is None. A field that is not
+given has its default. The key `_tags` of a structure holds the tagged fields that the definition lacks, as {tag:
+bytes}.
 """
 
 import struct

@@ -50,7 +50,8 @@ def main(bootstrap, protocol):
         "reconnect.backoff.max.ms": 100,
         "retry.backoff.ms": 20,
         "retry.backoff.max.ms": 100,
-        # With "rebootstrap", the default, librdkafka 2.16 may never return from sending offsets once all brokers were away.
+        # With "rebootstrap", the default, librdkafka 2.16 may never return from sending offsets once all brokers were
+        # away.
         "metadata.recovery.strategy": "none",
     }
     producer = Producer(common | {"transactional.id": "copier", "linger.ms": 1, "batch.num.messages": 50})

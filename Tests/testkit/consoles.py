@@ -1,4 +1,7 @@
-"""Brokers that serve the console, and a browser tab on it. Playwright is imported late: only `make nightly` installs it."""
+"""Brokers that serve the console, and a browser tab on it.
+
+Playwright is imported late: only `make nightly` installs it.
+"""
 
 import contextlib
 import copy
@@ -251,7 +254,9 @@ class Console:
         assert not [(each["id"], each["nodes"][0]["html"], each["nodes"][0]["failureSummary"]) for each in found]
 
     def inspect(self, *texts, failures=0):
-        """The view has the texts and no markup from data, and is accessible in both themes, at 400 px and on a desktop."""
+        """The view has the texts and no markup from data, and is accessible in both themes, at 400 px and on a
+        desktop.
+        """
         self.shows(*texts)
         expect(self.page.locator(".loading")).to_have_count(0)
         expect(self.page.locator(".failure")).to_have_count(failures)

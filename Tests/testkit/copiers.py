@@ -91,8 +91,8 @@ class Confluent(Copier):
 
 
 class Java(Copier):
-    # In the consumer protocol, Java's background thread can take a partition away while `poll` collects its records. KAFKA-16227 has
-    # closed that race in one place; 4.3.1 still has it in another.
+    # In the consumer protocol, Java's background thread can take a partition away while `poll` collects its records.
+    # KAFKA-16227 has closed that race in one place; 4.3.1 still has it in another.
     excuses = ("IllegalStateException: No current assignment for partition",)
 
     def launch(self):

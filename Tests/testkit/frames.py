@@ -1,8 +1,8 @@
 """Frames for a broker that are valid, or nearly: `python -m testkit.frames HOST PORT --seed S --frames N` sends them.
 
 Each burst goes over a connection that may be new: some valid requests, then one that was changed. The valid ones must
-get a response, in order, by what the notation says. After the changed one the connection is half closed: the broker responds
-or closes it, soon, and takes the next connection.
+get a response, in order, by what the notation says. After the changed one the connection is half closed: the broker
+responds or closes it, soon, and takes the next connection.
 
 The seed decides all choices; the ids of topics, which the broker makes up, are asked for. A failure leaves the last
 bursts in a file, which `--replay FILE` sends again.

@@ -1,8 +1,8 @@
 """Members of a consumer group, of every client, and what must be true of what they did together.
 
 All of them are threads of this process, so that one journal knows the order of what happened. A member takes part by
-`assigned` and `revoked` from its client's callbacks, by `processed` for each record and by `committed` for what the broker
-has acknowledged.
+`assigned` and `revoked` from its client's callbacks, by `processed` for each record and by `committed` for what the
+broker has acknowledged.
 """
 
 import asyncio
@@ -242,7 +242,9 @@ class ConfluentMember(Member):
 
 
 def generation_of(consumer):
-    """The generation or, of the consumer protocol, the member's epoch: librdkafka's metadata have it behind `CGMDv2:`."""
+    """The generation or, of the consumer protocol, the member's epoch: librdkafka's metadata have it behind
+    `CGMDv2:`.
+    """
     metadata = consumer.consumer_group_metadata()
     assert metadata.startswith(b"CGMDv2:"), metadata
     return struct.unpack_from("=i", metadata, 7)[0]
@@ -385,7 +387,9 @@ KINDS = [ClassicMember, CooperativeMember, ConsumerProtocolMember, KafkaPythonMe
 
 
 class Load:
-    """An idempotent producer of numbered records to all partitions of a topic in turn, so many a second, until `stop`."""
+    """An idempotent producer of numbered records to all partitions of a topic in turn, so many a second, until
+    `stop`.
+    """
 
     def __init__(self, broker, topic, partitions, rate):
         self.broker, self.topic, self.partitions, self.rate = broker, topic, partitions, rate
@@ -488,7 +492,9 @@ class Group:
         assert not lost, f"acknowledged commits, and what there is now: {lost}"
 
     def finish(self, count):
-        """All members leave when all records have been processed and committed; every one of them was, by one member."""
+        """All members leave when all records have been processed and committed; every one of them was, by one
+        member.
+        """
         journal = self.journal
         journal.wait_until(lambda: len(journal.numbers) == count, f"{count} records processed")
         journal.wait_until(lambda: journal.acknowledged == journal.ends, "all of them committed")

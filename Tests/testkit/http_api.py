@@ -99,7 +99,10 @@ class Api:
             yield connection
 
     def call(self, method, path, body=None, /, **parameters):
-        """The parameters go into the query or the body, as the method has it. The result is JSON, None or a `Stream`."""
+        """The parameters go into the query or the body, as the method has it.
+
+        The result is JSON, None or a `Stream`.
+        """
         if method in ("GET", "DELETE"):
             response = self.request(method, f"/api/v1{path}?{urlencode(parameters, doseq=True)}".removesuffix("?"))
         else:

@@ -47,7 +47,9 @@ def start(broker, topic, partition=0):
 
 
 def batches(brokers, topic, partition=0):
-    """All batches at the leader among the brokers by their first offsets, without the leader epochs, which a mirrored topic has of its own."""
+    """All batches at the leader among the brokers by their first offsets, without the leader epochs, which a mirrored
+    topic has of its own.
+    """
     leader = next(each for each in brokers if transactions.ends([each], topic, partition + 1)[-1] >= 0)
     connection, found, offset = raw.Raw(leader), {}, start(leader, topic, partition)
     while True:

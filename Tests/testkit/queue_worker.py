@@ -1,4 +1,7 @@
-"""A worker of test_queues_kills.py: queue_worker.py BOOTSTRAP. It prints events as JSON: a name, a time and the numbers of jobs."""
+"""A worker of test_queues_kills.py: queue_worker.py BOOTSTRAP.
+
+It prints events as JSON: a name, a time and the numbers of jobs.
+"""
 
 import json
 import sys

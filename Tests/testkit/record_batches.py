@@ -89,9 +89,10 @@ def build_batch(
 ):
     """One batch. A record is a value, or a tuple (key, value[, timestamp[, headers]]), with texts or bytes.
 
-    `timestamp` is for the records without one, and is the present time by default. `compress` is a function to use in place of
-    the module `compression`. The arguments from `attributes` on replace what a correct client would send: `payload` is
-    all that follows the header, `suffix` follows the records before they are compressed, and `prefix` goes to `with_prefix`.
+    `timestamp` is for the records without one, and is the present time by default. `compress` is a function to use in
+    place of the module `compression`. The arguments from `attributes` on replace what a correct client would send:
+    `payload` is all that follows the header, `suffix` follows the records before they are compressed, and `prefix` goes
+    to `with_prefix`.
     """
     if timestamp is None:
         timestamp = int(time.time() * 1000)
@@ -121,7 +122,10 @@ def build_batch(
 
 
 def with_prefix(content, *, base_offset=0, length=None, leader_epoch=-1, magic=2, crc=None):
-    """Completes a batch whose `content` begins with the attributes. The length and the checksum are right by default."""
+    """Completes a batch whose `content` begins with the attributes.
+
+    The length and the checksum are right by default.
+    """
     if length is None:
         length = 9 + len(content)
     if crc is None:

@@ -1,9 +1,12 @@
-"""TCP ports for the servers that tests start. A reservation is held, so a port stays its server's also during a restart.
+"""TCP ports for the servers that tests start.
+
+A reservation is held, so a port stays its server's also during a restart.
 
     port = reserve_port()
 
-A reservation is a socket that is bound and does not listen. Linux then gives the port neither to another bind to port 0 nor to an
-outgoing connection, and refuses connections to it. A server that sets SO_REUSEADDR, as Martlet, Go and Java do, can listen on it.
+A reservation is a socket that is bound and does not listen. Linux then gives the port neither to another bind to port 0
+nor to an outgoing connection, and refuses connections to it. A server that sets SO_REUSEADDR, as Martlet, Go and Java
+do, can listen on it.
 """
 
 import contextlib
@@ -22,7 +25,10 @@ def reserve_ports(count):
 
 
 def reserve_port_range(count):
-    """The first of `count` consecutive ports. They are below the range for outgoing connections, which has few such gaps."""
+    """The first of `count` consecutive ports.
+
+    They are below the range for outgoing connections, which has few such gaps.
+    """
     for first in random.sample(range(20_000, 32_000, count), 50):
         with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
             sockets = [stack.enter_context(_bind(port)) for port in range(first, first + count)]
@@ -37,7 +43,9 @@ def release_ports():
 
 
 def _bind(port):
-    """Binds on all addresses, without SO_REUSEADDR: with it, the bind would succeed on a port that somebody else has reserved."""
+    """Binds on all addresses, without SO_REUSEADDR: with it, the bind would succeed on a port that somebody else has
+    reserved.
+    """
     is_dual = socket.has_dualstack_ipv6()
     bound = socket.socket(socket.AF_INET6 if is_dual else socket.AF_INET)
     try:

@@ -20,7 +20,10 @@ def need(variable):
 
 
 def each_client():
-    """The parameters for a long test of every client. `make test` runs it with librdkafka, `make nightly` with the others."""
+    """The parameters for a long test of every client.
+
+    `make test` runs it with librdkafka, `make nightly` with the others.
+    """
     return [
         pytest.param(client, id=client.name, marks=() if isinstance(client, clients.Confluent) else pytest.mark.nightly)
         for client in clients.ALL

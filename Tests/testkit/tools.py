@@ -7,7 +7,8 @@ import subprocess
 from testkit.paths import ROOT
 from testkit.programs import Program
 
-# The classes of the tools in a form that a Java machine maps into its memory, which halves the time that a tool takes to start.
+# The classes of the tools in a form that a Java machine maps into its memory, which halves the time that a tool takes
+# to start.
 CLASSES = ROOT / ".build/kafka-tools.jsa"
 
 

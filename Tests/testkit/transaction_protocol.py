@@ -1,4 +1,6 @@
-"""A transactional producer that speaks the protocol itself, so that a test can keep its requests and send them again."""
+"""A transactional producer that speaks the protocol itself, so that a test can keep its requests and send them
+again.
+"""
 
 import collections
 

@@ -1,7 +1,7 @@
 """The transactional producers of unmodified clients behind one surface. Everything is about partition 0.
 
-`send` waits for the acknowledgement. `consume` reads committed values with the same client's consumer until its position is
-at `end`, and commits that position.
+`send` waits for the acknowledgement. `consume` reads committed values with the same client's consumer until its
+position is at `end`, and commits that position.
 """
 
 import asyncio

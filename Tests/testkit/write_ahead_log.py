@@ -8,7 +8,10 @@ PARTITIONS = 32
 
 
 def produce_until_logged(address, broker):
-    """Produces rounds of a record for each partition, until the newest ten are in the broker's write-ahead log. Returns the number of rounds."""
+    """Produces rounds of a record for each partition, until the newest ten are in the broker's write-ahead log.
+
+    Returns the number of rounds.
+    """
     producer = Producer({"bootstrap.servers": address, "acks": "all", "linger.ms": 20})
     errors, rounds = [], 0
 

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Goes on with the simulation of a model where its last campaign has ended, and adds a row to the table that ends a file.
+"""Goes on with the simulation of a model where its last campaign has ended, and adds a row to the table that ends a
+file.
 
     campaign.py SIMULATE TABLE MODEL HOURS
 
-HOURS are those of the simulation's clock. There is a process for each processor. A seed that fails ends the campaign. The row has the clean seeds before its block, so the
-next campaign tries that seed again.
+HOURS are those of the simulation's clock. There is a process for each processor. A seed that fails ends the campaign.
+The row has the clean seeds before its block, so the next campaign tries that seed again.
 """
 
 import datetime
@@ -55,7 +56,8 @@ def main():
         with table.open("a") as file:
             file.write(f"| {datetime.date.today()} | {commit} | {model} | {first} | {last} | {hours:.1f} |\n")
         print(
-            f"seeds {first} to {last} are clean: {hours:.1f} simulated hours, {hours + sum(float(row[1]) for row in rows):.1f} in all"
+            f"seeds {first} to {last} are clean: {hours:.1f} simulated hours, "
+            f"{hours + sum(float(row[1]) for row in rows):.1f} in all"
         )
     sys.exit(len(clean) < len(blocks))
 

@@ -1,4 +1,6 @@
-"""Every client with every codec: what is produced comes back as it was, and each client reads what another has written."""
+"""Every client with every codec: what is produced comes back as it was, and each client reads what another has
+written.
+"""
 
 import os
 import time

@@ -1,4 +1,6 @@
-"""A produce request of many megabytes is appended in parts, and still has one response that is right for every batch."""
+"""A produce request of many megabytes is appended in parts, and still has one response that is right for every
+batch.
+"""
 
 import pytest
 

@@ -1,4 +1,7 @@
-"""MartletClient against Apache Kafka and clusters, beside other clients, and as a dependency. It needs `make build-tests`."""
+"""MartletClient against Apache Kafka and clusters, beside other clients, and as a dependency.
+
+It needs `make build-tests`.
+"""
 
 import contextlib
 import datetime

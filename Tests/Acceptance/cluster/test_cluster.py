@@ -43,7 +43,10 @@ def processes_with(text):
 
 @pytest.fixture
 def cluster(tmp_path):
-    """The output of `make cluster`, which has printed its hints. The brokers have `port` and `http`, and those that follow."""
+    """The output of `make cluster`, which has printed its hints.
+
+    The brokers have `port` and `http`, and those that follow.
+    """
     port = reserve_port_range(8)
     variables = f"LISTEN=localhost:{port}", f"HTTP=localhost:{port + 5}", "REGISTRY="
     with Program(

@@ -1,7 +1,9 @@
-"""All features at once with real processes, for MIXED_MINUTES: what the model `combined` of the simulator does on one thread.
+"""All features at once with real processes, for MIXED_MINUTES: what the model `combined` of the simulator does on one
+thread.
 
-`east` is a cluster, `west` a broker that grows and shrinks, and each has a mirror of the other. In each round writers run while
-an operator acts and machines fail. Then all faults end, and records, rights and schemas are compared with what was acknowledged.
+`east` is a cluster, `west` a broker that grows and shrinks, and each has a mirror of the other. In each round writers
+run while an operator acts and machines fail. Then all faults end, and records, rights and schemas are compared with
+what was acknowledged.
 """
 
 import contextlib
@@ -121,7 +123,8 @@ class Operator:
         self._inject("delay_enter=20ms")
 
     def fail_some_writes(self):
-        # A call that strace holds when it detaches ends with ENOSYS, after which the broker distrusts its disk until a restart.
+        # A call that strace holds when it detaches ends with ENOSYS, after which the broker distrusts its disk until a
+        # restart.
         self.repairs.callback(self.broker.start)
         self.repairs.callback(self.broker.kill)
         self._inject("error=ENOSPC:delay_enter=20ms:when=5+7")

@@ -12,6 +12,7 @@ from testkit.disks import back_up, restore
 from testkit.paths import BINARY
 from testkit.programs import Program
 
+SETTINGS = {"group.initial.rebalance.delay.ms": 0, "log.retention.ms": -1}
 alone_and_in_a_group = pytest.mark.parametrize("options", ["", "--group readers"])
 
 
@@ -63,7 +64,10 @@ def test_a_replaced_topic_and_an_added_partition_are_read_from_their_start(comma
 @alone_and_in_a_group
 @pytest.mark.parametrize("restarts", [0, pytest.param(2, marks=pytest.mark.nightly)])
 def test_nothing_is_skipped_after_a_restore(commands, options, restarts):
-    """Without further restarts the restored broker has the epoch that the reader knows. With them it has an earlier one."""
+    """Without further restarts the restored broker has the epoch that the reader knows.
+
+    With them it has an earlier one.
+    """
     write(commands, "kept", 1)
     back_up(commands.broker)
     for _ in range(restarts):

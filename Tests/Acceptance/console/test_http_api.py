@@ -434,7 +434,8 @@ def test_records_with_schemas_are_exchanged_with_confluents_serializers(alone, p
         Registry(alone.broker).register(
             "first-value",
             protobuf(
-                "package shop; message Order { string customer = 1; Money total = 2; } message Money { int32 cents = 1; }"
+                "package shop; message Order { string customer = 1; Money total = 2; "
+                "} message Money { int32 cents = 1; }"
             ),
         )
     assert (

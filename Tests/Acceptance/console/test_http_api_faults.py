@@ -1,4 +1,6 @@
-"""The HTTP API while brokers, disks and etcd fail, beside mirrors, and with records that are made to use up its memory."""
+"""The HTTP API while brokers, disks and etcd fail, beside mirrors, and with records that are made to use up its
+memory.
+"""
 
 import contextlib
 import http.client

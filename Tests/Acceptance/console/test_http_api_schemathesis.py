@@ -1,4 +1,6 @@
-"""Requests that schemathesis makes from openapi.json, valid and invalid: none gets a 5xx, and each response is as described."""
+"""Requests that schemathesis makes from openapi.json, valid and invalid: none gets a 5xx, and each response is as
+described.
+"""
 
 import copy
 import os

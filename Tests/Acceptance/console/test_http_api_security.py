@@ -37,7 +37,8 @@ KEY = sasl.Key("ES256")
 NUMBERS = itertools.count()
 RULE = {"permission": "allow", "principal": "User:hidden", "operation": "read", "type": "topic", "pattern": "hidden"}
 EMPTY = {"items": [], "total": 0}
-# For each operation: valid parameters, and what a user without rights gets, which is a status or some members of the result.
+# For each operation: valid parameters, and what a user without rights gets, which is a status or some members of the
+# result.
 WITHOUT_RIGHTS = {
     "getSession": ({}, {"principal": "User:nobody"}),
     "logIn": ({"user": "hidden", "password": "wrong"}, 401),
@@ -644,7 +645,10 @@ def cluster(tmp_path_factory):
 
 
 def spread(cluster, topic):
-    """Makes a topic of which each broker leads a partition. Alice may do everything with it, but only from 127.0.0.7."""
+    """Makes a topic of which each broker leads a partition.
+
+    Alice may do everything with it, but only from 127.0.0.7.
+    """
     admin = Api(cluster[0]).basic("admin")
     wait_until(lambda: column(admin.get("/cluster")["brokers"], "state") == ["running"] * 3)
     admin.create(topic, 3)

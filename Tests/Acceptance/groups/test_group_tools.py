@@ -3,7 +3,7 @@
 import json
 import re
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -136,10 +136,7 @@ def test_consumer_groups_lists_and_describes(kafka_tools, broker):
 
 def when(number):
     """The time of a record of `fill`, as kafka-consumer-groups takes it."""
-    return (
-        datetime.fromtimestamp(records.timestamp(number) / 1000, timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3]
-        + "Z"
-    )
+    return datetime.fromtimestamp(records.timestamp(number) / 1000, UTC).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3] + "Z"
 
 
 def test_reset_offsets_in_every_mode(kafka_tools, broker, tmp_path):
@@ -159,7 +156,7 @@ def test_reset_offsets_in_every_mode(kafka_tools, broker, tmp_path):
     assert "log,0,30" in exported.splitlines()
     plan = tmp_path / "plan.csv"
     plan.write_text("log,0,77\n")
-    since = datetime.now(timezone.utc) - datetime.fromtimestamp(records.timestamp(20) / 1000, timezone.utc)
+    since = datetime.now(UTC) - datetime.fromtimestamp(records.timestamp(20) / 1000, UTC)
     later = since + timedelta(hours=24)
     modes = {
         "earliest": (["--to-earliest"], 0),

@@ -1,4 +1,6 @@
-"""Groups of real consumers: they grow and shrink under load while the broker is killed, and no record has two owners."""
+"""Groups of real consumers: they grow and shrink under load while the broker is killed, and no record has two
+owners.
+"""
 
 import os
 
@@ -13,8 +15,8 @@ RATE = int(os.environ.get("GROUP_RATE", 1000))
 ROUNDS = int(os.environ.get("GROUP_ROUNDS", 1))
 
 
-# These two members work around races in their clients. To aiokafka, which asks again at once, Apache Kafka was seen to return older
-# offsets than it had acknowledged.
+# These two members work around races in their clients. To aiokafka, which asks again at once, Apache Kafka was seen to
+# return older offsets than it had acknowledged.
 MARKS = {
     groups.KafkaPythonMember: [pytest.mark.nightly],
     groups.AIOKafkaMember: [pytest.mark.nightly, pytest.mark.martlet],

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import threading
 import time
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
@@ -197,7 +197,7 @@ def test_a_time_between_records_is_found(broker, orders):
     now = int(time.time() * 1000)
     for minutes in (30, 20, 10):
         write(broker, 2, 1, timestamp=now - minutes * 60_000)
-    moment = datetime.fromtimestamp(now / 1000 - 15 * 60, timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+    moment = datetime.fromtimestamp(now / 1000 - 15 * 60, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     ok(broker, "group", "reset-offsets", "timed", "--topic", "orders:2", "--to-datetime", moment, "--execute")
     assert committed(broker, "timed") == {2: 2}
 

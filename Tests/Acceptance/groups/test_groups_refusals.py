@@ -24,7 +24,8 @@ CONSUME = {
     "topicPartitions": [],
 }
 
-# API, version and values, the error for a group without a name, and that for the group g while nobody coordinates groups.
+# API, version and values, the error for a group without a name, and that for the group g while nobody coordinates
+# groups.
 REQUESTS = [
     ("JoinGroup", 5, JOIN, INVALID_GROUP, NOT_COORDINATOR),
     ("JoinGroup", 5, JOIN | {"sessionTimeoutMs": 1}, INVALID_GROUP, INVALID_SESSION),

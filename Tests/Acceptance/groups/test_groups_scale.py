@@ -55,7 +55,10 @@ async def all_stable(broker, members, since):
 
 
 async def commit_a_million(broker):
-    """1,000 partitions, five times by each group. What is sent differs in the group alone, and the responses in nothing."""
+    """1,000 partitions, five times by each group.
+
+    What is sent differs in the group alone, and the responses in nothing.
+    """
     connection = await groups.Connection.open(broker)
     names = [f"loaded-{number:03}" for number in range(GROUPS)]
     for name in names:
@@ -93,7 +96,8 @@ async def kill_and_start(broker, members, what):
     assert sum(member.joins for member in members) == joins, "nobody had to join anew"
     cpu = cpu_seconds(broker)
     print(
-        f"STABLE {seconds:.2f} s after the kill, {seconds - started + killed:.2f} s after the start, {cpu:.2f} s of CPU: "
+        f"STABLE {seconds:.2f} s after the kill, {seconds - started + killed:.2f} s after the start, "
+        f"{cpu:.2f} s of CPU: "
         f"{GROUPS} groups of {MEMBERS}, {what}"
     )
     return cpu

@@ -1,4 +1,6 @@
-"""What refused requests leave behind: a broker that has had thousands of them responds to a client as a fresh one does."""
+"""What refused requests leave behind: a broker that has had thousands of them responds to a client as a fresh one
+does.
+"""
 
 import random
 import struct

@@ -1,4 +1,7 @@
-"""The check-list of `martlet import` predicts the import, and names all that it leaves out. The source is Martlet here."""
+"""The check-list of `martlet import` predicts the import, and names all that it leaves out.
+
+The source is Martlet here.
+"""
 
 import pytest
 

@@ -41,7 +41,10 @@ def martlet(request, tmp_path):
 
 
 class Application:
-    """A producer and a consumer group for each topic. They run in one cluster after the other, and remember what they did."""
+    """A producer and a consumer group for each topic.
+
+    They run in one cluster after the other, and remember what they did.
+    """
 
     def __init__(self):
         self.numbers = itertools.count()

@@ -31,7 +31,9 @@ def broker(make_broker):
 
 
 class OldFace:
-    """A proxy that makes a broker look like Kafka 2.1: it responds to ApiVersions itself, and passes no newer request on."""
+    """A proxy that makes a broker look like Kafka 2.1: it responds to ApiVersions itself, and passes no newer request
+    on.
+    """
 
     def __init__(self, port, broker_port):
         self.listener, self.broker_port = socket.create_server(("127.0.0.1", port)), broker_port

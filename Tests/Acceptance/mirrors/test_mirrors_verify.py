@@ -1,4 +1,7 @@
-"""`mirror verify` between two brokers of Martlet. Mirrored topics in Apache Kafka are verified in test_mirrors_export.py."""
+"""`mirror verify` between two brokers of Martlet.
+
+Mirrored topics in Apache Kafka are verified in test_mirrors_export.py.
+"""
 
 import json
 

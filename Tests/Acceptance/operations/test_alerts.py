@@ -26,7 +26,8 @@ SIZE, USABLE = (f"martlet_log_directory_{kind}_bytes{{{DIRECTORY}}}" for kind in
 CORRUPT = f"martlet_log_corrupt_partitions{{{DIRECTORY}}}"
 UNCLEANABLE = f"kafka_log_logcleanermanager_uncleanable_partitions_count{{{DIRECTORY}}}"
 
-# Alert; series in promtool's notation, where 5+10x60 are 61 values from 5 on; the minute; the labels it fires with, or None.
+# Alert; series in promtool's notation, where 5+10x60 are 61 values from 5 on; the minute; the labels it fires with, or
+# None.
 STORIES = {
     "a group is behind": (
         "GroupLags",

@@ -1,4 +1,6 @@
-"""What `make install` and `make deb` put on a machine: completions, tried in their shells, manual page, unit, package."""
+"""What `make install` and `make deb` put on a machine: completions, tried in their shells, manual page, unit,
+package.
+"""
 
 import os
 import pty
@@ -134,7 +136,10 @@ def test_a_shell_completes(shell, tmp_path):
 
 
 def fish_offers(installed, typed):
-    script = f"source {installed}/usr/local/share/fish/vendor_completions.d/martlet.fish; set -p PATH {BINARY.parent}; complete -C {typed!r}"
+    script = (
+        f"source {installed}/usr/local/share/fish/vendor_completions.d/martlet.fish; "
+        f"set -p PATH {BINARY.parent}; complete -C {typed!r}"
+    )
     done = run("fish", "--no-config", "-c", script)
     assert (done.returncode, done.stderr) == (0, "")
     return [line.split("\t")[0] for line in done.stdout.splitlines()]
@@ -151,7 +156,10 @@ def test_fish_completes(installed):
 
 @pytest.fixture(scope="module")
 def names(tmp_path_factory):
-    """What is typed before a name, its beginning, and the name. A group's name is chosen by any client, and must not be run."""
+    """What is typed before a name, its beginning, and the name.
+
+    A group's name is chosen by any client, and must not be run.
+    """
     with brokers.Martlet(tmp_path_factory.mktemp("names")) as broker:
         cli.call(broker, "topic", "create", "orders")
         cli.call(broker, "group", "reset-offsets", "bill $(id)", "--topic", "orders", "--to-earliest", "--execute")

@@ -46,7 +46,7 @@ def panels(dashboard):
 
 def test_prometheus_counts_what_was_produced(observed, tmp_path):
     with Prometheus(tmp_path / "prometheus", observed.http) as prometheus:
-        work, readers = [], []
+        work = []
         for topic, count in TOPICS.items():
             clients.create_topic(observed, topic)
             progress = clients.Progress()

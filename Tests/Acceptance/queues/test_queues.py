@@ -593,7 +593,9 @@ def test_the_state_follows_reassignments_of_the_topic_and_the_coordinator(cluste
 
 
 async def fetch_all(broker, names):
-    """In each group a member joins, takes all jobs, and accepts them as it closes its session; the responses to the fetches."""
+    """In each group a member joins, takes all jobs, and accepts them as it closes its session; the responses to the
+    fetches.
+    """
     connection, responses = await group_protocol.Connection.open(broker), []
     topic = (await connection.call("Metadata", 12, topics=[{"name": "jobs"}]))["topics"][0]["topicId"]
 

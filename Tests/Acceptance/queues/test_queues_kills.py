@@ -1,4 +1,5 @@
-"""While workers and brokers get kill -9, each job ends accepted or dead, and none comes again after its accept was acknowledged.
+"""While workers and brokers get kill -9, each job ends accepted or dead, and none comes again after its accept was
+acknowledged.
 
 QUEUE_JOBS is the number of jobs, and QUEUE_KILLS that of the kills.
 """
@@ -76,7 +77,8 @@ def kill_during_work(cluster, queue, workers):
         mark = chance.choice(jobs[: len(jobs) // 2])
         wait_until(lambda: workers.delivered() > mark, 120)
         print(
-            f"{time.strftime('%X')} after {workers.delivered()} jobs: kill -9 of {worker_count} workers and {broker_count} brokers"
+            f"{time.strftime('%X')} after {workers.delivered()} jobs: "
+            f"kill -9 of {worker_count} workers and {broker_count} brokers"
         )
         workers.kill(chance.sample(workers.running, worker_count))
         workers.running += [workers.start() for _ in range(worker_count)]
@@ -111,5 +113,6 @@ def test_each_job_is_accepted_or_dead(request, tmp_path):
     assert len(acknowledged) > JOBS / 2
     print(
         f"{JOBS} jobs, {KILLS} kills, {sum(map(len, delivered.values()))} deliveries: {len(accepted - dead)} accepted"
-        f" ({len(acknowledged)} with a response), {len(dead)} dead in {len(letters)} letters, 0 lost, 0 delivered after their accept"
+        f" ({len(acknowledged)} with a response), {len(dead)} dead in {len(letters)} letters, 0 lost, "
+        f"0 delivered after their accept"
     )

@@ -1,4 +1,6 @@
-"""Roles, explanations, suggestions and the audit, as an operator uses them. test_authorization_matrix.py has each API."""
+"""Roles, explanations, suggestions and the audit, as an operator uses them. test_authorization_matrix.py has each
+API.
+"""
 
 import json
 import shlex

@@ -1,4 +1,5 @@
-"""The same users, rules and requests at Martlet and at Apache Kafka with its StandardAuthorizer: the responses are the same.
+"""The same users, rules and requests at Martlet and at Apache Kafka with its StandardAuthorizer: the responses are the
+same.
 
 With REFERENCE=1 Kafka is compared with a second Kafka, which shows that the responses do not depend on chance.
 """
@@ -43,7 +44,8 @@ ACCEPTED = [
     (
         "rule_validation",
         r"^\{'\w+': [12]\}: ",
-        "a rule with ANY or MATCH is refused alone, as INVALID_REQUEST; Kafka fails all rules with UNKNOWN_SERVER_ERROR",
+        "a rule with ANY or MATCH is refused alone, as INVALID_REQUEST; "
+        "Kafka fails all rules with UNKNOWN_SERVER_ERROR",
     ),
     ("rule_validation", r"': 0\}: ", "the code 0 is treated like any unknown one; Kafka closes the connection"),
     ("rule_filters", r"': 0\}: ", "the code 0 is treated like any unknown one; Kafka closes the connection"),

@@ -192,7 +192,9 @@ def test_java_logs_in_again_by_each_mechanism(make_broker, protocols, root, keys
         )
         for mechanism, module in zip(MECHANISMS, ["Plain", "Scram", "Scram", "OAuthBearer"]):
             handler = {
-                "sasl.login.callback.handler.class": "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler"
+                "sasl.login.callback.handler.class": (
+                    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler"
+                )
             }
             files.append(
                 tools.properties(

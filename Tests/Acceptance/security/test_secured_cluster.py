@@ -48,7 +48,10 @@ def cluster(request, tmp_path):
 
 
 class Application:
-    """Writes numbers and reads them in a group, until it is left. No error may reach it, and no number may be missing."""
+    """Writes numbers and reads them in a group, until it is left.
+
+    No error may reach it, and no number may be missing.
+    """
 
     def __init__(self, cluster, protocol, topic):
         self.topic, self.sent, self.read, self.errors, self.ending = topic, 0, set(), [], threading.Event()

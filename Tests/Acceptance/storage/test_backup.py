@@ -25,7 +25,9 @@ def blocks(heading):
 
 
 class Machine:
-    """The machine of a broker: the paths of the package are in the broker's folder, and the test is its service manager."""
+    """The machine of a broker: the paths of the package are in the broker's folder, and the test is its service
+    manager.
+    """
 
     def __init__(self, broker, etcd=None):
         self.broker = broker

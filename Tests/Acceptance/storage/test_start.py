@@ -1,4 +1,6 @@
-"""Starts after somebody has damaged or lost a part of the data directory: nothing acknowledged vanishes without a word."""
+"""Starts after somebody has damaged or lost a part of the data directory: nothing acknowledged vanishes without a
+word.
+"""
 
 import re
 import shutil

@@ -31,7 +31,10 @@ def broker(make_broker):
 
 
 def delay(producer, broker, late):
-    """Makes a request in one transaction, and begins the next on a new connection. The request, and the old connection."""
+    """Makes a request in one transaction, and begins the next on a new connection.
+
+    The request, and the old connection.
+    """
     producer.write("first")
     request, old = LATE[late](producer), producer.peer
     producer.peer = Peer(broker)

@@ -12,8 +12,8 @@ BINARY = Path(__file__).parent / "bin/martlet"
 class Broker:
     """A running broker with free ports and no data. It ends with `stop`, with its `with` block, or with this process.
 
-    `settings` have Kafka's names. `bootstrap` is for bootstrap.servers, `registry_url` for schema.registry.url, and `http_url` has
-    the console and the metrics. Warnings and errors go to standard error.
+    `settings` have Kafka's names. `bootstrap` is for bootstrap.servers, `registry_url` for schema.registry.url, and
+    `http_url` has the console and the metrics. Warnings and errors go to standard error.
     """
 
     def __init__(self, settings=None):

@@ -279,7 +279,7 @@ def texts(factor):
         '/*/ "int"',
         '/* " */ { // c\n"type" : "int", "x": "\\"//"}\n',
         '{"type":"long","b":1,"a":{"c":1,"c":2},"b":3,"type":"int"}',
-        '{"type":"int","x":[%s]}' % numbers,
+        f'{{"type":"int","x":[{numbers}]}}',
     ]:
         yield {"text": text}
     inner = record("Inner", field("f", "int"), z=1, a=2)
@@ -354,7 +354,7 @@ def values():
             text = moment.isoformat(timespec=unit + "econds")
             yield logical(type, "time-" + unit), moment.time(), text[11:]
             yield logical("long", "local-timestamp-" + unit), moment, text
-            yield logical("long", "timestamp-" + unit), moment.replace(tzinfo=datetime.timezone.utc), text + "Z"
+            yield logical("long", "timestamp-" + unit), moment.replace(tzinfo=datetime.UTC), text + "Z"
 
 
 def payloads():
