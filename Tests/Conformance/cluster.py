@@ -220,6 +220,19 @@ class Session:
         self.partition(topic, lambda row: row["LeaderId"] == replicas[0], partition)
         self.settle()
 
+    def use_up_producer_id_0(self):
+        """Each shard of Martlet has its own block of ids. The connections stay open, so that they reach all shards."""
+        nodes = itertools.cycle(self.brokers.values())
+        with contextlib.ExitStack() as stack:
+
+            def init_producer():
+                connection = client.Connection("127.0.0.1", next(nodes).port, "wire", 60)
+                stack.callback(connection.close)
+                response = connection.send("InitProducerId", 4, {"TransactionalId": None})
+                return response["ErrorCode"], response["ProducerId"]
+
+            wait_for_value(init_producer, lambda result: result == (0, 0), seconds=90, interval=0.2)
+
     def producer(self, transactional_id=None, node=1):
         fields = {"TransactionalId": transactional_id, "TransactionTimeoutMs": 900_000}
         response = self.wait(node, "InitProducerId", 4, fields, lambda response: response["ErrorCode"] == 0)

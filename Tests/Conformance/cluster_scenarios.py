@@ -25,6 +25,7 @@ def scenario(function):
 def prepare(session):
     # The producer id 0 is used up first, because rows with an error have it too.
     session.normaliser.refs.bind("producer", 0, "0")
+    session.use_up_producer_id_0()
     for node in session.running:
         session.producer(node=node)
     # Created on demand, they would be placed at random, and the epochs of their coordinators would depend on that.
