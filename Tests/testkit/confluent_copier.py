@@ -1,4 +1,4 @@
-"""Copies the topic "input" to "output" in capitals, exactly once: confluent_copier.py BOOTSTRAP GROUP-PROTOCOL."""
+"""Copies the topic "input" to "output" in capitals, exactly once. Its arguments: BOOTSTRAP GROUP-PROTOCOL."""
 
 import itertools
 import sys

@@ -1,4 +1,4 @@
-"""A worker of test_queues_kills.py: queue_worker.py BOOTSTRAP.
+"""A worker of test_queues_kills.py: `python -m testkit.queue_worker BOOTSTRAP`.
 
 It prints events as JSON: a name, a time and the numbers of jobs.
 """

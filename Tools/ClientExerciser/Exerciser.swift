@@ -1,7 +1,8 @@
 import Foundation
 import MartletClient
 
-/// MartletClient as a process, for Tests/Acceptance/clients/test_swift_client.py: `ClientExerciser PROPERTIES COMMAND TOPIC`.
+/// MartletClient as a process, for Tests/Acceptance/clients/test_swift_client.py:
+/// `ClientExerciser PROPERTIES COMMAND TOPIC`.
 @main
 struct Exerciser {
     let client: KafkaClient

@@ -2,7 +2,8 @@ import SASL
 import Testing
 import TextFormats
 
-/// The server's refusals and the signatures of tokens are tested with other people's code, in `Tests/Acceptance/security/test_sasl.py`.
+/// The server's refusals and the signatures of tokens are tested with other people's code, in
+/// `Tests/Acceptance/security/test_sasl.py`.
 @Suite struct SASLTests {
     /// The example of RFC 7677.
     private static let nonces = "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"
