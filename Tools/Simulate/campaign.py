@@ -56,7 +56,8 @@ def main():
         with table.open("a") as file:
             file.write(f"| {datetime.date.today()} | {commit} | {model} | {first} | {last} | {hours:.1f} |\n")
         print(
-            f"seeds {first} to {last} are clean: {hours:.1f} simulated hours, {hours + sum(float(row[1]) for row in rows):.1f} in all"
+            f"seeds {first} to {last} are clean: {hours:.1f} simulated hours, "
+            f"{hours + sum(float(row[1]) for row in rows):.1f} in all"
         )
     sys.exit(len(clean) < len(blocks))
 
