@@ -132,14 +132,14 @@ def test_tagged_fields_without_end(broker):
                     assert peer.call(frame) is None
 
 
-def test_envelopes_of_a_client_without_rights(make_broker):
+def test_mirror_commands_of_a_client_without_rights(make_broker):
     broker = make_broker(settings={"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}).start()
     # The command that creates a mirror, with empty settings.
-    command = b"\1\1\1\1" + count(999_000, True) + b"\1\0\0" * 999_000 + b"\1\0"
-    envelope = sized(REQUESTS[58].header(0) + b"\1\0\1\1" + varint(10_000) + varint(len(command)) + command)
-    with Memory(broker, "envelopes without rights") as memory, Peer(broker) as peer:
+    command = b"\1\1\1" + count(999_000, True) + b"\1\0\0" * 999_000 + b"\1\0"
+    request = sized(REQUESTS[1000].header(0) + command)
+    with Memory(broker, "mirror commands without rights") as memory, Peer(broker) as peer:
         for _ in range(6):
-            assert peer.call(envelope)
+            assert peer.call(request)
     assert memory.growth < ONE
 
 

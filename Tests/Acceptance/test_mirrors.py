@@ -380,5 +380,5 @@ def test_what_is_refused(source, target):
     assert "no topic named u" in error("promote", "m", "u", "--now")
     assert "prefix" in error("alter", "m", "--prefix", "x")
     for key, value in [("ssl.keystore.location", "/nowhere"), ("sasl.oauthbearer.token.endpoint.url", "file:/nowhere")]:
-        command = {"action": 2, "name": "m", "settings": [{"name": key, "value": value}]}
-        assert transactions.call(target, "Envelope", 0, mirror=command)["errorCode"] == 40
+        command = {"action": 2, "name": "m", "settings": [{"name": key, "valueBytes": value.encode()}]}
+        assert transactions.call(target, "ManageMirrors", 0, **command)["errorCode"] == 40

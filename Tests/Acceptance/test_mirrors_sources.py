@@ -209,8 +209,8 @@ def test_a_dropped_password_leaves_etcd(tmp_path):
         "bootstrap.servers": "127.0.0.1:1", "topics": "t", "state": "paused", "security.protocol": "SASL_PLAINTEXT",
         "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": "copier", "sasl.password": "s3cret"}
     with clusters.Cluster(tmp_path) as cluster:
-        command = {"action": 1, "name": "m", "settings": [{"name": key, "value": value} for key, value in settings.items()]}
-        assert transactions.call(cluster.brokers[0], "Envelope", 0, mirror=command)["errorCode"] == 0
+        command = {"action": 1, "name": "m", "settings": [{"name": key, "valueBytes": value.encode()} for key, value in settings.items()]}
+        assert transactions.call(cluster.brokers[0], "ManageMirrors", 0, **command)["errorCode"] == 0
         assert keys_with_password()
         assert cluster.brokers[2].stop() == 0
         mirrors.promote(cluster, "--now")

@@ -47,21 +47,6 @@ extension OutgoingRequest {
                 return []
             }, complete: complete)
     }
-
-    /// One of Martlet's own requests for a broker that lacks its key. The body of its response is valid only within `complete`.
-    var enveloped: OutgoingRequest {
-        OutgoingRequest(apiKey: .envelope, versions: 0...0, deadline: deadline) { (writer, _) throws(EncodeError) in
-            let start = writer.count
-            let insertions = try encode(&writer, 0)
-            precondition(insertions.isEmpty, "an envelope has all bytes of its request")
-            LegacyEnvelope.wrapRequest(of: apiKey, in: &writer, from: start)
-        } complete: { result in
-            guard case .success(let envelope) = result else { return complete(result) }
-            // An empty body makes the sender report a malformed response.
-            var body = (try? LegacyEnvelope.unwrapResponse(of: apiKey, envelope.body)) ?? []
-            body.withUnsafeMutableBytes { complete(.success(ReceivedResponse(version: 0, mutableBody: $0))) }
-        }
-    }
 }
 
 /// The body of a response. The bytes are valid, and may be changed, until the end of the tick.

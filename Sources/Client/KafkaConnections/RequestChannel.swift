@@ -49,8 +49,7 @@ struct RequestChannel {
 
     /// The versions of a request that both sides speak; nil when there is none, or nothing is agreed yet.
     func commonVersions(_ apiKey: ApiKey, _ own: ClosedRange<Int16>) -> ClosedRange<Int16>? {
-        // Earlier brokers serve Envelope without advertising it.
-        guard let theirs = apiKey == .envelope ? 0...0 : supported[apiKey.rawValue] else { return nil }
+        guard let theirs = supported[apiKey.rawValue] else { return nil }
         let lower = max(own.lowerBound, theirs.lowerBound)
         let upper = min(own.upperBound, theirs.upperBound)
         return lower <= upper ? lower...upper : nil
@@ -194,9 +193,6 @@ extension RequestChannel {
     }
 
     private mutating func write(_ request: OutgoingRequest, into writer: inout ByteWriter) -> RequestError? {
-        let request =
-            LegacyEnvelope.carries(request.apiKey) && supported[request.apiKey.rawValue] == nil
-            ? request.enveloped : request
         guard let version = commonVersions(request.apiKey, request.versions)?.upperBound else {
             return RequestError(.unsupportedVersion, "the broker has no \(request.apiKey.name) that this side knows")
         }

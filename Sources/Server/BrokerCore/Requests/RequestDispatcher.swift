@@ -23,10 +23,6 @@ final class RequestDispatcher: RequestServer {
         _ session: ClientSession, isMeasured: Bool
     ) {
         guard let api = dispatch[head.apiKey] else {
-            if head.apiKey == ApiKey.envelope.rawValue, head.version == 0 {
-                if isMeasured { session.measure(head, bytes: frame.count) } else { session.usage.exempt() }
-                return serveEnvelope(head, &cursor, frame, session)
-            }
             session.warn(of: .api(head.apiKey), clientID: head.clientID)
             return session.close("api \(head.apiKey) is not served")
         }
@@ -41,39 +37,15 @@ final class RequestDispatcher: RequestServer {
         do {
             if api.key.requestHeaderVersion(head.version) >= 2 { try cursor.skipTaggedFields() }
             let body = UnsafeMutableRawBufferPointer(rebasing: frame[(frame.count - cursor.remaining)...])
-            try handle(api, head, body, session)
+            let request = Request(head: head, key: api.key, body: body, number: session.nextRequestNumber())
+            session.requests.began(api.key, version: head.version, session.usage.times)
+            try api.handle(RequestContext(request: request, session: session, shard: shard))
         } catch {
-            close(session, after: error, in: api.key, head)
+            close(session, after: error, in: api.key, head: head)
         }
     }
 
-    /// Serves one of Martlet's own requests from an earlier broker or command.
-    @inline(never)
-    private func serveEnvelope(
-        _ head: RequestHead, _ cursor: inout ByteCursor, _ frame: UnsafeMutableRawBufferPointer,
-        _ session: ClientSession
-    ) {
-        do {
-            try cursor.skipTaggedFields()
-            let envelope = UnsafeMutableRawBufferPointer(rebasing: frame[(frame.count - cursor.remaining)...])
-            let (key, body) = try LegacyEnvelope.unwrapRequest(envelope)
-            guard let api = dispatch[key.rawValue] else { return session.close("\(key) is not served") }
-            try handle(api, head, body, session)
-        } catch {
-            close(session, after: error, in: .envelope, head)
-        }
-    }
-
-    @inline(__always)
-    private func handle(
-        _ api: ServedApi, _ head: RequestHead, _ body: UnsafeMutableRawBufferPointer, _ session: ClientSession
-    ) throws {
-        let request = Request(head: head, key: api.key, body: body, number: session.nextRequestNumber())
-        session.requests.began(api.key, version: head.version, session.usage.times)
-        try api.handle(RequestContext(request: request, session: session, shard: shard))
-    }
-
-    private func close(_ session: ClientSession, after error: any Error, in key: ApiKey, _ head: RequestHead) {
+    private func close(_ session: ClientSession, after error: any Error, in key: ApiKey, head: RequestHead) {
         let reason = "\(key) version \(head.version): \(error)"
         session.warn(of: .unreadable(reason), clientID: head.clientID)
         session.close(reason)

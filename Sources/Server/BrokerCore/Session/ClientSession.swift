@@ -148,7 +148,6 @@ package final class ClientSession: ConnectionHandler {
         write(reply) { (writer) throws(EncodeError) in
             let start = writer.count
             try response.encode(into: &writer, version: reply.version)
-            if reply.isEnveloped { LegacyEnvelope.wrapResponse(of: reply.key, in: &writer, from: start) }
             if writer.count - start >= MemoryReleaser.largeResponseBytes {
                 environment.memory.release(after: connection)
             }

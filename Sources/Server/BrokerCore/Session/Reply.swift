@@ -5,6 +5,4 @@ package struct Reply: Sendable {
     let key: ApiKey
     let version: Int16
     let correlationID: Int32
-    /// Whether the request came in a `LegacyEnvelope`.
-    var isEnveloped = false
 }

@@ -19,11 +19,7 @@ package struct Request {
     }
 
     var version: Int16 { head.version }
-    var reply: Reply {
-        Reply(
-            key: key, version: head.version, correlationID: head.correlationID,
-            isEnveloped: head.apiKey == ApiKey.envelope.rawValue)
-    }
+    var reply: Reply { Reply(key: key, version: head.version, correlationID: head.correlationID) }
 
     /// Valid only while the handler runs.
     package var clientID: String { head.clientID }

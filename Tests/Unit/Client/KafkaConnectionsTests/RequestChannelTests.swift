@@ -77,15 +77,14 @@ struct RequestChannelTests {
         }
     }
 
-    @Test(arguments: [ApiKey.manageMirrors, .envelope])
-    func anOwnRequestIsEnvelopedForABrokerThatLacksItsKey(expected: ApiKey) throws {
+    @Test func anOwnRequestIsSentWithItsKey() throws {
         var channel = RequestChannel(clientId: "me")
         var writer = ByteWriter()
         channel.opened(into: &writer)
         var range = ApiVersionsResponse.ApiVersion()
         range.apiKey = ApiKey.manageMirrors.rawValue
         var body = ApiVersionsResponse()
-        body.apiKeys = expected == .envelope ? [] : [range]
+        body.apiKeys = [range]
         let versions = try response(0, headerVersion: 0) {
             try body.encode(into: &$0, version: ApiVersionsRequest.versions.upperBound)
         }
@@ -96,9 +95,9 @@ struct RequestChannelTests {
             complete: { [outcomes] in outcomes.list.append("\((try? $0.get()).map { Array($0.body) } ?? [])") })
         let refusal = channel.send(request, into: &writer)
         #expect(refusal == nil)
-        #expect(try headers(writer).map(\.apiKey) == [expected])
+        #expect(try headers(writer).map(\.apiKey) == [.manageMirrors])
         // The error code 40, without a message and without mirrors.
-        let bytes: [UInt8] = expected == .envelope ? [0, 0, 40, 0] : [0, 40, 0, 1, 0]
+        let bytes: [UInt8] = [0, 40, 0, 1, 0]
         let frame = response(1, headerVersion: 1) { writer in for byte in bytes { writer.write(byte) } }
         #expect(receive(frame, &channel, &writer) == "response")
         #expect(outcomes.list == ["[0, 40, 0, 1, 0]"])
