@@ -19,9 +19,9 @@ package final class BatchWorkers {
     }
 
     private final class Entry {
-        /// nil once the job has started or was abandoned.
+        /// Starts the job; nil once it has started or was abandoned.
         var start: (() -> Void)?
-        /// nil once the caller has its result.
+        /// Ends the caller's wait; nil once the caller has its result.
         var cancel: (() -> Void)?
     }
 
@@ -36,10 +36,13 @@ package final class BatchWorkers {
     private var running = 0
 
     init(loop: EventLoop, pool: BlockingPool, quotas: ShardQuotas) {
-        (self.loop, self.pool, self.quotas) = (loop, pool, quotas)
+        self.loop = loop
+        self.pool = pool
+        self.quotas = quotas
     }
 
-    /// Calls `then` once, later: with the result, or with nil if the time is up or the job is cancelled.
+    /// Queues a job, and calls `completion` once, later: with the result, or with nil if the time is up or the job is
+    /// cancelled.
     ///
     /// - Parameters:
     ///   - job: returns its result, and the time that counts against the quota.
@@ -48,8 +51,7 @@ package final class BatchWorkers {
     /// - Returns: a function that cancels the job.
     package func run<Value: Sendable>(
         _ job: @escaping @Sendable () -> (value: Value, time: Interval), bytes: Int, for user: User,
-        quota: ClientQuota?,
-        within time: Interval, then: @escaping (Value?) -> Void
+        quota: ClientQuota?, within time: Interval, completion: @escaping (Value?) -> Void
     ) -> () -> Void {
         let entry = Entry()
         loop.chargeMemory(bytes)
@@ -59,7 +61,7 @@ package final class BatchWorkers {
                 entry.start = nil
                 entry.cancel = nil
                 loop.chargeMemory(-bytes)
-                then(result)
+                completion(result)
             })
         entry.cancel = { awaited.finish(nil) }
         entry.start = { [self] in
@@ -74,21 +76,23 @@ package final class BatchWorkers {
         return { entry.cancel?() }
     }
 
+    /// Queues the checks of a produce request in the same way.
     func run(
         _ job: BatchJob, for user: User, quota: ClientQuota?, within time: Interval,
-        then: @escaping (BatchJob.Result?) -> Void
+        completion: @escaping (BatchJob.Result?) -> Void
     ) -> () -> Void {
         let timedJob = { @Sendable in
             let result = job.run()
             return (value: result, time: result.cpuTime)
         }
-        return run(timedJob, bytes: job.bytes, for: user, quota: quota, within: time, then: then)
+        return run(timedJob, bytes: job.bytes, for: user, quota: quota, within: time, completion: completion)
     }
 
     func cancelWaitingJobs() { for entry in queue.waitingJobs { entry.cancel?() } }
 
     private func startJobs() {
-        while running < BatchWorkers.threadsPerShard, let (user, entry) = queue.next() {
+        while running < BatchWorkers.threadsPerShard {
+            guard let (user, entry) = queue.next() else { return }
             guard let start = entry.start.take() else {
                 queue.release(user)
                 continue
@@ -101,7 +105,8 @@ package final class BatchWorkers {
     private func finishJob(of user: User, time: Interval, quota: ClientQuota?) {
         running -= 1
         // A connection pauses for a second at most, and a user may have many. So the user's next job waits.
-        let pauseMs = quota.map { quotas.record(time.percentSeconds, of: $0) } ?? 0
+        var pauseMs: Int64 = 0
+        if let quota { pauseMs = quotas.record(time.percentSeconds, of: quota) }
         if pauseMs > 0 {
             loop.schedule(after: .milliseconds(min(pauseMs, BatchWorkers.longestPauseMs))) { [self] in
                 queue.release(user)

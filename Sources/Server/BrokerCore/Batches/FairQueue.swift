@@ -14,7 +14,8 @@ struct FairQueue<User: Hashable, Job> {
 
     /// Removes the oldest job of the next user, which is then skipped until `release`.
     mutating func next() -> (user: User, job: Job)? {
-        guard let user = turns.popFirst(), let job = waiting[user]?.popFirst() else { return nil }
+        guard let user = turns.popFirst() else { return nil }
+        guard let job = waiting[user]?.popFirst() else { return nil }
         return (user, job)
     }
 

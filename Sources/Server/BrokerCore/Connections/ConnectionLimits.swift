@@ -35,6 +35,8 @@ struct ConnectionLimits {
     private var tokens: Double
     private var lastRefill: MonotonicTime?
 
+    /// Creates the limits of a broker that has no connection yet.
+    ///
     /// - Parameter maximum: the most connections in all, even if `max.connections` is higher.
     init(_ network: BrokerConfiguration.Network, maximum: Int, window: QuotaWindow) {
         self.network = network
@@ -46,15 +48,17 @@ struct ConnectionLimits {
     /// Counts a new connection, or returns the limit that refuses it. A refused connection is not counted.
     mutating func opened(_ peer: SocketAddress, now: MonotonicTime) -> Refusal? {
         guard total < min(maximum, network.maximumConnections) else { return .total }
-        if !peer.isLoopback {
+        if peer.isLoopback {
+            if let refusal = chargeQuota(of: peer, now: now) { return refusal }
+        } else {
             let address = peer.hostText
             let limit = network.connectionOverrides[address] ?? network.maximumConnectionsPerAddress
             guard byAddress[address, default: 0] < limit else { return .address }
-            if let refusal = overQuota(peer, now) { return refusal }
-            guard takeToken(now) else { return .rate }
+            if let refusal = chargeQuota(of: peer, now: now) { return refusal }
+            refillTokens(now: now)
+            guard tokens >= 1 else { return .rate }
+            tokens -= 1
             byAddress[address, default: 0] += 1
-        } else if let refusal = overQuota(peer, now) {
-            return refusal
         }
         total += 1
         return nil
@@ -66,7 +70,8 @@ struct ConnectionLimits {
         byAddress[peer.hostText] = count > 1 ? count - 1 : nil
     }
 
-    private mutating func overQuota(_ peer: SocketAddress, _ now: MonotonicTime) -> Refusal? {
+    /// Counts a connection against its address's quota, or returns the refusal if it would exceed that.
+    private mutating func chargeQuota(of peer: SocketAddress, now: MonotonicTime) -> Refusal? {
         guard quotas.limitsConnections, let limit = quotas.connectionRate(of: peer.hostText) else { return nil }
         let ms = now.nanoseconds / 1_000_000
         let pause = rates.record(1, of: peer.hostText, limit: limit, now: ms)
@@ -75,14 +80,11 @@ struct ConnectionLimits {
         return .quota(delay: .milliseconds(min(pause, rates.window.sampleMs)))
     }
 
-    private mutating func takeToken(_ now: MonotonicTime) -> Bool {
+    private mutating func refillTokens(now: MonotonicTime) {
         let rate = Double(network.maximumConnectionRate)
         if let lastRefill {
             tokens = min(rate, tokens + rate * Double((now - lastRefill).nanoseconds) / 1e9)
         }
         lastRefill = now
-        guard tokens >= 1 else { return false }
-        tokens -= 1
-        return true
     }
 }

@@ -16,32 +16,24 @@ extension ClusterImage {
     ///
     /// - Parameter fenced: brokers to include although they are fenced.
     func brokers(on listener: String, with fenced: Set<NodeID> = []) -> [AdvertisedBroker] {
-        brokers.values.compactMap { broker in
-            guard !broker.isFenced || fenced.contains(broker.id), let endpoint = broker.endpoint(listener) else {
-                return nil
-            }
-            return AdvertisedBroker(
-                id: broker.id, host: endpoint.host, port: endpoint.port, rack: broker.registration.rack)
-        }.sorted { $0.id < $1.id }
+        var advertised: [AdvertisedBroker] = []
+        for broker in brokers.values where !broker.isFenced || fenced.contains(broker.id) {
+            guard let endpoint = broker.endpoint(listener) else { continue }
+            let rack = broker.registration.rack
+            advertised.append(AdvertisedBroker(id: broker.id, host: endpoint.host, port: endpoint.port, rack: rack))
+        }
+        return advertised.sorted { $0.id < $1.id }
     }
 }
 
 extension MetadataResponse.MetadataResponseBroker {
     init(_ broker: AdvertisedBroker) {
-        self.init()
-        nodeId = broker.id.rawValue
-        host = broker.host
-        port = Int32(broker.port)
-        rack = broker.rack
+        self.init(nodeId: broker.id.rawValue, host: broker.host, port: Int32(broker.port), rack: broker.rack)
     }
 }
 
 extension DescribeClusterResponse.DescribeClusterBroker {
     init(_ broker: AdvertisedBroker) {
-        self.init()
-        brokerId = broker.id.rawValue
-        host = broker.host
-        port = Int32(broker.port)
-        rack = broker.rack
+        self.init(brokerId: broker.id.rawValue, host: broker.host, port: Int32(broker.port), rack: broker.rack)
     }
 }

@@ -28,10 +28,15 @@ package protocol PartitionIndexed {
 }
 
 extension Array {
-    /// Of elements with the same key only the last one, as when Kafka reads a request into a map.
+    /// Returns only the last of the elements that have the same key, as when Kafka reads a request into a map.
     package func lastOfEach<Key: Hashable>(_ key: (Element) -> Key) -> [Element] {
         var seen: Set<Key> = []
-        return reversed().filter { seen.insert(key($0)).inserted }.reversed()
+        var kept: [Element] = []
+        for element in reversed() {
+            let isLast = seen.insert(key(element)).inserted
+            if isLast { kept.append(element) }
+        }
+        return kept.reversed()
     }
 }
 
@@ -45,12 +50,13 @@ extension Array where Element: PartitionRows {
 
     /// Appends the topics of `others`. Partitions of a topic that is already here are added to that topic.
     package mutating func merge(_ others: [Element]) {
-        var places = Dictionary(enumerated().map { ($1.key, $0) }, uniquingKeysWith: { first, _ in first })
+        var indexOfTopic: [TopicReference: Int] = [:]
+        for (index, topic) in enumerated() where indexOfTopic[topic.key] == nil { indexOfTopic[topic.key] = index }
         for topic in others {
-            if let place = places[topic.key] {
-                self[place].partitions += topic.partitions
+            if let index = indexOfTopic[topic.key] {
+                self[index].partitions += topic.partitions
             } else {
-                places[topic.key] = count
+                indexOfTopic[topic.key] = count
                 append(topic)
             }
         }
@@ -61,10 +67,12 @@ extension Array where Element: PartitionRows, Element.Partition: PartitionIndexe
     /// Splits the partitions that a request names into those that exist and those that do not. A topic without
     /// partitions is in neither result.
     package func split(by topics: TopicTable) -> (known: [Element], missing: [Element]) {
-        var (known, missing): ([Element], [Element]) = ([], [])
+        var known: [Element] = []
+        var missing: [Element] = []
         for topic in self {
             let entry = topics[topic.name]
-            var (present, absent) = (topic, topic)
+            var present = topic
+            var absent = topic
             present.partitions.removeAll { entry?.route($0.partitionIndex) == nil }
             absent.partitions.removeAll { entry?.route($0.partitionIndex) != nil }
             if !present.partitions.isEmpty { known.append(present) }

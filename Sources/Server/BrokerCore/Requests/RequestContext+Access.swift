@@ -12,13 +12,13 @@ extension RequestContext {
         access.may(operation, resource, in: request.key, request: request.number)
     }
 
-    /// As `Access.impersonate`, with the user's quotas.
+    /// Gives the connection the permissions and quotas of a user of the HTTP API, for good.
     package func impersonate(_ user: Login, at peer: SocketAddress) {
         access.impersonate(user, at: peer)
         session.usage.forgetLimits()
     }
 
-    /// The same where a right to the cluster does instead.
+    /// Whether the client may perform the operation, or has the permission on the cluster that includes it.
     package func may(_ operation: AclOperation, _ resource: Resource, orOnCluster general: AclOperation) -> Bool {
         access.has(general, .cluster) ? may(general, .cluster) : may(operation, resource)
     }
@@ -26,20 +26,22 @@ extension RequestContext {
     /// Whether a list may show something that the client has not requested by name.
     package func sees(_ operation: AclOperation, _ resource: Resource) -> Bool { access.sees(operation, resource) }
 
-    /// nil if the client may perform the operation.
+    /// Returns the error for an operation that the client may not perform, or nil if it may.
     package func denial(_ operation: AclOperation, _ resource: Resource) -> ControllerError? {
         may(operation, resource) ? nil : .denied(operation, resource)
     }
 
-    /// The same for a request about the ACLs themselves.
+    /// Returns the error, if any, for a request about the ACLs themselves.
     package func denialOfAcls(_ operation: AclOperation) -> ControllerError? {
-        session.identity.isRestricted
-            ? denial(operation, .cluster) : ControllerError(.securityDisabled, "No Authorizer is configured.")
+        guard session.identity.isRestricted else {
+            return ControllerError(.securityDisabled, "No Authorizer is configured.")
+        }
+        return denial(operation, .cluster)
     }
 }
 
 extension ControllerError {
-    /// The message does not name the resource: the client may know only its id.
+    /// The error for a missing permission. The message does not name the resource: the client may know only its id.
     package static func denied(_ operation: AclOperation, _ resource: Resource) -> ControllerError {
         ControllerError(
             resource.refusal,
@@ -48,7 +50,7 @@ extension ControllerError {
 }
 
 extension Resource {
-    /// The resource whose rights guard settings, by Kafka's number for the type of their owner.
+    /// The resource whose permissions guard settings, by Kafka's number for the type of their owner.
     package init(configured type: Int8, _ name: String) {
         switch ConfigurationResource.Kind(rawValue: type) {
         case .topic: self = .topic(name)
@@ -61,8 +63,16 @@ extension Resource {
 extension Array {
     /// Removes the rows of a request for which `refusal` makes a row of the response, and returns those.
     package mutating func removeRefused<Row>(_ refusal: (Element) -> Row?) -> [Row] {
-        let rows = map(refusal)
-        self = zip(self, rows).compactMap { $1 == nil ? $0 : nil }
-        return rows.compactMap { $0 }
+        var kept: [Element] = []
+        var refused: [Row] = []
+        for element in self {
+            if let row = refusal(element) {
+                refused.append(row)
+            } else {
+                kept.append(element)
+            }
+        }
+        self = kept
+        return refused
     }
 }

@@ -6,34 +6,37 @@ extension RequestContext {
     /// between. The time counts for the client's quota. If the connection closes, the remaining rows are dropped.
     ///
     /// - Parameter body: may run in a later tick, so it must not read the request's frame.
-    package func forEachInSlices<Row>(_ rows: [Row], from first: Int = 0, _ body: @escaping (_ place: Int, Row) -> Void)
+    package func forEachInSlices<Row>(_ rows: [Row], from first: Int = 0, _ body: @escaping (_ index: Int, Row) -> Void)
     {
         let sliceEnd = MonotonicTime.current() + EventLoop.timeSlice
-        for place in first..<rows.count {
-            guard place == first || MonotonicTime.current() < sliceEnd else {
+        for index in first..<rows.count {
+            guard index == first || MonotonicTime.current() < sliceEnd else {
                 // Work passed to `perform` during input would still run in this tick.
                 shard.loop.schedule(after: .nanoseconds(1)) {
                     guard !session.isClosed else { return }
                     session.usage.run()
-                    forEachInSlices(rows, from: place, body)
+                    forEachInSlices(rows, from: index, body)
                     session.usage.rest()
                 }
                 return
             }
-            body(place, rows[place])
+            body(index, rows[index])
         }
     }
 
-    /// As `Array.removeRefused`, in slices. The request is busy from now on, and `then` has to lead to its response.
+    /// Separates the refused rows from the others, in slices. The request is busy from now on, and `then` has to lead
+    /// to its response.
     package func removeRefusedInSlices<Row, RowResponse>(
         _ rows: [Row], refusal: @escaping (Row) -> RowResponse?,
         then: @escaping (_ kept: [Row], _ refused: [RowResponse]) -> Void
     ) {
         session.beginBusy()
-        let gathered = ResultCollector<RowResponse?>(count: rows.count) { refusals in
-            then(zip(rows, refusals).compactMap { $1 == nil ? $0 : nil }, refusals.compactMap { $0 })
+        let collector = ResultCollector<RowResponse?>(count: rows.count) { refusals in
+            let kept = zip(rows, refusals).compactMap { row, refusal in refusal == nil ? row : nil }
+            let refused = refusals.compactMap { $0 }
+            then(kept, refused)
         }
-        forEachInSlices(rows) { gathered.put(refusal($1), at: $0) }
+        forEachInSlices(rows) { index, row in collector.put(refusal(row), at: index) }
     }
 
     /// Responds with a row for each of `rows`, which are made as by `forEachInSlices`.
@@ -41,7 +44,7 @@ extension RequestContext {
         _ rows: [Row], row: @escaping (Row) -> RowResponse, response: @escaping ([RowResponse]) -> Response
     ) {
         let respond: (Response) -> Void = respondLater()
-        let gathered = ResultCollector<RowResponse>(count: rows.count) { respond(response($0)) }
-        forEachInSlices(rows) { gathered.put(row($1), at: $0) }
+        let collector = ResultCollector<RowResponse>(count: rows.count) { respond(response($0)) }
+        forEachInSlices(rows) { index, requested in collector.put(row(requested), at: index) }
     }
 }

@@ -25,15 +25,16 @@ package struct RequestContext {
     /// Decodes the request's body. Bytes after the message are ignored, as in Kafka.
     ///
     /// - Parameters:
-    ///   - maximumElements: how many elements all arrays of the message may have together. An element of a few bytes may
-    ///     take hundreds of bytes once decoded, and cause work, so a request with arrays needs a limit (`RequestLimits`).
+    ///   - maximumElements: how many elements all arrays of the message may have together. An element of a few bytes
+    ///     may take hundreds of bytes once decoded, and cause work, so a request with arrays needs a limit
+    ///     (`RequestLimits`).
     ///   - maximumBytes: nil for `RequestLimits.bytes`.
     package func decode<Message: KafkaMessage>(
         _: Message.Type, maximumElements: Int = .max, maximumBytes: Int? = nil
     ) throws -> Message {
-        let most = maximumBytes ?? limits.bytes
-        guard request.body.count <= most else {
-            throw RequestLimits.Exceeded(description: "it has \(request.body.count) bytes, and may have \(most)")
+        let limit = maximumBytes ?? limits.bytes
+        guard request.body.count <= limit else {
+            throw RequestLimits.Exceeded(description: "it has \(request.body.count) bytes, and may have \(limit)")
         }
         var cursor = ByteCursor(UnsafeRawBufferPointer(request.body))
         cursor.elementsLeft = maximumElements
@@ -47,9 +48,8 @@ package struct RequestContext {
 
     /// Returns a function that sends the response. No further request of the connection is served before it is called.
     package func respondLater<Response: KafkaResponse>() -> (Response) -> Void {
-        let (session, reply) = (session, reply)
         session.beginBusy()
-        return { response in
+        return { [session, reply] response in
             session.respond(reply, response)
             session.finishBusy()
         }

@@ -1,8 +1,8 @@
 import Bytes
 import Partitions
 
-/// How many array elements and bytes a request may have. Larger requests are refused before anything is allocated for them: their connection
-/// is closed.
+/// How many array elements and bytes a request may have. Larger requests are refused before anything is allocated for
+/// them: their connection is closed.
 package struct RequestLimits {
     package struct Exceeded: Error, CustomStringConvertible {
         package let description: String
@@ -65,10 +65,16 @@ package struct RequestLimits {
         throw Exceeded(description: "its names are too long for so many partitions")
     }
 
+    /// Applies `check(nameBytes:)` to the rows of a request.
     package func check<Rows: Sequence>(_ rows: Rows, _ size: (Rows.Element) -> (name: String, partitions: Int))
         throws(Exceeded)
     {
-        try check(nameBytes: rows.map(size).reduce(0) { $0 + $1.name.utf8.count * $1.partitions })
+        var nameBytes = 0
+        for row in rows {
+            let (name, partitions) = size(row)
+            nameBytes += name.utf8.count * partitions
+        }
+        try check(nameBytes: nameBytes)
     }
 }
 
@@ -77,9 +83,12 @@ extension Array where Element == String {
     /// kilobytes could otherwise request a response of gigabytes.
     package var withFewRepeats: [String] {
         var counts: [Name: Int] = [:]
-        return filter { name in
-            counts[Name(name), default: 0] += 1
-            return counts[Name(name), default: 0] <= 8
+        var kept: [String] = []
+        for name in self {
+            let count = counts[Name(name), default: 0] + 1
+            counts[Name(name)] = count
+            if count <= 8 { kept.append(name) }
         }
+        return kept
     }
 }

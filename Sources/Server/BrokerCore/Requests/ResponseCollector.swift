@@ -2,17 +2,17 @@ import KafkaProtocol
 import Partitions
 
 /// Collects one row of a response for each partition, by topic. Some rows come from other shards or from the disk;
-/// `then` is called when all have arrived.
+/// `completion` is called when all have arrived.
 final class ResponseCollector<Row: Sendable> {
     private var topics: [[Row?]] = []
     private var outstanding = 0
-    private var isFinished = false
+    private var hasAllSlots = false
     private let host: PartitionHost
-    private let then: ([[Row]]) -> Void
+    private let completion: ([[Row]]) -> Void
 
-    fileprivate init(_ host: PartitionHost, then: @escaping ([[Row]]) -> Void) {
+    fileprivate init(_ host: PartitionHost, completion: @escaping ([[Row]]) -> Void) {
         self.host = host
-        self.then = then
+        self.completion = completion
     }
 
     /// Adds a row to the current topic.
@@ -29,7 +29,8 @@ final class ResponseCollector<Row: Sendable> {
         _ work: @escaping @Sendable (HostedPartition, _ reply: @escaping (Row) -> Void) -> Void
     ) {
         guard let entry = host.topics[topic], let route = entry.route(partition) else {
-            return add(failed(.unknownTopicOrPartition))
+            add(failed(.unknownTopicOrPartition))
+            return
         }
         let slot = reserve()
         host.call(
@@ -39,15 +40,15 @@ final class ResponseCollector<Row: Sendable> {
                 case .success(let hosted): work(hosted, reply)
                 case .failure(let refused): reply(failed(refused.error))
                 }
-            }, then: { self.fill(slot, $0) })
+            }, then: { self.fill(slot, with: $0) })
     }
 
     fileprivate func beginTopic() { topics.append([]) }
 
     /// Called when all rows are added or requested.
     fileprivate func finish() {
-        isFinished = true
-        goOnWhenComplete()
+        hasAllSlots = true
+        completeIfFilled()
     }
 
     private struct Slot {
@@ -61,15 +62,17 @@ final class ResponseCollector<Row: Sendable> {
         return Slot(topic: topics.count - 1, row: topics[topics.count - 1].count - 1)
     }
 
-    private func fill(_ slot: Slot, _ row: Row) {
+    private func fill(_ slot: Slot, with row: Row) {
         precondition(topics[slot.topic][slot.row] == nil, "each row is filled once")
         topics[slot.topic][slot.row] = row
         outstanding -= 1
-        goOnWhenComplete()
+        completeIfFilled()
     }
 
-    private func goOnWhenComplete() {
-        if isFinished, outstanding == 0 { then(topics.map { $0.compactMap { $0 } }) }
+    private func completeIfFilled() {
+        guard hasAllSlots, outstanding == 0 else { return }
+        let filled = topics.map { rows in rows.compactMap { $0 } }
+        completion(filled)
     }
 }
 
@@ -77,19 +80,19 @@ extension RequestContext {
     /// Responds with a row per partition of the topics that a request names.
     ///
     /// - Parameters:
-    ///   - ask: adds the rows of one topic to the gathering, or asks for them.
+    ///   - query: adds the rows of one topic to the collector, or requests them.
     ///   - response: makes the response from the topics and their rows. The rows are in the order in which they were
-    ///     added or asked for.
+    ///     added or requested.
     func gather<Topic, Row: Sendable, Response: KafkaResponse>(
         _ topics: [Topic], query: (Topic, ResponseCollector<Row>) -> Void,
         response: @escaping (Zip2Sequence<[Topic], [[Row]]>) -> Response
     ) {
         let respond: (Response) -> Void = respondLater()
-        let gathering = ResponseCollector<Row>(shard.partitions) { rows in respond(response(zip(topics, rows))) }
+        let collector = ResponseCollector<Row>(shard.partitions) { rows in respond(response(zip(topics, rows))) }
         for topic in topics {
-            gathering.beginTopic()
-            query(topic, gathering)
+            collector.beginTopic()
+            query(topic, collector)
         }
-        gathering.finish()
+        collector.finish()
     }
 }

@@ -1,7 +1,7 @@
 import KafkaProtocol
 
-/// An API that this broker serves. A shard's `DispatchTable` determines both the dispatch of requests and the response to
-/// ApiVersions.
+/// An API that this broker serves. A shard's `DispatchTable` determines both the dispatch of requests and the response
+/// to ApiVersions.
 package final class ServedApi {
     let key: ApiKey
     let versions: ClosedRange<Int16>
@@ -22,7 +22,7 @@ package final class ServedApi {
         self.refuse = refuse
     }
 
-    /// For a handler that is given its service.
+    /// Serves an API with a handler that is given its service.
     package convenience init<Service: ShardService>(
         _ key: ApiKey, _ service: Service, _ handle: @escaping (RequestContext, Service) throws -> Void
     ) {
@@ -37,7 +37,8 @@ package struct DispatchTable {
     private let byKey: [ServedApi?]
 
     init(_ apis: [ServedApi]) {
-        var byKey = [ServedApi?](repeating: nil, count: Int(apis.map(\.key.rawValue).max() ?? 0) + 1)
+        let highestKey = apis.map(\.key.rawValue).max() ?? 0
+        var byKey = [ServedApi?](repeating: nil, count: Int(highestKey) + 1)
         for api in apis {
             precondition(byKey[Int(api.key.rawValue)] == nil, "an API has one handler")
             byKey[Int(api.key.rawValue)] = api

@@ -4,7 +4,7 @@ import MartletCollections
 struct CommitQueue {
     typealias Responder = (ClientSession) -> Void
 
-    /// nil for a commit that has not finished.
+    /// The function that sends each commit's response; nil for a commit that has not finished.
     private var responders = Deque<Responder?>()
     private var firstNumber = 0
 

@@ -9,6 +9,8 @@ package struct LeaderHints {
     /// The endpoints of the named brokers.
     package private(set) var endpoints: [NodeEndpoint] = []
 
+    /// Creates the hints for one response.
+    ///
     /// - Parameter endpoint: where clients of the connection's listener reach a broker; nil if they do not.
     init(_ endpoint: @escaping (NodeID) -> NodeEndpoint?) { self.endpoint = endpoint }
 

@@ -2,7 +2,8 @@ import Runtime
 
 /// Returns the memory that a shard's requests and connections have freed to the kernel.
 ///
-/// Each shard has a heap and buffers of its own. Without this, all of them would stay as large as their largest request.
+/// Each shard has a heap and buffers of its own. Without this, all of them would stay as large as their largest
+/// request.
 final class MemoryReleaser {
     /// A request without records, or the response to it, is large from these sizes on.
     static let largeRequestBytes = 256 << 10
@@ -15,8 +16,13 @@ final class MemoryReleaser {
     private var isMeasuring = false
     private var isTrimming = false
 
-    init(loop: EventLoop, pool: BlockingPool) { (self.loop, self.pool) = (loop, pool) }
+    init(loop: EventLoop, pool: BlockingPool) {
+        self.loop = loop
+        self.pool = pool
+    }
 
+    /// Releases memory every few seconds from now on.
+    ///
     /// - Parameter trimsAllHeaps: true for one shard of the process.
     func start(trimsAllHeaps: Bool) {
         loop.repeat(every: .seconds(5)) { [unowned self] in
@@ -30,7 +36,8 @@ final class MemoryReleaser {
         connection.whenOutputIsSent = { [unowned self] in releaseIfGrown() }
     }
 
-    /// Large requests that only reuse memory, as a big cluster's do all the time, must not cost other clients their buffers.
+    /// Releases memory if the process has grown. Large requests that only reuse memory, as a big cluster's do all the
+    /// time, must not cost other clients their buffers.
     private func releaseIfGrown() {
         guard !isMeasuring else { return }
         isMeasuring = true

@@ -21,6 +21,6 @@ package struct Request {
     var version: Int16 { head.version }
     var reply: Reply { Reply(key: key, version: head.version, correlationID: head.correlationID) }
 
-    /// Valid only while the handler runs.
+    /// The client ID. It is read from the frame, so it is available only while the handler runs.
     package var clientID: String { head.clientID }
 }

@@ -16,6 +16,8 @@ struct ResponseFrame {
         }
     }
 
+    /// Fills in the length.
+    ///
     /// - Parameter elsewhere: bytes of the body that are not in `output`, because they go directly from a file to the
     ///   socket.
     func end(in output: inout ByteWriter, elsewhere: Int = 0) {

@@ -4,7 +4,7 @@ import Metadata
 package struct SessionIdentity {
     /// The session's number on its shard. Numbers are not reused.
     package let number: UInt64
-    /// From 1, in the order in which the broker has accepted the connections of all shards.
+    /// The connection's position, from 1, among those that the broker has accepted for all shards.
     package let ordinal: UInt64
     let listener: ListenerInfo
     let access: Access
