@@ -23,8 +23,10 @@ struct TLSTrial: Sendable {
         for context: RequestContext, types: [Int8], records: @escaping @Sendable (Controller) -> [MetadataRecord]
     ) -> TLSTrial? {
         let (view, session) = (context.view, context.session)
-        if let problem = session.environment.tlsTrials.removeValue(forKey: session.identity.number) {
-            return TLSTrial(node: view.nodeID, problem: problem)
+        switch session.tlsTrial.take() {
+        case .success?: return TLSTrial(node: view.nodeID)
+        case .failure(let problem)?: return TLSTrial(node: view.nodeID, problem: problem)
+        case nil: break
         }
         let passed = TLSTrial(node: view.nodeID)
         let listeners = view.context.configuration.tlsListeners
@@ -34,7 +36,7 @@ struct TLSTrial: Sendable {
         session.environment.loop.run(
             patientlyOn: view.context.pool, job: { passed.trying(records(controller), over: settings, on: listeners) }
         ) { outcome in
-            if !session.isClosed { session.environment.tlsTrials[session.identity.number] = .some(outcome.problem) }
+            session.tlsTrial = if let problem = outcome.problem { .failure(problem) } else { .success(()) }
             resume()
         }
         return nil

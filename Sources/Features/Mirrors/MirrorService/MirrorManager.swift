@@ -26,6 +26,7 @@ package final class MirrorManager: ShardService {
     let audit: AuditLogger
     let peers: Peers<MirrorManager>
     private(set) var partitions: [PartitionKey: MirroredPartition] = [:]
+    private let sessions: SessionEnvironment
     private var fetchers: [String: MirrorFetcher] = [:]
     private var isRegroupingDue = false
     private var isLookDue = false
@@ -39,6 +40,7 @@ package final class MirrorManager: ShardService {
         (view, host, writer, controllerChannel) = (shard.view, shard.partitions, shard.writer, shard.controllerChannel)
         (groups, schemas) = (shard.service(GroupManager.self), shard.service(SchemaManager.self))
         (audit, self.peers) = (shard.environment.access.audit, peers)
+        sessions = shard.environment
     }
 
     package var apis: [ServedApi] { [ServedApi(.manageMirrors, self, ManageMirrorsHandler.handle)] }
@@ -78,6 +80,7 @@ package final class MirrorManager: ShardService {
         let mirrors = delta.image.mirrors
         if peers.index == 0, !hasEnded, supervisor != nil || !mirrors.settings.isEmpty { ownSupervisor.update() }
         guard delta.mirrorsChanged else { return }
+        sessions.producerWarnings = delta.image.mirrors.producerWarnings
         for (key, partition) in partitions {
             partition.topic = mirrors.topics[key.topicID] ?? partition.topic
             partition.notes = mirrors.notes(of: key.topicID, key.partition)

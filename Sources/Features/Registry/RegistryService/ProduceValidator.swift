@@ -63,7 +63,7 @@ final class ProduceValidator: RecordValidator {
     }
 
     /// Counts a refusal that is sent, and logs it: librdkafka shows its users no reason.
-    func noteRefusal(_ details: ProduceErrorDetails, topic: TopicEntry, client: String) {
+    func reportRefusal(_ details: ProduceErrorDetails, topic: TopicEntry, client: String) {
         refusedBatches += 1
         guard let suppressed = warnings.admit(at: loop.nowMs) else { return }
         Logger(label: "registry").warning(

@@ -41,8 +41,8 @@ final class SchemaSnapshot: ValidationSnapshot {
         (self.image, self.isCurrent, self.parsed) = (image, isCurrent, parsed)
     }
 
-    func judge(
-        _ field: UnsafeRawBufferPointer, by rules: ValidationRules, onlyIfCheap: Bool, _ scratch: CodecScratch,
+    func validate(
+        _ field: UnsafeRawBufferPointer, by rules: ValidationRules, onlyIfCheap: Bool, scratch: CodecScratch,
         while mayGoOn: () -> Bool
     ) -> BatchCheck.Outcome? {
         var batches = RecordBatches(field)

@@ -6,83 +6,105 @@ import Partitions
 import Records
 import Runtime
 
-/// The costly work on one batch of a produce request: schema validation, decompression and recompression. It has all that
-/// it needs, so it may run on any thread.
+/// The costly work on one batch of a produce request: schema validation, decompression and recompression. It has all
+/// that it needs, so it may run on any thread.
 package struct BatchCheck: Sendable {
     package enum Outcome: Sendable {
         /// The batch goes to its partition; it is not prepared if this broker does not lead that.
         case passed(PreparedBatch?)
         case refused(ErrorCode, ProduceErrorDetails)
+        /// The validator has to load schemas before the check can be run again.
         case undecided(any ValidationNeeds)
     }
 
-    /// The batch's place in its request.
+    /// The batch's index in its request.
     let slot: Int
     let topicID: UUID
-    /// nil if the topic does not validate schemas.
+    /// How the records are validated; nil if the topic does not validate schemas.
     let validation: ValidationRules?
-    /// nil if the partition's shard can do the rest in time linear in the batch's size.
+    /// Verifies and rebuilds the batch; nil if the partition's shard can do that in time linear in the batch's size.
     let preparer: BatchPreparer?
-    /// Of the produce request.
+    /// The version of the produce request.
     let version: Int16
     /// The broker's clock, in milliseconds since 1970.
     let now: Int64
 
     /// Runs on a shard. Returns nil if the check is too expensive for that, or is not done by the deadline.
     func runIfCheap(
-        _ field: UnsafeRawBufferPointer, _ schemas: (any ValidationSnapshot)?, until deadline: MonotonicTime,
-        _ scratch: CodecScratch
+        on records: UnsafeRawBufferPointer, schemas: (any ValidationSnapshot)?, until deadline: MonotonicTime,
+        scratch: CodecScratch
     ) -> Outcome? {
         if let validation, let schemas {
-            let verdict = schemas.judge(field, by: validation, onlyIfCheap: true, scratch) {
+            let verdict = schemas.validate(records, by: validation, onlyIfCheap: true, scratch: scratch) {
                 MonotonicTime.current() < deadline
             }
             guard case .passed? = verdict else { return verdict }
         }
         guard let preparer else { return .passed(nil) }
-        return preparer.prepareIfCheap(field, version: version, now: now, scratch).map { .passed($0) }
+        guard let prepared = preparer.prepareIfCheap(records, version: version, now: now, scratch) else { return nil }
+        return .passed(prepared)
     }
 
     /// Runs on a worker thread.
     ///
     /// - Parameter validationTime: the CPU time that validating the request may still take.
     func run(
-        _ field: UnsafeRawBufferPointer, _ schemas: (any ValidationSnapshot)?, validationTime: inout Interval,
-        _ scratch: CodecScratch
+        on records: UnsafeRawBufferPointer, schemas: (any ValidationSnapshot)?, validationTime: inout Interval,
+        scratch: CodecScratch
     ) -> Outcome {
         if let validation, let schemas {
             var budget = CPUBudget(validationTime)
             defer { validationTime = budget.remaining }
-            guard budget.isLeft(),
-                let verdict = schemas.judge(
-                    field, by: validation, onlyIfCheap: false, scratch, while: { budget.isLeft() })
-            else { return .refused(.messageTooLarge, .init(message: "Validating the request takes too long.")) }
+            var verdict: Outcome?
+            if budget.isLeft() {
+                verdict = schemas.validate(records, by: validation, onlyIfCheap: false, scratch: scratch) {
+                    budget.isLeft()
+                }
+            }
+            guard let verdict else {
+                let details = ProduceErrorDetails(message: "Validating the request takes too long.")
+                return .refused(.messageTooLarge, details)
+            }
             guard case .passed = verdict else { return verdict }
         }
-        return .passed(preparer?.prepare(field, version: version, now: now, scratch))
+        return .passed(preparer?.prepare(records, version: version, now: now, scratch))
     }
 }
 
 /// One turn of a request on a worker thread: copies of its next batches.
 struct BatchJob: Sendable {
     struct Result: Sendable {
-        /// Of the first batches; at least one.
+        /// The outcomes of the first batches. There is at least one.
         var outcomes: [(check: BatchCheck, outcome: BatchCheck.Outcome)] = []
         var cpuTime = Interval.zero
         var validationTime: Interval
     }
 
     /// No further batch is copied when a job has so many bytes.
-    static var enoughBytes: Int { Threshold.batchJob.isSmall ? 256 : 1 << 20 }
+    private static var enoughBytes: Int { Threshold.batchJob.isSmall ? 256 : 1 << 20 }
     /// No further batch is begun after so much CPU time.
     private static let timeSlice = Interval.milliseconds(20)
 
-    let batches: [(check: BatchCheck, field: Buffer)]
-    let schemas: (any ValidationSnapshot)?
+    private var batches: [(check: BatchCheck, records: Buffer)] = []
+    /// The size of the copies.
+    private(set) var bytes = 0
+    private let schemas: (any ValidationSnapshot)?
     /// The CPU time that validating the request may still take.
-    let validationTime: Interval
+    private let validationTime: Interval
 
-    var bytes: Int { batches.reduce(0) { $0 + $1.field.count } }
+    /// Copies batches out of their frame, which is valid only until the end of the tick.
+    init(
+        copyingFirstOf unchecked: ArraySlice<(check: BatchCheck, records: UnsafeRawBufferPointer)>,
+        schemas: (any ValidationSnapshot)?, validationTime: Interval
+    ) {
+        self.schemas = schemas
+        self.validationTime = validationTime
+        for (check, records) in unchecked {
+            batches.append((check, Buffer(copying: records)))
+            bytes += records.count
+            if bytes >= BatchJob.enoughBytes { break }
+        }
+    }
 
     func run() -> Result {
         // Each thread has a heap of its own, which would keep the buffers of its largest job.
@@ -91,11 +113,12 @@ struct BatchJob: Sendable {
     }
 
     private func checkBatches() -> Result {
-        let (scratch, start) = (CodecScratch(), Interval.threadCPUTime())
+        let scratch = CodecScratch()
+        let start = Interval.threadCPUTime()
         var result = Result(validationTime: validationTime)
-        for (check, field) in batches {
-            let outcome = field.withUnsafeBytes {
-                check.run($0, schemas, validationTime: &result.validationTime, scratch)
+        for (check, records) in batches {
+            let outcome = records.withUnsafeBytes {
+                check.run(on: $0, schemas: schemas, validationTime: &result.validationTime, scratch: scratch)
             }
             result.outcomes.append((check, outcome))
             result.cpuTime = Interval.threadCPUTime() - start

@@ -5,6 +5,8 @@ import Runtime
 
 /// Validates the records of one shard's clients against schemas. Used only for topics that enable it.
 package protocol RecordValidator: AnyObject {
+    /// Returns the schemas that the validator has now.
+    ///
     /// - Parameter arrival: when the request was first received.
     func snapshot(arrival: MonotonicTime) -> any ValidationSnapshot
 
@@ -14,23 +16,27 @@ package protocol RecordValidator: AnyObject {
     /// Starts to load what a snapshot lacked.
     func load(_ needs: any ValidationNeeds)
 
-    /// Runs `then` when an undecided request is to be judged again, at the latest after `BatchChecker.registryTimeout`.
-    func whenLoaded(_ then: @escaping () -> Void)
+    /// Runs `completion` when an undecided request is to be validated again, at the latest after
+    /// `BatchChecker.registryTimeout`.
+    func whenLoaded(_ completion: @escaping () -> Void)
 
-    /// Called for each refusal that is sent.
-    func noteRefusal(_ details: ProduceErrorDetails, topic: TopicEntry, client: String)
+    /// Counts and logs a refusal that is sent to a client.
+    func reportRefusal(_ details: ProduceErrorDetails, topic: TopicEntry, client: String)
 }
 
 /// An immutable snapshot of a validator's schemas. Any thread may validate batches against it.
 package protocol ValidationSnapshot: AnyObject, Sendable {
+    /// Validates the records of one batch.
+    ///
     /// - Parameters:
-    ///   - field: the records of one partition, unchecked. What is no batch passes here, and is refused by the append.
+    ///   - records: the records of one partition, unchecked. What is no batch passes here, and is refused by the
+    ///     append.
     ///   - onlyIfCheap: whether to stop at what would take more than some milliseconds.
-    ///   - mayGoOn: is called between records, and stops the work by returning false.
+    ///   - shouldContinue: is called between records, and stops the work by returning false.
     /// - Returns: nil if the work was stopped.
-    func judge(
-        _ field: UnsafeRawBufferPointer, by rules: ValidationRules, onlyIfCheap: Bool, _ scratch: CodecScratch,
-        while mayGoOn: () -> Bool
+    func validate(
+        _ records: UnsafeRawBufferPointer, by rules: ValidationRules, onlyIfCheap: Bool, scratch: CodecScratch,
+        while shouldContinue: () -> Bool
     ) -> BatchCheck.Outcome?
 }
 

@@ -34,6 +34,8 @@ package final class ConnectionManager {
     /// False while the other brokers go on without this one, so that its users and permissions may be out of date.
     package private(set) var admits = true
 
+    /// Creates the manager of one shard.
+    ///
     /// - Parameter server: gets the requests of all connections.
     init(
         _ view: ClusterView, _ environment: SessionEnvironment, _ server: RequestDispatcher,
@@ -50,10 +52,10 @@ package final class ConnectionManager {
             window: QuotaWindow(configuration.quotas.clients))
         environment.closeObservers.append { [unowned self] in closed($0) }
         environment.warn = { client in
-            peers.send(0) { $0.unsupportedClients.warn(of: client, at: $0.environment.loop.nowMs) }
+            peers.send(0) { first in first.unsupportedClients.warn(of: client, at: first.environment.loop.nowMs) }
         }
         environment.loop.repeat(every: .milliseconds(200)) { [unowned self] in
-            unsupportedClients.settle(at: environment.loop.nowMs)
+            unsupportedClients.logOmittedCount(at: environment.loop.nowMs)
         }
     }
 
@@ -65,16 +67,17 @@ package final class ConnectionManager {
 
     /// Gives every shard the keys and certificates of a listener. Called on the first shard.
     package func renew(_ listener: String, _ tls: ListenerTLS) {
-        handshakes.renew(listener, tls, sessions: sessions.all)
-        peers.sendToOthers { $0.handshakes.renew(listener, tls, sessions: $0.sessions.all) }
+        handshakes.renew(listener, with: tls, sessions: sessions.all)
+        peers.sendToOthers { $0.handshakes.renew(listener, with: tls, sessions: $0.sessions.all) }
     }
 
     // MARK: Accepting
 
-    /// With false, closes all connections and refuses new ones.
+    /// Sets whether connections are served. If not, all are closed and new ones are refused.
     package func admit(_ admits: Bool) {
         self.admits = admits
-        if !admits { for session in sessions.all { session.connection.close(afterFlush: false) } }
+        if admits { return }
+        for session in sessions.all { session.connection.close(afterFlush: false) }
     }
 
     /// Opens a listener on an address. Connections are accepted after `EventLoop.startAccepting`, and are given to the
@@ -84,7 +87,7 @@ package final class ConnectionManager {
         if view.context.shardCount == 1 {
             return try environment.loop.listen(
                 on: address, options: options(for: listener), backlog: backlog, isAccepting: false
-            ) { [unowned self] in acceptHere($0, listener) }
+            ) { [unowned self] in acceptHere($0, on: listener) }
         }
         return try environment.loop.listen(on: address, backlog: backlog, isAccepting: false) {
             [unowned self] in handOver($0, listener)
@@ -92,16 +95,17 @@ package final class ConnectionManager {
     }
 
     /// Counts a new connection from that address, or returns the limit that refuses it.
-    private func refuse(_ peer: SocketAddress) -> ConnectionLimits.Refusal? {
+    private func countOrRefuse(_ peer: SocketAddress) -> ConnectionLimits.Refusal? {
         guard let refusal = limits.opened(peer, now: environment.loop.now) else { return nil }
         environment.log.debug("connection refused", metadata: ["peer": "\(peer)", "limit": "\(refusal.limit)"])
         return refusal
     }
 
     /// Runs `close` when the delay of a refused connection is over.
-    private func delay(_ refusal: ConnectionLimits.Refusal, _ close: @escaping () -> Void) {
+    private func delay(_ refusal: ConnectionLimits.Refusal, close: @escaping () -> Void) {
         guard case .quota(let delay) = refusal, delayedConnections < ConnectionManager.maximumDelayed else {
-            return close()
+            close()
+            return
         }
         delayedConnections += 1
         environment.loop.schedule(after: delay) { [weak self] in
@@ -111,11 +115,11 @@ package final class ConnectionManager {
     }
 
     /// Accepts a connection in a broker with one shard, unless a limit refuses it.
-    private func acceptHere(_ connection: Connection, _ listener: ListenerInfo) -> (any ConnectionHandler)? {
+    private func acceptHere(_ connection: Connection, on listener: ListenerInfo) -> (any ConnectionHandler)? {
         guard admits else { return nil }
-        guard let refusal = refuse(connection.peer) else {
+        guard let refusal = countOrRefuse(connection.peer) else {
             accepted += 1
-            return accept(connection, listener, ordinal: accepted)
+            return accept(connection, on: listener, ordinal: accepted)
         }
         guard case .quota(let pause) = refusal else { return nil }
         // A refused connection gets no TLS handshake.
@@ -128,18 +132,24 @@ package final class ConnectionManager {
 
     /// Assigns a connection to a shard round-robin, unless a limit refuses it. Called on the first shard.
     package func handOver(_ handoff: ConnectionHandoff, _ listener: ListenerInfo) {
-        // Releasing the last reference to a handoff closes its connection.
-        if let refusal = refuse(handoff.peer) { return delay(refusal) { withExtendedLifetime(handoff) {} } }
+        if let refusal = countOrRefuse(handoff.peer) {
+            // Releasing the last reference to a handoff closes its connection.
+            delay(refusal) { withExtendedLifetime(handoff) {} }
+            return
+        }
         accepted += 1
         let shard = ShardIndex(Int(accepted % UInt64(view.context.shardCount)))
-        peers.send(shard) { [accepted] in $0.adopt(handoff, listener, ordinal: accepted) }
+        peers.send(shard) { [accepted] in $0.adopt(handoff, on: listener, ordinal: accepted) }
     }
 
-    private func adopt(_ handoff: ConnectionHandoff, _ listener: ListenerInfo, ordinal: UInt64) {
-        guard admits else { return connectionEnded(handoff.peer) }
+    private func adopt(_ handoff: ConnectionHandoff, on listener: ListenerInfo, ordinal: UInt64) {
+        guard admits else {
+            connectionEnded(handoff.peer)
+            return
+        }
         do {
             try environment.loop.adopt(handoff, options: options(for: listener)) {
-                accept($0, listener, ordinal: ordinal)
+                accept($0, on: listener, ordinal: ordinal)
             }
         } catch {
             connectionEnded(handoff.peer)
@@ -149,23 +159,25 @@ package final class ConnectionManager {
         }
     }
 
-    private func accept(_ connection: Connection, _ listener: ListenerInfo, ordinal: UInt64) -> any ConnectionHandler {
+    private func accept(_ connection: Connection, on listener: ListenerInfo, ordinal: UInt64) -> any ConnectionHandler {
         environment.log.debug(
             "connection opened", metadata: ["peer": "\(connection.peer)", "listener": "\(listener.name)"])
+        // A connection from within the process has its user already.
         let sasl = listener.user == nil ? logins.settings.listeners[listener.name] : nil
-        let authenticator = sasl.map { SaslAuthenticator($0, server, logins) }
+        let authenticator = sasl.map { SaslAuthenticator($0, dispatcher: server, logins: logins) }
         let session = sessions.open { number in
-            ClientSession(
-                environment, authenticator ?? server, connection: connection,
-                SessionIdentity(
-                    number: number, ordinal: ordinal, listener: listener,
-                    access: Access(environment.access, peer: connection.peer, listener: listener.name),
-                    isRestricted: environment.access.authorizer != nil))
+            let access = Access(environment.access, peer: connection.peer, listener: listener.name)
+            let identity = SessionIdentity(
+                number: number, ordinal: ordinal, listener: listener, access: access,
+                isRestricted: environment.access.authorizer != nil)
+            return ClientSession(
+                environment, server: authenticator ?? server, connection: connection, identity: identity)
         }
         session.usage.activity.connectedMs = environment.loop.wallClockMs
         if let user = listener.user { session.identity.access.impersonate(user, at: connection.peer) }
         handshakes.opened(session)
-        return authenticator.map { SaslConnection($0, session) } ?? session
+        guard let authenticator else { return session }
+        return SaslConnection(authenticator, session: session)
     }
 
     private func closed(_ session: ClientSession) {
@@ -203,11 +215,15 @@ package final class ConnectionManager {
     /// Called when a batch of one of this shard's connections was appended or refused after its request was served.
     func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, expectsResponse: Bool) {
         guard let session = sessions[token.session] else { return }
-        if expectsResponse { return session.changeProduce(token) { $0 = outcome } }
-        // With acks=0 there is no response that could tell the client of the error, so the connection is closed.
-        if outcome.error != .none { session.close("produce with acks=0 failed: \(outcome.error)") }
+        if expectsResponse {
+            session.changeProduce(token) { $0 = outcome }
+        } else if outcome.error != .none {
+            // With acks=0 there is no response that could tell the client of the error, so the connection is closed.
+            session.close("produce with acks=0 failed: \(outcome.error)")
+        }
     }
 
+    /// Called when a batch of one of this shard's connections is committed, or has failed after it was appended.
     func acknowledged(_ acknowledgement: Acknowledgement) {
         sessions[acknowledgement.token.session]?.changeProduce(acknowledgement.token) { partition in
             switch acknowledgement.outcome {

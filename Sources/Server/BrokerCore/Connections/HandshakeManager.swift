@@ -5,7 +5,7 @@ import TLS
 /// The TLS handshakes of one shard.
 final class HandshakeManager {
     /// How many handshakes may be under way, each with up to 80 KiB. Further clients wait.
-    private static let mostHandshakes = 512
+    private static let maximumHandshakes = 512
     /// An older handshake is evicted for a waiting one. So stalled handshakes block no client, and a burst of new ones
     /// do not evict each other.
     private static let evictionAge = Interval.seconds(1)
@@ -18,22 +18,29 @@ final class HandshakeManager {
 
         func beginHandshake() -> TLSContext? { manager.begin(session) }
 
-        func endHandshake(with certificate: Certificate?) throws(TLSError) { try manager.end(session, certificate) }
+        func endHandshake(with certificate: Certificate?) throws(TLSError) {
+            try manager.end(session, with: certificate)
+        }
+    }
+
+    private struct Handshake {
+        let session: ClientSession
+        let start: MonotonicTime
     }
 
     private var listeners: [String: ListenerTLS] = [:]
-    /// By address, the oldest first. No list is empty.
-    private var handshakes: [String: [(session: ClientSession, start: MonotonicTime)]] = [:]
+    /// The handshakes under way by address, the oldest first. No list is empty.
+    private var handshakes: [String: [Handshake]] = [:]
     private var handshakeCount = 0
 
     /// Uses `tls` for the listener's new connections, and closes those whose certificate it revokes.
-    func renew(_ listener: String, _ tls: ListenerTLS, sessions: some Sequence<ClientSession>) {
+    func renew(_ listener: String, with tls: ListenerTLS, sessions: some Sequence<ClientSession>) {
         listeners[listener] = tls
         for session in sessions where session.identity.listener.name == listener {
             guard transport(of: session)?.peerChain.contains(where: tls.context.hasRevoked) == true else {
                 continue
             }
-            close(session, .certificate("certificate revoked"))
+            close(session, because: .certificate("certificate revoked"))
         }
     }
 
@@ -42,7 +49,6 @@ final class HandshakeManager {
     }
 
     func closed(_ session: ClientSession) {
-        session.environment.tlsTrials[session.identity.number] = nil
         guard let transport = transport(of: session) else { return }
         if let failure = transport.failure { report(failure, of: session) }
         guard !transport.isEstablished else { return }
@@ -50,36 +56,47 @@ final class HandshakeManager {
         if session.connection.closeReason == .noFirstFrame { report(HandshakeManager.tooSlow, of: session) }
     }
 
+    /// Admits a handshake, at the limit by evicting another. Returns nil if the client has to wait.
     private func begin(_ session: ClientSession) -> TLSContext? {
-        let (now, host) = (session.environment.loop.now, session.connection.peer.hostText)
-        if handshakeCount >= HandshakeManager.mostHandshakes,
-            let crowd = handshakes.values.max(by: { ($0.count, $1[0].start) < ($1.count, $0[0].start) })
-        {
-            // An address with many handshakes does not keep others waiting.
-            guard
-                crowd.count > 2 * handshakes[host, default: []].count + 1
-                    || now - crowd[0].start > HandshakeManager.evictionAge
-            else {
+        let now = session.environment.loop.now
+        let host = session.connection.peer.hostText
+        if handshakeCount >= HandshakeManager.maximumHandshakes {
+            guard let evicted = handshakeToEvict(for: host, now: now) else {
                 session.connection.pauseReading(until: now + HandshakeManager.retryDelay)
                 return nil
             }
-            forgetHandshake(of: crowd[0].session)
-            close(crowd[0].session, HandshakeManager.tooSlow)
+            forgetHandshake(of: evicted.session)
+            close(evicted.session, because: HandshakeManager.tooSlow)
         }
-        handshakes[host, default: []].append((session, now))
+        handshakes[host, default: []].append(Handshake(session: session, start: now))
         handshakeCount += 1
         return tls(of: session).context
     }
 
+    /// Returns the oldest handshake of the address that has the most, if it has to make room for one from `host`.
+    private func handshakeToEvict(for host: String, now: MonotonicTime) -> Handshake? {
+        let busiest = handshakes.values.max { left, right in
+            if left.count != right.count { return left.count < right.count }
+            return left[0].start > right[0].start
+        }
+        guard let busiest else { return nil }
+        let oldest = busiest[0]
+        // An address with many handshakes does not keep others waiting.
+        let hasFarMore = busiest.count > 2 * handshakes[host, default: []].count + 1
+        let isStalled = now - oldest.start > HandshakeManager.evictionAge
+        return hasFarMore || isStalled ? oldest : nil
+    }
+
     private func forgetHandshake(of session: ClientSession) {
         let host = session.connection.peer.hostText
-        guard let place = handshakes[host]?.firstIndex(where: { $0.session === session }) else { return }
-        handshakes[host]?.remove(at: place)
+        guard let index = handshakes[host]?.firstIndex(where: { $0.session === session }) else { return }
+        handshakes[host]?.remove(at: index)
         if handshakes[host]?.isEmpty == true { handshakes[host] = nil }
         handshakeCount -= 1
     }
 
-    private func end(_ session: ClientSession, _ certificate: Certificate?) throws(TLSError) {
+    /// Ends a handshake, and logs the client in if it has a certificate that the listener maps to a user.
+    private func end(_ session: ClientSession, with certificate: Certificate?) throws(TLSError) {
         forgetHandshake(of: session)
         guard let certificate else { return }
         let tls = tls(of: session)
@@ -103,7 +120,7 @@ final class HandshakeManager {
         session.connection.secureTransport as? TLSTransport
     }
 
-    private func close(_ session: ClientSession, _ failure: TLSFailure) {
+    private func close(_ session: ClientSession, because failure: TLSFailure) {
         transport(of: session)?.abandon(failure)
         session.connection.close(afterFlush: false)
     }

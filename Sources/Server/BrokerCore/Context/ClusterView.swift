@@ -11,8 +11,6 @@ package final class ClusterView {
     let configuration: LiveConfiguration
     /// Read for the first time by a request, when the id is known.
     package private(set) lazy var clusterID = context.identity.id
-    /// Whether the cluster has a mirrored topic that is not promoted yet.
-    private(set) var hasMirroredTopics = false
 
     init(_ context: BrokerContext) {
         self.context = context
@@ -27,7 +25,6 @@ package final class ClusterView {
     /// - Returns: whether this broker's settings have changed.
     func update(_ delta: ClusterDelta) -> Bool {
         image = delta.image
-        if delta.mirrorsChanged { hasMirroredTopics = image.mirrors.topics.contains { !$0.value.isPromoted } }
         let changed = delta.changedConfigurations
         guard changed.contains(.allBrokers) || changed.contains(.broker(nodeID)) else { return false }
         configuration.update(image, nodeID: nodeID)

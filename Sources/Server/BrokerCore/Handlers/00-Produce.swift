@@ -14,152 +14,206 @@ import Runtime
 /// Version 5 added the log start offset; 8 record errors and a message; 9 flexible encoding; 10 current leader and node
 /// endpoints (KIP-951); 11 the error TRANSACTION_ABORTABLE. From 12 on a batch adds its partition to its transaction
 /// (KIP-890); 13 replaced topic names by IDs.
+///
+/// A plain request is served within one call of `handle`. One with compressed or validated batches, or of many
+/// megabytes, becomes a `SlowProduce`, which takes the same steps over several ticks. The steps are inlined, so that a
+/// plain request pays for no calls, closures or reference counts between them.
 enum ProduceHandler {
+    /// Returns what the check of a slot's batch has prepared for the append, if anything.
+    typealias PreparedBatches = (_ slot: Int, _ topic: TopicEntry) -> PreparedBatch?
+
+    enum AppendResult {
+        /// Each batch was passed to its partition, or refused.
+        case done
+        /// A transactional producer has replaced this connection, which has to be closed after the response.
+        case staleConnection
+    }
+
+    static let staleConnectionReason = "the producer has a newer connection"
+
     static func handle(_ context: RequestContext) throws {
-        let (request, session, shard) = (context.request, context.session, context.shard)
+        let session = context.session
+        if let postponed = session.postponedProduce {
+            postponed.resume(context)
+            return
+        }
+        let pending = try parse(context)
+        if let error = authorize(pending, context: context) {
+            refuse(pending, with: error, on: session)
+            return
+        }
+        if pending.traits.needsCheck {
+            SlowProduce.start(pending, context: context)
+            return
+        }
+        let result = append(pending, context: context, prepared: { _, _ in nil })
+        respond(to: pending, quotaBytes: session.usage.requestBytes, on: session)
+        if result == .staleConnection { session.close(staleConnectionReason) }
+    }
+
+    // MARK: Parsing
+
+    @inline(__always)
+    private static func parse(_ context: RequestContext) throws -> PendingProduce {
+        let request = context.request
+        let session = context.session
+        let topics = context.shard.topics
         var reader = try ProduceRequestReader(
             UnsafeRawBufferPointer(request.body), version: request.version,
-            maximumElements: RequestLimits(shard.topics).partitions)
-        let pending = session.beginProduce(request, timeout: timeout(reader.timeoutMs))
-        try pending.read(&reader, of: request, shard.topics, &session.recentTopics)
-        var (hasGivenUp, isStale) = (false, false)
-        var checked: CheckedBatches?
+            maximumElements: RequestLimits(topics).partitions)
+        // The client's timeout is meant for replication. Kafka does not count the local disk in it, so here the disk
+        // has at least 5 seconds.
+        let timeout = Interval.milliseconds(max(Int64(reader.timeoutMs), 5_000))
+        let pending = session.beginProduce(request, timeout: timeout)
+        try pending.read(&reader, of: request, table: topics, recent: &session.recentTopics)
+        return pending
+    }
+
+    // MARK: Authorizing
+
+    /// Marks the topics to which the client may not write, and records that it uses the others.
+    ///
+    /// - Returns: the error of all batches, if the request is refused as a whole.
+    @inline(__always)
+    static func authorize(_ pending: PendingProduce, context: RequestContext) -> ErrorCode? {
+        let session = context.session
         if session.identity.isRestricted { pending.authorize(session.identity.access) }
-        pending.noteTopics(in: &session.usage.activity)
-        if pending.hasTransactionalBatch, !mayWrite(toTransaction: reader.transactionalId, context) {
-            pending.fail(.transactionalIdAuthorizationFailed)
-        } else if !(-1...1).contains(reader.acks) {
-            pending.fail(.invalidRequiredAcks)
-        } else {
-            if shard.view.hasMirroredTopics { warnOfMirroredTopics(pending, context) }
-            if pending.needsCheck || request.isLargeProduce {
-                switch shard.batches.check(pending, timeout: timeout(reader.timeoutMs), context) {
-                case .postponed: return
-                case .checked(let batches, let gaveUp): (checked, hasGivenUp) = (batches, gaveUp)
-                }
-            }
-            if let id = reader.transactionalId {
-                isStale = !appendToTransaction(id, pending, checked, acks: reader.acks, context)
-            } else {
-                append(pending, checked, acks: reader.acks, to: shard.partitions, session: session.identity.number)
-            }
+        pending.recordTopics(in: &session.usage.activity)
+        if pending.traits.contains(.transactional), !mayWrite(toTransaction: pending.transactionalID, context: context)
+        {
+            return .transactionalIdAuthorizationFailed
         }
-        let isFirstPart = checked?.parts.isFirst ?? true
-        let continues = checked?.parts.finish(pending, mayContinue: !isStale) ?? false
-        if session.usage.meter != nil {
-            // Kafka exempts requests without a response from the quota of time, but it validates no schemas.
-            let throttle = session.usage.countProduce(
-                withTime: reader.acks != 0 || pending.needsValidation, withBytes: isFirstPart, session.quotas)
-            if !continues { pending.throttleMs = session.pause(throttle, after: .produce) }
-        }
-        if reader.acks == 0 {
-            session.endWithoutResponse(pending)
-        } else {
-            session.enqueue(pending)
-        }
-        // The next part gets a tick of its own.
-        if continues { shard.loop.schedule(after: .nanoseconds(1), session.postpone(keeping: checked)) }
-        // A log takes any sequence number from a producer that it does not know. So a later batch must not overtake the
-        // one that is sent again: the client would take that for a duplicate.
-        if hasGivenUp { session.close("a batch could not be checked in time") }
-        if isStale { session.close("the producer has a newer connection") }
+        guard (-1...1).contains(pending.acks) else { return .invalidRequiredAcks }
+        if !session.environment.producerWarnings.isEmpty { logFirstWarning(for: pending, context: context) }
+        return nil
     }
 
     @inline(never)
-    private static func mayWrite(toTransaction id: UnsafeRawBufferPointer?, _ context: RequestContext) -> Bool {
+    private static func mayWrite(toTransaction id: UnsafeRawBufferPointer?, context: RequestContext) -> Bool {
         guard let id else { return false }
-        return !context.session.identity.isRestricted
-            || context.may(.write, .transactionalID(String(decoding: id, as: UTF8.self)))
+        guard context.session.identity.isRestricted else { return true }
+        return context.may(.write, .transactionalID(String(decoding: id, as: UTF8.self)))
     }
 
     @inline(never)
-    private static func warnOfMirroredTopics(_ pending: PendingProduce, _ context: RequestContext) {
+    private static func logFirstWarning(for pending: PendingProduce, context: RequestContext) {
         for batch in pending.batches {
-            guard let mirrored = context.image.mirrors.topics[batch.topic.id], !mirrored.isPromoted else { continue }
-            return context.warn(of: .mirroredTopic(batch.topic.name, mirror: mirrored.mirror))
+            guard let warning = context.session.environment.producerWarnings[batch.topic.id] else { continue }
+            context.warn(of: .topic(batch.topic.name, warning))
+            return
         }
     }
 
-    /// How long a produce request may wait for its batches to be committed. The client's timeout is meant for
-    /// replication. Kafka does not count the local disk in it, so here the disk has at least 5 seconds.
-    private static func timeout(_ timeoutMs: Int32) -> Interval { .milliseconds(max(Int64(timeoutMs), 5_000)) }
+    // MARK: Appending
 
-    private static func append(
-        _ pending: PendingProduce, _ checked: CheckedBatches?, acks: Int16, to host: PartitionHost, session: UInt64
-    ) {
-        let (number, version) = (pending.number, pending.version)
-        pending.forEachBatch(on: host) { slot, entry, partition, records in
-            let token = AcknowledgementToken(
-                shard: host.peers.index, slot: slot, session: session, request: number)
-            var options = ProduceOptions(
-                version: version, acks: acks, token: token, prepared: checked?.prepared(at: slot, of: entry))
-            options.followsRefusedBatch = host.refusedBatches.checkForBatch(before: records, in: partition, of: entry)
-            return append(records, to: partition, of: entry, options, host)
+    /// Passes each batch that is due to its partition, which may be on another shard.
+    @inline(__always)
+    static func append(_ pending: PendingProduce, context: RequestContext, prepared: PreparedBatches) -> AppendResult {
+        if let id = pending.transactionalID {
+            return append(pending, toTransaction: id, context: context, prepared: prepared)
         }
+        let host = context.shard.partitions
+        let sessionNumber = context.session.identity.number
+        pending.forEachDueBatch(on: host) { slot, topic, partition, records in
+            var options = pending.options(
+                forSlot: slot, shard: host.peers.index, session: sessionNumber, prepared: prepared(slot, topic))
+            if !host.refusedBatches.isEmpty {
+                markIfBehindRefusal(&options, records: records, partition: partition, of: topic, on: host)
+            }
+            return append(records, to: partition, of: topic, options: options, on: host)
+        }
+        return .done
+    }
+
+    @inline(never)
+    private static func append(
+        _ pending: PendingProduce, toTransaction idBytes: UnsafeRawBufferPointer, context: RequestContext,
+        prepared: PreparedBatches
+    ) -> AppendResult {
+        let id = Name(String(decoding: idBytes, as: UTF8.self))
+        let host = context.shard.partitions
+        let handler = context.shard.transactionalProduce
+        let sessionNumber = context.session.identity.number
+        var result = AppendResult.done
+        pending.forEachDueBatch(on: host) { slot, topic, partition, records in
+            var options = pending.options(
+                forSlot: slot, shard: host.peers.index, session: sessionNumber, prepared: prepared(slot, topic))
+            if !host.refusedBatches.isEmpty {
+                markIfBehindRefusal(&options, records: records, partition: partition, of: topic, on: host)
+            }
+            switch handler?.append(records, id: id, options, to: partition, of: topic, from: context.session) {
+            case .accepted(let outcome)?:
+                return outcome
+            case .staleConnection?:
+                result = .staleConnection
+                return ProducedPartition(index: partition, error: .notEnoughReplicas)
+            case .unhandled?, nil:
+                return append(records, to: partition, of: topic, options: options, on: host)
+            }
+        }
+        return result
     }
 
     @inline(__always)
     private static func append(
-        _ records: UnsafeMutableRawBufferPointer, to partition: Int32, of entry: TopicEntry, _ options: ProduceOptions,
-        _ host: PartitionHost
+        _ records: UnsafeMutableRawBufferPointer, to partition: Int32, of topic: TopicEntry, options: ProduceOptions,
+        on host: PartitionHost
     ) -> ProducedPartition {
         let error: ErrorCode
-        switch host.topics.destination(entry, partition) {
+        switch host.topics.destination(topic, partition) {
         case .here(let hosted): return host.append(records, to: hosted, options, index: partition)
-        case .shard(let owner):
-            return host.append(records, to: partition, of: entry.id, on: owner, options)
+        case .shard(let owner): return host.append(records, to: partition, of: topic.id, on: owner, options)
         case .broker: error = .notLeaderOrFollower
         case .nobody(let reason): error = reason
         }
-        host.refusedBatches.add(records, topic: .id(entry.id), partition: partition)
+        host.refusedBatches.add(records, topic: .id(topic.id), partition: partition)
         return ProducedPartition(index: partition, error: error)
     }
 
-    /// Appends the batches of a request that has a transactional id. Returns false if its connection is stale.
+    /// Tells the partition, through `options`, if this shard has refused an earlier batch of the same producer.
     @inline(never)
-    private static func appendToTransaction(
-        _ id: UnsafeRawBufferPointer, _ pending: PendingProduce, _ checked: CheckedBatches?, acks: Int16,
-        _ context: RequestContext
-    ) -> Bool {
-        let (id, host, handler) = (
-            Name(String(decoding: id, as: UTF8.self)), context.shard.partitions, context.shard.transactionalProduce
-        )
-        var isCurrent = true
-        pending.forEachBatch(on: host) { slot, entry, partition, records in
-            let token = AcknowledgementToken(
-                shard: host.peers.index, slot: slot, session: context.session.identity.number,
-                request: context.request.number)
-            var options = ProduceOptions(
-                version: context.version, acks: acks, token: token, prepared: checked?.prepared(at: slot, of: entry))
-            options.followsRefusedBatch = host.refusedBatches.checkForBatch(before: records, in: partition, of: entry)
-            switch handler?.append(records, id: id, options, to: partition, of: entry, from: context.session) {
-            case .accepted(let outcome)?: return outcome
-            case .staleConnection?:
-                isCurrent = false
-                return ProducedPartition(index: partition, error: .notEnoughReplicas)
-            case .unhandled?, nil: return append(records, to: partition, of: entry, options, host)
-            }
-        }
-        return isCurrent
+    private static func markIfBehindRefusal(
+        _ options: inout ProduceOptions, records: UnsafeMutableRawBufferPointer, partition: Int32, of topic: TopicEntry,
+        on host: PartitionHost
+    ) {
+        guard let header = try? RecordBatchHeader(UnsafeRawBufferPointer(records)) else { return }
+        let table = host.refusedBatches
+        // A batch that was refused before this shard knew the topic is remembered by the topic's name.
+        let refusal =
+            table.refusal(before: header, topic: .id(topic.id), partition: partition)
+            ?? table.refusal(before: header, topic: .name(topic.name), partition: partition)
+        guard let refusal else { return }
+        table.countBatch(after: refusal)
+        options.followsRefusedBatch = true
     }
-}
 
-extension RefusedBatches {
-    /// Also finds a batch that was refused before this shard knew the topic.
+    // MARK: Responding
+
+    /// Applies the client's quotas, and has the session respond once every batch has its outcome.
+    ///
+    /// - Parameter quotaBytes: the bytes to count. They are evaluated only for a client that has a quota.
     @inline(__always)
-    fileprivate func checkForBatch(
-        before records: UnsafeMutableRawBufferPointer, in partition: Int32, of entry: TopicEntry
-    )
-        -> Bool
-    {
-        if isEmpty { return false }
-        return checkForBatch(before: records, topic: .id(entry.id), partition: partition)
-            || checkForBatch(before: records, topic: .name(entry.name), partition: partition)
+    static func respond(to pending: PendingProduce, quotaBytes: @autoclosure () -> Int, on session: ClientSession) {
+        if session.usage.meter != nil {
+            let bytes = quotaBytes()
+            let throttle = session.usage.countProduce(pending, bytes: bytes, quotas: session.quotas)
+            pending.throttleMs = session.pause(throttle, after: .produce)
+        }
+        session.awaitOutcomes(of: pending)
+    }
+
+    /// Responds with the same error for every batch.
+    @inline(never)
+    static func refuse(_ pending: PendingProduce, with error: ErrorCode, on session: ClientSession) {
+        pending.fail(error)
+        respond(to: pending, quotaBytes: session.usage.requestBytes, on: session)
     }
 }
 
 /// Appends the batches of transactions.
 package protocol TransactionalProduceHandler: AnyObject {
+    /// Appends a batch, or holds it until its partition is known to be in the transaction.
+    ///
     /// - Parameter id: the transactional id of the request.
     func append(
         _ records: UnsafeMutableRawBufferPointer, id: Name, _ options: ProduceOptions, to partition: Int32,
@@ -167,6 +221,7 @@ package protocol TransactionalProduceHandler: AnyObject {
     ) -> TransactionalAppend
 }
 
+/// What a `TransactionalProduceHandler` has done with a batch.
 package enum TransactionalAppend {
     /// The partition's row of the response, which may have an error or may wait.
     case accepted(ProducedPartition)

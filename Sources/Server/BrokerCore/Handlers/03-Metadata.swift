@@ -14,7 +14,7 @@ enum MetadataHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             MetadataRequest.self, maximumElements: context.limits.topics)
-        checkAdvertisedAddress(context)
+        context.warnOfUnreachableAddress()
         if let named = body.topics, !areNamed(named, context.version) {
             return context.respond(refused(named, context.version))
         }
@@ -29,16 +29,6 @@ enum MetadataHandler {
             }
         }
         respond(named, body, context)
-    }
-
-    private static func checkAdvertisedAddress(_ context: RequestContext) {
-        let (connection, listener) = (context.session.connection, context.listener.name)
-        guard let own = context.image.brokers[context.view.nodeID]?.endpoint(listener),
-            let mistake = AdvertisingMistake(advertising: own.host, to: connection.peer, at: connection.local),
-            // The console's connections have the address of its user.
-            context.request.clientID != "martlet-console"
-        else { return }
-        context.warn(of: .address(mistake, HostPort(host: own.host, port: own.port), listener: listener))
     }
 
     private static func response(

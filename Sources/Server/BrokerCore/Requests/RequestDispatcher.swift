@@ -7,32 +7,40 @@ final class RequestDispatcher: RequestServer {
     private let shard: ShardContext
     private let dispatch: DispatchTable
 
-    init(_ shard: ShardContext) { (self.shard, dispatch) = (shard, shard.dispatch) }
-
-    func serve(
-        _ head: RequestHead, _ cursor: inout ByteCursor, _ frame: UnsafeMutableRawBufferPointer,
-        _ session: ClientSession
-    ) {
-        serve(head, &cursor, frame, session, isMeasured: true)
+    init(_ shard: ShardContext) {
+        self.shard = shard
+        dispatch = shard.dispatch
     }
 
+    func serve(
+        _ head: RequestHead, cursor: inout ByteCursor, frame: UnsafeMutableRawBufferPointer,
+        session: ClientSession
+    ) {
+        serve(head, cursor: &cursor, frame: frame, session: session, isMeasured: true)
+    }
+
+    /// Calls the request's handler, or closes the connection if the request is not served or is malformed.
+    ///
     /// - Parameter isMeasured: whether the request counts for the client's quotas.
     @inline(__always)
     func serve(
-        _ head: RequestHead, _ cursor: inout ByteCursor, _ frame: UnsafeMutableRawBufferPointer,
-        _ session: ClientSession, isMeasured: Bool
+        _ head: RequestHead, cursor: inout ByteCursor, frame: UnsafeMutableRawBufferPointer,
+        session: ClientSession, isMeasured: Bool
     ) {
         guard let api = dispatch[head.apiKey] else {
             session.warn(of: .api(head.apiKey), clientID: head.clientID)
-            return session.close("api \(head.apiKey) is not served")
+            session.close("api \(head.apiKey) is not served")
+            return
         }
         if isMeasured { session.measure(head, bytes: frame.count) } else { session.usage.exempt() }
         guard api.versions.contains(head.version) else {
             guard let refuse = api.refuse else {
                 session.warn(of: .version(api.key, head.version, served: api.versions), clientID: head.clientID)
-                return session.close("\(api.key) version \(head.version) is not served")
+                session.close("\(api.key) version \(head.version) is not served")
+                return
             }
-            return refuse(head, session, dispatch)
+            refuse(head, session, dispatch)
+            return
         }
         do {
             if api.key.requestHeaderVersion(head.version) >= 2 { try cursor.skipTaggedFields() }

@@ -17,7 +17,8 @@ final class SaslAuthenticator: RequestServer {
     private enum State {
         /// Waits for SaslHandshake. Next: `exchanging`.
         case greeting(requests: Int)
-        /// Waits for a message of the mechanism: a SaslAuthenticate, or after SaslHandshake 0 a bare frame. Next: `checking`.
+        /// Waits for a message of the mechanism: a SaslAuthenticate, or after SaslHandshake 0 a bare frame. Next:
+        /// `checking`.
         case exchanging(SaslServer, isBare: Bool)
         /// The session is busy. Next: `exchanging` or `open`.
         case checking
@@ -38,8 +39,10 @@ final class SaslAuthenticator: RequestServer {
     private var hasRefused = false
     private var timer: DeadlineToken?
 
-    init(_ settings: SaslSettings.Listener, _ dispatcher: RequestDispatcher, _ logins: LoginManager) {
-        (self.settings, self.dispatcher, self.logins) = (settings, dispatcher, logins)
+    init(_ settings: SaslSettings.Listener, dispatcher: RequestDispatcher, logins: LoginManager) {
+        self.settings = settings
+        self.dispatcher = dispatcher
+        self.logins = logins
     }
 
     /// Limits the size of frames and the connection's lifetime until the client has logged in.
@@ -47,70 +50,79 @@ final class SaslAuthenticator: RequestServer {
         session.connection.maximumFrameSize = settings.maximumFrameBytes
         guard let timeout = session.connection.options.firstFrameTimeout else { return }
         timer = session.environment.loop.schedule(after: timeout) { [self] in
-            refuse("no login within martlet.connection.first.request.timeout.ms", session)
+            refuse("no login within martlet.connection.first.request.timeout.ms", session: session)
         }
     }
 
-    func closed(_ reason: CloseReason, _ session: ClientSession) {
+    func closed(_ reason: CloseReason, session: ClientSession) {
         if case .exchanging = state, case .invalidFrameLength = reason {
-            audit("a message exceeds sasl.server.max.receive.size", session)
+            audit("a message exceeds sasl.server.max.receive.size", session: session)
         }
-        enter(.shut, session)
+        enter(.shut, session: session)
     }
 
-    private func enter(_ lasting: State, _ session: ClientSession) {
-        state = lasting
+    /// Changes the state, and cancels the timer.
+    private func enter(_ newState: State, session: ClientSession) {
+        state = newState
         if let timer = timer.take() { session.environment.loop.cancel(timer) }
     }
 
     // MARK: Requests
 
     /// Handles a frame that has no header. Nil if the frame is a request.
-    func handleBareToken(_ frame: UnsafeMutableRawBufferPointer, _ session: ClientSession) -> FrameDisposition? {
+    func handleBareToken(_ frame: UnsafeMutableRawBufferPointer, session: ClientSession) -> FrameDisposition? {
         guard case .exchanging(_, isBare: true) = state else { return nil }
         _ = authenticate(Array(frame), nil, session)
         return .consumed
     }
 
     func serve(
-        _ head: RequestHead, _ cursor: inout ByteCursor, _ frame: UnsafeMutableRawBufferPointer,
-        _ session: ClientSession
+        _ head: RequestHead, cursor: inout ByteCursor, frame: UnsafeMutableRawBufferPointer,
+        session: ClientSession
     ) {
         if case .open(let end) = state, session.environment.loop.now < end {
-            return dispatcher.serve(head, &cursor, frame, session)
+            dispatcher.serve(head, cursor: &cursor, frame: frame, session: session)
+            return
         }
         let key = ApiKey(rawValue: head.apiKey)
         switch (state, key) {
         case (.greeting(let count), .apiVersions) where count < Self.maximumRequestsBeforeHandshake:
             state = .greeting(requests: count + 1)
         case (.greeting, .saslHandshake), (.open, .saslHandshake), (.exchanging, .saslAuthenticate): break
-        case (.open, _): return refuse("the login has expired", session)
+        case (.open, _):
+            refuse("the login has expired", session: session)
+            return
         default:
-            return refuse("\(key?.name ?? "an unknown request") before the login; the listener needs SASL", session)
+            refuse("\(key?.name ?? "an unknown request") before the login; the listener needs SASL", session: session)
+            return
         }
         // An unauthenticated client must not consume another's quota.
-        dispatcher.serve(head, &cursor, frame, session, isMeasured: false)
+        dispatcher.serve(head, cursor: &cursor, frame: frame, session: session, isMeasured: false)
     }
 
+    /// Begins a login with the mechanism of that name, and responds to the SaslHandshake.
+    ///
     /// - Returns: false, without a response, if no handshake is expected.
     func handshake(_ name: String, _ reply: Reply, _ session: ClientSession) -> Bool {
         if case .open(let end) = state {
             guard end != .distantFuture else { return false }
             awaitLogin(session)
         }
-        var response = SaslHandshakeResponse()
-        response.mechanisms = settings.mechanisms.map(\.rawValue)
-        attempt.mechanism = SaslMechanism(rawValue: name) != nil || name == "GSSAPI" ? name : "unknown"
+        var response = SaslHandshakeResponse(mechanisms: settings.mechanisms.map(\.rawValue))
+        let isKnownName = SaslMechanism(rawValue: name) != nil || name == "GSSAPI"
+        attempt.mechanism = isKnownName ? name : "unknown"
         if let mechanism = settings.mechanisms.first(where: { $0.rawValue == name }) {
             state = .exchanging(SaslServer(mechanism, nonce: .secureRandom(count: 24)), isBare: reply.version == 0)
             session.respond(reply, response)
         } else {
             response.errorCode = .unsupportedSaslMechanism
-            refuse("the mechanism is not enabled", session) { session.respond(reply, response) }
+            refuse("the mechanism is not enabled", session: session) { session.respond(reply, response) }
         }
         return true
     }
 
+    /// Checks the client's next message of the mechanism, and responds when that is done.
+    ///
     /// - Parameter reply: nil for a bare frame.
     /// - Returns: false, without a response, if no message is expected.
     func authenticate(_ message: [UInt8], _ reply: Reply?, _ session: ClientSession) -> Bool {
@@ -121,46 +133,61 @@ final class SaslAuthenticator: RequestServer {
             [self] progress in
             guard case .checking = state else { return }
             // Clients give up after an error code, but try again after a closed connection.
-            guard let (exchange, step) = progress else { return refuse("the login cannot be checked now", session) }
+            guard let (exchange, step) = progress else {
+                refuse("the login cannot be checked now", session: session)
+                return
+            }
             attempt.user = exchange.claimedUser
-            handle(step, of: exchange, reply, session)
+            handle(step, of: exchange, reply: reply, session: session)
         }
         return true
     }
 
     // MARK: Responses
 
-    private func handle(_ step: SaslServer.Step, of exchange: SaslServer, _ reply: Reply?, _ session: ClientSession) {
+    private func handle(_ step: SaslServer.Step, of exchange: SaslServer, reply: Reply?, session: ClientSession) {
         switch step {
         case .challenge(let message), .refusing(_, let message):
-            if case .refusing(let error, _) = step { audit(error.description, session) }
+            if case .refusing(let error, _) = step { audit(error.description, session: session) }
             state = .exchanging(exchange, isBare: reply == nil)
-            send(message, reply, session)
-        case .refused(let error): refuse(error.description, telling: exchange.refusalText, reply, session)
+            send(message, reply: reply, session: session)
+        case .refused(let error):
+            refuse(error.description, telling: exchange.refusalText, reply: reply, session: session)
         case .accepted(let identity, let message):
-            let new = Login(identity, exchange.mechanism)
-            if let login, login.principal != new.principal || login.mechanism != new.mechanism {
+            let newLogin = Login(identity, exchange.mechanism)
+            if let login, login.principal != newLogin.principal || login.mechanism != newLogin.mechanism {
                 let reason = "Cannot change the user or the mechanism during re-authentication"
-                return refuse(reason, telling: reason, reply, session)
+                refuse(reason, telling: reason, reply: reply, session: session)
+                return
             }
             let loop = session.environment.loop
-            let limits = [
-                settings.loginLifetimeMs[exchange.mechanism], identity.expiryMs.map { $0 - loop.wallClockMs },
-            ]
-            let lifetimeMs = limits.compactMap { $0 }.min().map { min(max($0, 1), Self.longestLifetimeMs) }
-            (login, attempt.user) = (new, identity.user)
-            enter(.open(until: lifetimeMs.map { loop.now + .milliseconds($0) } ?? .distantFuture), session)
+            let lifetimeMs = lifetimeMs(of: exchange.mechanism, expiryMs: identity.expiryMs, loop: loop)
+            var end = MonotonicTime.distantFuture
+            if let lifetimeMs { end = loop.now + .milliseconds(lifetimeMs) }
+            login = newLogin
+            attempt.user = identity.user
+            enter(.open(until: end), session: session)
             session.connection.maximumFrameSize = session.connection.options.maximumFrameSize
-            session.identity.access.logIn(new)
-            send(message, lifetimeMs: lifetimeMs ?? 0, reply, session)
+            session.identity.access.logIn(newLogin)
+            send(message, lifetimeMs: lifetimeMs ?? 0, reply: reply, session: session)
         }
     }
 
-    private func send(_ message: [UInt8], lifetimeMs: Int64 = 0, _ reply: Reply?, _ session: ClientSession) {
+    /// Returns how long a new login is valid, or nil if neither the listener nor the credential limits that.
+    ///
+    /// - Parameter expiryMs: when the credential expires, in milliseconds since 1970.
+    private func lifetimeMs(of mechanism: SaslMechanism, expiryMs: Int64?, loop: EventLoop) -> Int64? {
+        var limits: [Int64] = []
+        if let configured = settings.loginLifetimeMs[mechanism] { limits.append(configured) }
+        if let expiryMs { limits.append(expiryMs - loop.wallClockMs) }
+        guard let shortest = limits.min() else { return nil }
+        // In the response, 0 means that the login does not expire.
+        return min(max(shortest, 1), Self.longestLifetimeMs)
+    }
+
+    private func send(_ message: [UInt8], lifetimeMs: Int64 = 0, reply: Reply?, session: ClientSession) {
         if let reply {
-            var response = SaslAuthenticateResponse()
-            (response.authBytes, response.sessionLifetimeMs) = (message, lifetimeMs)
-            session.respond(reply, response)
+            session.respond(reply, SaslAuthenticateResponse(authBytes: message, sessionLifetimeMs: lifetimeMs))
         } else {
             // Bytes with their length are a frame, and no message is too long for that.
             session.connection.withOutput { try? $0.write(message, compact: false) }
@@ -168,16 +195,15 @@ final class SaslAuthenticator: RequestServer {
         session.finishBusy()
     }
 
-    private func refuse(_ reason: String, telling text: String, _ reply: Reply?, _ session: ClientSession) {
-        var response = SaslAuthenticateResponse()
-        (response.errorCode, response.errorMessage) = (ErrorCode.saslAuthenticationFailed, text)
-        refuse(reason, session) { if let reply { session.respond(reply, response) } }
+    private func refuse(_ reason: String, telling text: String, reply: Reply?, session: ClientSession) {
+        let response = SaslAuthenticateResponse(errorCode: .saslAuthenticationFailed, errorMessage: text)
+        refuse(reason, session: session) { if let reply { session.respond(reply, response) } }
     }
 
     /// Reads nothing more; responds and closes after `connection.failed.authentication.delay.ms`.
-    private func refuse(_ reason: String, _ session: ClientSession, respond: @escaping () -> Void = {}) {
-        audit(reason, session)
-        enter(.shut, session)
+    private func refuse(_ reason: String, session: ClientSession, respond: @escaping () -> Void = {}) {
+        audit(reason, session: session)
+        enter(.shut, session: session)
         session.beginBusy()
         session.connection.stopReceiving()
         timer = session.environment.loop.schedule(after: .milliseconds(logins.settings.refusalDelayMs)) {
@@ -187,7 +213,8 @@ final class SaslAuthenticator: RequestServer {
         }
     }
 
-    private func audit(_ reason: String, _ session: ClientSession) {
+    /// Audits the connection's first refusal.
+    private func audit(_ reason: String, session: ClientSession) {
         if !hasRefused {
             session.identity.access.refuseLogin(user: attempt.user, mechanism: attempt.mechanism, reason: reason)
         }
@@ -200,19 +227,21 @@ final class SaslConnection: ConnectionHandler {
     private let authenticator: SaslAuthenticator
     private let session: ClientSession
 
-    init(_ authenticator: SaslAuthenticator, _ session: ClientSession) {
-        (self.authenticator, self.session) = (authenticator, session)
+    init(_ authenticator: SaslAuthenticator, session: ClientSession) {
+        self.authenticator = authenticator
+        self.session = session
         authenticator.awaitLogin(session)
     }
 
     func received(_ frame: UnsafeMutableRawBufferPointer) -> FrameDisposition {
-        authenticator.handleBareToken(frame, session) ?? session.received(frame)
+        if let disposition = authenticator.handleBareToken(frame, session: session) { return disposition }
+        return session.received(frame)
     }
 
     func inputEnded(_ connection: Connection) { session.inputEnded(connection) }
 
     func closed(_ reason: CloseReason) {
-        authenticator.closed(reason, session)
+        authenticator.closed(reason, session: session)
         session.closed(reason)
     }
 }

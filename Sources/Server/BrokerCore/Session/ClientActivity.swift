@@ -8,13 +8,16 @@ struct ClientActivity {
         private static let capacity = 256
         private static let memorySeconds = 300.0
 
+        /// The topic that was used last. Using it again costs only a comparison.
         private var last: ObjectIdentifier?
         private var all: [ObjectIdentifier: (metrics: TopicMetrics, age: Double)] = [:]
 
         var names: Set<String> { Set(all.values.map(\.metrics.topic)) }
 
         @inline(__always)
-        mutating func note(_ topic: TopicMetrics) { if last != ObjectIdentifier(topic) { add(topic) } }
+        mutating func recordUse(of topic: TopicMetrics) {
+            if last != ObjectIdentifier(topic) { add(topic) }
+        }
 
         @inline(never)
         private mutating func add(_ topic: TopicMetrics) {
@@ -25,20 +28,22 @@ struct ClientActivity {
 
         fileprivate mutating func age(by seconds: Double) {
             guard !all.isEmpty else { return }
-            (last, all) = (
-                nil, all.compactMapValues { $0.age < Self.memorySeconds ? ($0.metrics, $0.age + seconds) : nil }
-            )
+            last = nil
+            all = all.compactMapValues { topic in
+                guard topic.age < Self.memorySeconds else { return nil }
+                return (topic.metrics, topic.age + seconds)
+            }
         }
     }
 
-    /// Milliseconds since 1970.
+    /// When the connection was accepted, in milliseconds since 1970.
     var connectedMs: Int64 = 0
     var writes = Topics()
     private(set) var reads = Topics()
-    /// That of the first request.
+    /// The client ID of the first request.
     private(set) var clientID = ""
     private(set) var requests: Int64 = 0
-    /// Of requests, and of fetched batches.
+    /// The bytes of requests, and of fetched batches.
     private(set) var bytes: (in: Int64, out: Int64) = (0, 0)
     private(set) var rates = Rates()
     private var sampled: (in: Int64, out: Int64) = (0, 0)
@@ -52,14 +57,14 @@ struct ClientActivity {
 
     @inline(__always)
     mutating func read(_ topic: TopicMetrics, bytes count: Int) {
-        reads.note(topic)
+        reads.recordUse(of: topic)
         bytes.out &+= Int64(count)
     }
 
+    /// Computes the rates since the last sample, and forgets the topics that have not been used for long.
     mutating func sample(after seconds: Double) {
-        (rates.bytesIn, rates.bytesOut) = (
-            Double(bytes.in - sampled.in) / seconds, Double(bytes.out - sampled.out) / seconds
-        )
+        rates.bytesIn = Double(bytes.in - sampled.in) / seconds
+        rates.bytesOut = Double(bytes.out - sampled.out) / seconds
         sampled = bytes
         writes.age(by: seconds)
         reads.age(by: seconds)

@@ -10,42 +10,15 @@ import TLS
 
 /// Serves the requests that sessions read from their connections.
 protocol RequestServer: AnyObject {
+    /// Serves one request whose turn has come.
+    ///
     /// - Parameters:
     ///   - cursor: stands after the header fields that all versions have.
     ///   - frame: the whole request, valid until the end of the tick.
     func serve(
-        _ head: RequestHead, _ cursor: inout ByteCursor, _ frame: UnsafeMutableRawBufferPointer,
-        _ session: ClientSession
+        _ head: RequestHead, cursor: inout ByteCursor, frame: UnsafeMutableRawBufferPointer,
+        session: ClientSession
     )
-}
-
-/// The parts of a shard that its sessions use.
-package final class SessionEnvironment {
-    package let loop: EventLoop
-    let requests: RequestMetrics
-    package let quotas: ShardQuotas
-    package let access: AccessManager
-    package let lostBrokers: LostBrokers
-    let memory: MemoryReleaser
-    package let log = Logger(label: "broker")
-    /// For requests that were postponed to try TLS settings, by the numbers of their sessions: the problem, if any.
-    package var tlsTrials: [UInt64: TLSError?] = [:]
-    /// Logs that a client used an unsupported feature.
-    var warn: (UnsupportedClientLogger.Client) -> Void = { _ in }
-    /// Finds the address by which clients of a listener reach a broker.
-    var endpoint: (NodeID, ListenerInfo) -> NodeEndpoint? = { _, _ in nil }
-    /// Called with each session that has ended.
-    package var closeObservers: [(ClientSession) -> Void] = []
-
-    init(loop: EventLoop, requests: RequestMetrics, quotas: ShardQuotas, access: AccessManager, memory: MemoryReleaser)
-    {
-        self.memory = memory
-        self.access = access
-        self.loop = loop
-        self.requests = requests
-        self.quotas = quotas
-        lostBrokers = LostBrokers(loop)
-    }
 }
 
 /// How a session interrupts the request that its connection waits for.
@@ -72,10 +45,16 @@ package final class ClientSession: ConnectionHandler {
     var usage = ClientUsage()
     var recentTopics = RecentTopics()
     var busy = BusyRequest()
+    /// The produce request whose frame the connection holds between two of its turns.
+    var postponedProduce: SlowProduce?
+    /// The result of trying the TLS settings of a postponed request, until that is served again.
+    package var tlsTrial: Result<Void, TLSError>?
+    /// The host that was last advertised to this client, and why the client will not reach it, if so.
+    var advertised: (host: String, mistake: AdvertisingMistake?)?
 
     init(
-        _ environment: SessionEnvironment, _ server: any RequestServer, connection: Connection,
-        _ identity: SessionIdentity
+        _ environment: SessionEnvironment, server: any RequestServer, connection: Connection,
+        identity: SessionIdentity
     ) {
         self.environment = environment
         requests = environment.requests
@@ -91,17 +70,15 @@ package final class ClientSession: ConnectionHandler {
         var cursor = ByteCursor(UnsafeRawBufferPointer(frame))
         let head = try? RequestHead(from: &cursor)
         let now = environment.loop.now
-        var isPremature = false
-        if let head, environment.lostBrokers.concern(head) {
-            isPremature = environment.lostBrokers.delay(head, &order.pause, mayPause: !order.hasJustBegun) {
-                [weak self] in
-                self?.goOn()
-            }
+        var isDelayed = false
+        if let head, environment.lostBrokers.mayDelay(head) {
+            isDelayed = environment.lostBrokers.delayIfNeeded(
+                head, until: &order.metadataDelayEnd, isNewConnection: order.hasJustBegun,
+                resume: { [weak self] in self?.resumeOrClose() })
         }
         // A request that cannot be served waits for its turn too: the requests before it are completed first.
-        switch order.judge(
-            apiKey: head?.apiKey, isPremature: isPremature, waitingProduces: produces.count, now: now)
-        {
+        let verdict = order.admit(apiKey: head?.apiKey, isDelayed: isDelayed, waitingProduces: produces.count, now: now)
+        switch verdict {
         case .hold:
             if let hurry = busy.hurry { environment.loop.perform(hurry) }
             return .hold
@@ -110,7 +87,7 @@ package final class ClientSession: ConnectionHandler {
         let isProduce = head?.apiKey == ApiKey.produce.rawValue
         if !isProduce, frame.count >= MemoryReleaser.largeRequestBytes { environment.memory.release(after: connection) }
         if let head {
-            server.serve(head, &cursor, frame, self)
+            server.serve(head, cursor: &cursor, frame: frame, session: self)
             usage.rest()
         } else {
             warn(of: .unreadable("malformed header"))
@@ -120,7 +97,9 @@ package final class ClientSession: ConnectionHandler {
     }
 
     /// Starts measuring what the request uses of its client's quotas.
-    func measure(_ head: RequestHead, bytes: Int) { usage.begin(head, bytes: bytes, identity.principal, quotas) }
+    func measure(_ head: RequestHead, bytes: Int) {
+        usage.begin(head, bytes: bytes, principal: identity.principal, quotas: quotas)
+    }
 
     /// Returns a number for the request that is served now, one higher than that of the request before.
     func nextRequestNumber() -> UInt64 { order.takeNumber() }
@@ -138,7 +117,8 @@ package final class ClientSession: ConnectionHandler {
             let throttleMs = pause(throttle, after: reply.key)
             if throttleMs > 0, var throttled = response as? any ThrottledResponse {
                 throttled.throttleTimeMs = throttleMs
-                return write(reply, throttled)
+                write(reply, throttled)
+                return
             }
         }
         write(reply, response)
@@ -190,81 +170,103 @@ package final class ClientSession: ConnectionHandler {
     package func beginBusy() { order.begin() }
 
     /// Leaves the request that is being served in the connection. It is served again when the result is called.
-    package func postpone(keeping checked: CheckedBatches? = nil) -> () -> Void {
-        order.postpone(usage.times, keeping: checked)
+    package func postpone() -> () -> Void {
+        order.postpone(arrived: usage.times.arrived)
         requests.forgetLastBegun()
         return finishBusy
     }
 
+    /// Lets the connection's next request be served.
     package func finishBusy() {
         order.finish()
         busy = BusyRequest()
-        goOn()
+        resumeOrClose()
     }
 
     // MARK: Offset commits
 
-    /// Returns a function that sends the response to an offset commit, behind those to earlier ones. Further commits may be served
-    /// before it is called, so that they share a sync. No commit may be responded to in any other way.
+    /// Returns a function that sends the response to an offset commit, behind those to earlier ones. Further commits
+    /// may be served before it is called, so that they share a sync. No commit may be responded to in any other way.
     package func beginCommit<Response: KafkaResponse>(_ request: Request) -> (Response) -> Void {
         // Quotas measure one request at a time.
         let isLast = usage.meter != nil || request.body.count > RequestOrder.largestPipelinedCommit
         if isLast { beginBusy() }
-        let (number, reply, ownUsage) = (order.commits.append(), request.reply, usage)
+        let number = order.commits.append()
+        let reply = request.reply
+        let ownUsage = usage
         return { [self] response in
             order.commits.finish(number) { session in
                 if isLast {
                     session.respond(reply, response)
                     session.order.finish()
                 } else {
-                    let newestUsage = exchange(&session.usage, with: ownUsage)
+                    // `usage` may describe a later commit by now, but the response is counted with this one's times.
+                    let newestUsage = session.usage
+                    session.usage = ownUsage
                     session.respond(reply, response)
                     session.usage = newestUsage
                 }
             }
             while let respond = order.commits.takeFinished() { respond(self) }
-            goOn()
+            resumeOrClose()
         }
     }
 
     // MARK: Produce
 
+    /// Returns an empty object for the produce request that is being served.
+    @inline(__always)
     func beginProduce(_ request: Request, timeout: Interval) -> PendingProduce {
-        produces.make(request, usage.times, timeout: timeout)
+        produces.make(request, times: usage.times, timeout: timeout)
     }
 
-    /// Finishes a produce request with acks=0. If a batch failed, closes the connection: there is no response that could
-    /// tell the client.
-    func endWithoutResponse(_ pending: PendingProduce) {
-        if pending.complete(), let error = pending.firstError { close("produce with acks=0 failed: \(error)") }
+    /// Takes over a produce request whose batches are appended, and completes it when their outcomes are known.
+    @inline(__always)
+    func awaitOutcomes(of pending: PendingProduce) {
+        if pending.acks == 0 {
+            endWithoutResponse(pending)
+        } else {
+            enqueue(pending)
+        }
+    }
+
+    /// Finishes a produce request with acks=0. If a batch failed, closes the connection: there is no response that
+    /// could tell the client.
+    private func endWithoutResponse(_ pending: PendingProduce) {
+        let completed = pending.complete()
+        if completed == .wholeRequest, let error = pending.firstError { close("produce with acks=0 failed: \(error)") }
         pending.end()
     }
 
     /// Responds to a produce request if the outcome of every batch is known, and queues it until then otherwise.
-    func enqueue(_ pending: PendingProduce) {
+    @inline(__always)
+    private func enqueue(_ pending: PendingProduce) {
         if pending.unfinished == 0, produces.isEmpty || PlantedBug.responseOvertakesAnother.isOn {
-            return write(pending)
+            write(pending)
+            return
         }
         produces.append()
         armTimeout()
     }
 
     /// Updates the outcome of one batch of a queued produce request.
-    func changeProduce(_ token: AcknowledgementToken, _ body: (inout ProducedPartition) -> Void) {
-        if produces.change(token, body) { sendFinishedResponses() }
+    func changeProduce(_ token: AcknowledgementToken, by body: (inout ProducedPartition) -> Void) {
+        let isFinished = produces.change(token, by: body)
+        if isFinished { sendFinishedResponses() }
     }
 
     private func sendFinishedResponses() {
         while let first = produces.takeFinished() { write(first) }
-        goOn()
+        resumeOrClose()
     }
 
     private func write(_ pending: PendingProduce) {
-        guard pending.complete() else { return }
+        let completed = pending.complete()
+        guard completed == .wholeRequest else { return }
         pending.countErrors(in: requests)
         requests.completed(.produce, pending.times)
         let hints = pending.canNameLeaders ? leaderHints : nil
-        write(pending.reply) { (output) throws(EncodeError) in try pending.encode(into: &output, hints) }
+        write(pending.reply) { (output) throws(EncodeError) in try pending.encode(into: &output, hints: hints) }
         pending.end()
     }
 
@@ -272,9 +274,12 @@ package final class ClientSession: ConnectionHandler {
         LeaderHints { [environment, listener = identity.listener] in environment.endpoint($0, listener) }
     }
 
+    /// Sets the timer for the oldest produce request, unless it is set. It stays set when that request completes, so
+    /// that a steady producer does not need a timer for each request.
     private func armTimeout() {
         guard produces.timer == nil, let deadline = produces.deadline else { return }
-        // The timer is cancelled when the connection closes. A weak reference to an object makes its reference counting slower.
+        // The timer is cancelled when the connection closes. A weak reference to an object makes its reference counting
+        // slower.
         produces.timer = environment.loop.schedule(at: deadline) { [unowned self] in
             produces.timer = nil
             produces.timeOut(at: environment.loop.now)
@@ -283,7 +288,8 @@ package final class ClientSession: ConnectionHandler {
         }
     }
 
-    private func goOn() {
+    /// Has a held frame delivered again, or closes a connection that has ended, unless a request is in the way.
+    private func resumeOrClose() {
         switch order.next(waitingProduces: produces.count) {
         case .nothing: break
         case .resume: connection.resume()
@@ -300,12 +306,15 @@ package final class ClientSession: ConnectionHandler {
             warn(of: UnsupportedFeature(frameLength: length, isLoggingIn: isLoggingIn))
         }
         order.inputEnded()
-        goOn()
+        resumeOrClose()
     }
 
     /// Stops reading requests, and closes the connection once the earlier requests have their responses.
     package func close(_ reason: String) {
-        guard produces.count + order.commits.count > 0 else { return finish(reason) }
+        guard produces.count + order.commits.count > 0 else {
+            finish(reason)
+            return
+        }
         environment.log.debug(
             "taking no more requests", metadata: ["peer": "\(connection.peer)", "reason": "\(reason)"])
         order.inputEnded()

@@ -17,7 +17,7 @@ struct ClientUsage {
     var activity = ClientActivity()
 
     /// Begins to measure a request if a quota applies to its client.
-    mutating func begin(_ head: RequestHead, bytes: Int, _ principal: Principal, _ quotas: ShardQuotas) {
+    mutating func begin(_ head: RequestHead, bytes: Int, principal: Principal, quotas: ShardQuotas) {
         activity.began(head, bytes: bytes)
         guard quotas.isEnabled else {
             meter = nil
@@ -27,20 +27,30 @@ struct ClientUsage {
         if limits?.version != quotas.version || limits?.clientID != clientID {
             limits = quotas.limits(of: clientID, user: principal.name)
         }
-        meter = limits.flatMap { $0.areNone ? nil : RequestMeter($0, requestBytes: bytes) }
+        guard let limits, !limits.areNone else {
+            meter = nil
+            return
+        }
+        meter = RequestMeter(limits, requestBytes: bytes)
     }
 
-    /// The connection has another user now.
-    mutating func forgetLimits() { (limits, meter) = (nil, nil) }
+    /// Forgets the quotas, because the connection has another user now.
+    mutating func forgetLimits() {
+        limits = nil
+        meter = nil
+    }
 
-    /// No quota applies to the present request.
+    /// Exempts the present request from all quotas.
     mutating func exempt() { meter = nil }
 
-    /// The shard works on the request again.
+    /// Resumes measuring the time, because the shard works on the request again.
     mutating func run() { meter?.run() }
 
-    /// The request waits for something, or is done.
+    /// Stops measuring the time, because the request waits for something, or is done.
     mutating func rest() { meter?.rest() }
+
+    /// The size of the request that is measured, with its header; 0 if none is.
+    var requestBytes: Int { meter?.requestBytes ?? 0 }
 
     /// The quota for the bytes that the client fetches; nil if there is none.
     var fetchQuota: ClientQuota? { meter?.limits.fetch }
@@ -48,12 +58,14 @@ struct ClientUsage {
     /// Counts a produce request. Called as soon as its batches are appended, before they are durable, so that a client
     /// that has to pause is not read in the meantime.
     ///
-    /// - Parameter withBytes: false if they were counted with an earlier part of the request.
-    mutating func countProduce(withTime: Bool, withBytes: Bool, _ quotas: ShardQuotas) -> Throttle {
+    /// - Parameter bytes: `requestBytes`, or 0 if they were counted with an earlier part of the request.
+    mutating func countProduce(_ pending: PendingProduce, bytes: Int, quotas: ShardQuotas) -> Throttle {
         var throttle = Throttle()
-        if withTime { countTime(&throttle, quotas) }
-        if let meter, let quota = meter.limits.produce {
-            throttle.consider(quota.key, ms: quotas.record(Double(withBytes ? meter.requestBytes : 0), of: quota))
+        // Kafka exempts requests without a response from the quota of time, but it validates no schemas.
+        if pending.acks != 0 || pending.traits.contains(.validated) { countTime(&throttle, quotas) }
+        if let quota = meter?.limits.produce {
+            let pauseMs = quotas.record(Double(bytes), of: quota)
+            throttle.consider(quota.key, ms: pauseMs)
         }
         return throttle
     }
@@ -64,7 +76,8 @@ struct ClientUsage {
         var throttle = Throttle()
         countTime(&throttle, quotas)
         if let quota = meter?.limits.fetch {
-            throttle.consider(quota.key, ms: quotas.record(Double(bytes), of: quota))
+            let pauseMs = quotas.record(Double(bytes), of: quota)
+            throttle.consider(quota.key, ms: pauseMs)
             if throttle.ms > 0 { _ = quotas.record(-Double(bytes), of: quota) }
         }
         return throttle
@@ -74,6 +87,7 @@ struct ClientUsage {
     mutating func countTime(_ throttle: inout Throttle, _ quotas: ShardQuotas) {
         meter?.rest()
         guard let meter, let quota = meter.limits.request else { return }
-        throttle.consider(quota.key, ms: quotas.record(percentSeconds: meter.percentSeconds, of: quota))
+        let pauseMs = quotas.record(percentSeconds: meter.percentSeconds, of: quota)
+        throttle.consider(quota.key, ms: pauseMs)
     }
 }

@@ -6,20 +6,36 @@ import Records
 import Replication
 import Runtime
 
-/// A produce request from its arrival to its response.
+/// A produce request from its arrival to its response, or one turn of a `SlowProduce`.
 ///
-/// The objects are reused, so that a connection that produces steadily allocates nothing for its requests.
+/// Each partition of the request has a *slot*, with its batch and later its outcome. The objects are reused, so that a
+/// connection that produces steadily allocates nothing for its requests. The loops of a plain request go over indices,
+/// because copying a topic or a slot would count references.
 final class PendingProduce {
-    /// A partition of the request.
+    /// What has ended when all outcomes are known.
+    enum Completed {
+        case wholeRequest
+        /// A part of a `SlowProduce` other than the last, of which the client learns nothing yet.
+        case earlierPart
+    }
+
     private struct Slot {
-        /// The batch, in the request's frame. Empty if the field is null, and after `forEachBatch` or `fail` has taken it.
-        var records: UnsafeMutableRawBufferPointer
+        /// The batch in the request's frame, valid only while the handler runs. Empty if the field is null.
+        let records: UnsafeMutableRawBufferPointer
         /// The outcome of the append, as far as it is known.
         var outcome: ProducedPartition
+        let traits: BatchTraits
+        /// Whether the batch is still to be appended in this turn.
+        var isDue = true
 
         mutating func apply(_ outcome: consuming ProducedPartition) {
-            records = PendingProduce.noRecords
+            isDue = false
             self.outcome = outcome
+        }
+
+        mutating func refuse(with error: ErrorCode) {
+            isDue = false
+            outcome.error = error
         }
     }
 
@@ -31,6 +47,11 @@ final class PendingProduce {
     private(set) var times: RequestTimes
     /// When the request times out. Partitions whose outcome is unknown by then get REQUEST_TIMED_OUT.
     private(set) var deadline: MonotonicTime
+    private(set) var acks: Int16 = 0
+    /// UTF-8 in the request's frame, valid only while the handler runs.
+    private(set) var transactionalID: UnsafeRawBufferPointer?
+    /// The traits that at least one batch has.
+    private(set) var traits = BatchTraits()
     private var topics: [ProducedTopic] = []
     /// The partitions of all topics, in the order of the response.
     private var slots: [Slot] = []
@@ -38,8 +59,8 @@ final class PendingProduce {
     private(set) var unfinished = 0
     /// The pause that the response demands of the client, in milliseconds.
     var throttleMs: Int32 = 0
-    /// Called when all outcomes are known, if this is one of several `ProduceParts`. Returns whether the client gets them.
-    var completion: ((PendingProduce) -> Bool)?
+    /// Called when all outcomes are known. Only the parts of a request that has several have it.
+    var completion: ((PendingProduce) -> Completed)?
 
     var version: Int16 { reply.version }
 
@@ -48,19 +69,21 @@ final class PendingProduce {
         deadline = times.served
     }
 
+    /// Resets the object for another request.
     @inline(__always)
-    func begin(_ request: Request, _ times: RequestTimes, timeout: Interval) {
+    func begin(_ request: Request, times: RequestTimes, timeout: Interval) {
         number = request.number
         reply = request.reply
         self.times = times
         deadline = times.served + timeout
+        traits = BatchTraits()
         topics.clear()
         slots.clear()
         unfinished = 0
         throttleMs = 0
     }
 
-    /// The request is done. A large one gives its memory back.
+    /// Frees the memory of a finished request, if that had many partitions.
     func end() {
         guard slots.count > PendingProduce.maximumKeptPartitions else { return }
         topics = []
@@ -76,18 +99,22 @@ final class PendingProduce {
     ///   - reader: stands before the first topic.
     ///   - recent: the topics that this connection wrote to last.
     func read(
-        _ reader: inout ProduceRequestReader, of request: Request, _ table: TopicTable, _ recent: inout RecentTopics
+        _ reader: inout ProduceRequestReader, of request: Request, table: TopicTable, recent: inout RecentTopics
     ) throws {
+        acks = reader.acks
+        transactionalID = reader.transactionalId
         var nameBytes = 0
-        while let topic = try reader.nextTopic() {
-            guard topic.partitionCount > 0 else { continue }
-            nameBytes += topic.name.count * topic.partitionCount
-            topics.append(ProducedTopic(topic, of: request, table, &recent))
+        while let named = try reader.nextTopic() {
+            guard named.partitionCount > 0 else { continue }
+            nameBytes += named.name.count * named.partitionCount
+            let topic = ProducedTopic(
+                name: named.name, id: named.topicId, partitionCount: named.partitionCount, of: request, table: table,
+                recent: &recent)
+            let topicTraits = topic.traits
+            topics.append(topic)
             while let row = try reader.nextPartition() {
-                slots.append(
-                    Slot(
-                        records: row.records(in: request.body) ?? PendingProduce.noRecords,
-                        outcome: ProducedPartition(index: row.index)))
+                let records = row.records(in: request.body) ?? PendingProduce.noRecords
+                addSlot(for: records, partition: row.index, topicTraits: topicTraits)
             }
         }
         guard slots.count > 1 else { return }
@@ -96,21 +123,26 @@ final class PendingProduce {
     }
 
     @inline(__always)
-    func noteTopics(in activity: inout ClientActivity) {
-        for place in topics.indices where topics[place].refusal == .none {
-            if let entry = topics[place].entry { activity.writes.note(entry.metrics) }
-        }
+    private func addSlot(for records: UnsafeMutableRawBufferPointer, partition: Int32, topicTraits: BatchTraits) {
+        let batchTraits = topicTraits.union(BatchTraits(records: UnsafeRawBufferPointer(records)))
+        traits.formUnion(batchTraits)
+        slots.append(Slot(records: records, outcome: ProducedPartition(index: partition), traits: batchTraits))
     }
 
-    /// False if no two batches share one of 4,096 bits. A topic's partitions have consecutive ones.
+    /// Whether a partition may occur twice. It allocates nothing, unlike the exact search.
+    ///
+    /// Each partition is mapped to one of 4,096 bits, and those of a topic to consecutive ones. If no bit is hit twice,
+    /// no partition is repeated.
     private var mayRepeatPartitions: Bool {
-        var (seen, slot) = (SIMD64<UInt64>.zero, 0)
-        for place in topics.indices {
-            let first = Int(truncatingIfNeeded: topics[place].entry?.id.low ?? 0)
-            for _ in 0..<topics[place].partitionCount {
-                let bit = (first &+ Int(slots[slot].outcome.index)) & 4_095
-                if seen[bit / 64] & (1 << (bit % 64)) != 0 { return true }
-                seen[bit / 64] |= 1 << (bit % 64)
+        var seen = SIMD64<UInt64>.zero
+        var slot = 0
+        for index in topics.indices {
+            let firstBit = Int(truncatingIfNeeded: topics[index].entry?.id.low ?? 0)
+            for _ in 0..<topics[index].partitionCount {
+                let bit = (firstBit &+ Int(slots[slot].outcome.index)) & 4_095
+                let mask: UInt64 = 1 << (bit % 64)
+                if seen[bit / 64] & mask != 0 { return true }
+                seen[bit / 64] |= mask
                 slot += 1
             }
         }
@@ -121,150 +153,90 @@ final class PendingProduce {
         var mentioned: Set<ProducedTopic.Mention> = []
         var kept: [Slot] = []
         var end = slots.count
-        for place in topics.indices.reversed() {
-            let own = end - topics[place].partitionCount..<end
-            end = own.lowerBound
-            for slot in slots[own].reversed() {
-                if mentioned.insert(topics[place].mention(slot.outcome.index)).inserted {
+        for index in topics.indices.reversed() {
+            let start = end - topics[index].partitionCount
+            for slot in slots[start..<end].reversed() {
+                let isLastMention = mentioned.insert(topics[index].mention(slot.outcome.index)).inserted
+                if isLastMention {
                     kept.append(slot)
                 } else {
-                    topics[place].partitionCount -= 1
+                    topics[index].partitionCount -= 1
                 }
             }
+            end = start
         }
         guard kept.count < slots.count else { return }
         slots = kept.reversed()
         topics.removeAll { $0.partitionCount == 0 }
+        traits = slots.reduce(BatchTraits()) { $0.union($1.traits) }
     }
 
-    func authorize(_ access: Access) { for place in topics.indices { topics[place].authorize(access) } }
-
-    /// Whether a batch is marked as part of a transaction. Nothing else in the batches has been checked yet.
+    /// Refuses the topics to which the client may not write.
     @inline(__always)
-    var hasTransactionalBatch: Bool {
-        for slot in slots.indices {
-            let attributes = BatchAttributes(ofBatch: UnsafeRawBufferPointer(slots[slot].records))
-            if attributes?.isTransactional ?? false { return true }
-        }
-        return false
+    func authorize(_ access: Access) {
+        for index in topics.indices { topics[index].authorize(access) }
     }
 
-    /// Whether a topic of the request validates schemas.
-    var needsValidation: Bool { topics.indices.contains { topics[$0].validatesSchemas } }
-
-    /// Whether a batch may cost more than its size suggests: it is validated, decompressed or recompressed.
+    /// Records the topics that are written, for DescribeUsage.
     @inline(__always)
-    var needsCheck: Bool {
-        topics.indices.contains { topics[$0].validatesSchemas || topics[$0].setsCompression }
-            || slots.indices.contains {
-                BatchAttributes(ofBatch: UnsafeRawBufferPointer(slots[$0].records))?.isCompressed ?? false
-            }
-    }
-
-    struct Batch {
-        let slot: Int
-        let topic: TopicEntry
-        let partition: Int32
-        let records: UnsafeRawBufferPointer
-    }
-
-    /// The batches for topics that can be written.
-    var batches: [Batch] {
-        var (batches, end): ([Batch], Int) = ([], 0)
-        for topic in topics {
-            end += topic.partitionCount
-            guard topic.refusal == .none, let entry = topic.entry else { continue }
-            for slot in end - topic.partitionCount..<end {
-                let records = UnsafeRawBufferPointer(slots[slot].records)
-                batches.append(Batch(slot: slot, topic: entry, partition: slots[slot].outcome.index, records: records))
-            }
+    func recordTopics(in activity: inout ClientActivity) {
+        for index in topics.indices where topics[index].refusal == .none {
+            if let entry = topics[index].entry { activity.writes.recordUse(of: entry.metrics) }
         }
-        return batches
     }
 
-    func refuse(_ batch: Batch, _ error: ErrorCode, _ details: ProduceErrorDetails) {
-        refuse(batch.slot..<batch.slot + 1, error)
-        slots[batch.slot].outcome.details = details
-    }
+    // MARK: Appending
 
-    /// Calls `body` for each batch, with the batch's slot and partition, and keeps the outcome that it returns. Batches
-    /// of topics that cannot be written are refused without a call, and those that are refused already are left out.
-    func forEachBatch(
+    /// Calls `append` for each batch that is due, and keeps the outcome that it returns. Batches of topics that cannot
+    /// be written are refused without a call.
+    @inline(__always)
+    func forEachDueBatch(
         on host: PartitionHost,
-        _ body: (_ slot: Int32, TopicEntry, _ partition: Int32, UnsafeMutableRawBufferPointer) -> ProducedPartition
+        append: (_ slot: Int, TopicEntry, _ partition: Int32, UnsafeMutableRawBufferPointer) -> ProducedPartition
     ) {
-        var slot = 0
-        // A topic is not copied, because that would count references.
-        for place in topics.indices {
-            let end = slot + topics[place].partitionCount
-            guard topics[place].refusal == .none, let entry = topics[place].entry else {
-                refuse(slot..<end, of: topics[place], on: host)
-                slot = end
+        var end = 0
+        for index in topics.indices {
+            let start = end
+            end += topics[index].partitionCount
+            guard topics[index].refusal == .none, let entry = topics[index].entry else {
+                refuse(start..<end, of: topics[index], on: host)
                 continue
             }
-            for slot in slot..<end where slots[slot].outcome.error == .none {
-                let outcome = body(
-                    Int32(truncatingIfNeeded: slot), entry, slots[slot].outcome.index, slots[slot].records)
+            for slot in start..<end where slots[slot].isDue {
+                let outcome = append(slot, entry, slots[slot].outcome.index, slots[slot].records)
                 if outcome.isWaiting { unfinished += 1 }
                 slots[slot].apply(outcome)
             }
-            slot = end
         }
+    }
+
+    /// Returns how a slot's batch is appended, with the token by which its acknowledgement finds the slot again.
+    @inline(__always)
+    func options(forSlot slot: Int, shard: ShardIndex, session: UInt64, prepared: PreparedBatch?) -> ProduceOptions {
+        let token = AcknowledgementToken(
+            shard: shard, slot: Int32(truncatingIfNeeded: slot), session: session, request: number)
+        return ProduceOptions(version: version, acks: acks, token: token, prepared: prepared)
     }
 
     @inline(never)
     private func refuse(_ refused: Range<Int>, of topic: ProducedTopic, on host: PartitionHost) {
         if let awaited = topic.awaitedTopic {
-            for slot in slots[refused] {
+            for slot in slots[refused] where slot.isDue {
                 host.refusedBatches.add(slot.records, topic: awaited, partition: slot.outcome.index)
             }
         }
-        refuse(refused, topic.refusal)
+        for slot in refused { slots[slot].refuse(with: topic.refusal) }
     }
 
     /// Refuses all batches with the same error.
-    func fail(_ error: ErrorCode) { refuse(slots.indices, error) }
-
-    private func refuse(_ refused: Range<Int>, _ error: ErrorCode) {
-        for slot in refused {
-            slots[slot].outcome.error = error
-            slots[slot].records = PendingProduce.noRecords
-        }
+    func fail(_ error: ErrorCode) {
+        for slot in slots.indices { slots[slot].refuse(with: error) }
     }
-
-    // MARK: Parts
-
-    /// The first slot in front of which the batches from `first` on have so many bytes; nil if there is none.
-    func slot(behind bytes: Int, from first: Int) -> Int? {
-        var sum = 0
-        return slots.indices.dropFirst(first).first { slot in
-            defer { sum += slots[slot].records.count }
-            return sum >= bytes
-        }
-    }
-
-    /// Refuses the batches outside of a part, with an error that says that nothing was stored.
-    func leaveOut(before first: Int, from end: Int?) {
-        for slot in slots.indices where (slot < first || slot >= end ?? .max) && slots[slot].outcome.error == .none {
-            refuse(slot..<slot + 1, .notEnoughReplicas)
-        }
-    }
-
-    /// Gives the first slots the outcomes that they had in earlier parts.
-    func restore(_ outcomes: [ProducedPartition]) {
-        for (slot, outcome) in zip(slots.indices, outcomes) { slots[slot].outcome = outcome }
-    }
-
-    func outcomes(in part: Range<Int>) -> [ProducedPartition] { slots[part].map(\.outcome) }
-
-    /// Called once, when all outcomes are known. Returns whether they are those of the whole request.
-    @inline(__always)
-    func complete() -> Bool { completion == nil || completion.take()?(self) ?? true }
 
     // MARK: Outcomes
 
     /// Updates a partition whose outcome is awaited. Returns true if no other outcome is awaited any more.
-    func change(_ slot: Int, _ body: (inout ProducedPartition) -> Void) -> Bool {
+    func change(_ slot: Int, by body: (inout ProducedPartition) -> Void) -> Bool {
         guard slots[slot].outcome.isWaiting else { return false }
         body(&slots[slot].outcome)
         if slots[slot].outcome.isWaiting { return false }
@@ -272,6 +244,15 @@ final class PendingProduce {
         return unfinished == 0
     }
 
+    /// Runs `completion`. It is called once, when all outcomes are known.
+    @inline(__always)
+    func complete() -> Completed {
+        guard let completion else { return .wholeRequest }
+        self.completion = nil
+        return completion(self)
+    }
+
+    /// Fails the partitions whose outcomes are still awaited.
     func timeOut() {
         for slot in slots.indices where slots[slot].outcome.isWaiting { slots[slot].outcome.fail(.requestTimedOut) }
         unfinished = 0
@@ -292,15 +273,16 @@ final class PendingProduce {
         version >= 10 && slots.indices.contains { LeaderHints.areDue(after: slots[$0].outcome.error) }
     }
 
+    /// Writes the body of the response.
+    ///
     /// - Parameter hints: given if `canNameLeaders`.
-    func encode(into output: inout ByteWriter, _ hints: consuming LeaderHints?) throws(EncodeError) {
+    func encode(into output: inout ByteWriter, hints: consuming LeaderHints?) throws(EncodeError) {
         var writer = ProduceResponseWriter(version: version, topicCount: topics.count, into: &output)
         var slot = 0
-        for place in topics.indices {
-            topics[place].begin(in: &writer, &output)
-            for _ in 0..<topics[place].partitionCount {
+        for index in topics.indices {
+            topics[index].begin(in: &writer, output: &output)
+            for _ in 0..<topics[index].partitionCount {
                 defer { slot += 1 }
-                // The outcome is not copied here, because that would count references.
                 if slots[slot].outcome.details == nil, hints == nil {
                     writer.partition(
                         index: slots[slot].outcome.index, errorCode: slots[slot].outcome.error,
@@ -309,8 +291,8 @@ final class PendingProduce {
                         logStartOffset: slots[slot].outcome.logStartOffset, into: &output)
                 } else {
                     let produced = slots[slot].outcome
-                    let leader = hints?.leader(of: produced.index, topics[place].entry, because: produced.error)
-                    try writer.partition(ProduceResponsePartition(produced, leader), into: &output)
+                    let leader = hints?.leader(of: produced.index, topics[index].entry, because: produced.error)
+                    try writer.partition(ProduceResponsePartition(produced, leader: leader), into: &output)
                 }
             }
             writer.endTopic(into: &output)
@@ -319,8 +301,96 @@ final class PendingProduce {
     }
 }
 
+// MARK: Requests that are not plain
+
+extension PendingProduce {
+    struct Batch {
+        let slot: Int
+        let topic: TopicEntry
+        let partition: Int32
+        let records: UnsafeRawBufferPointer
+        let traits: BatchTraits
+    }
+
+    /// The batches for topics that can be written.
+    var batches: [Batch] {
+        var batches: [Batch] = []
+        var end = 0
+        for topic in topics {
+            let start = end
+            end += topic.partitionCount
+            guard topic.refusal == .none, let entry = topic.entry else { continue }
+            for slot in start..<end {
+                let batch = Batch(
+                    slot: slot, topic: entry, partition: slots[slot].outcome.index,
+                    records: UnsafeRawBufferPointer(slots[slot].records), traits: slots[slot].traits)
+                batches.append(batch)
+            }
+        }
+        return batches
+    }
+
+    /// Returns what `read` has found, in a form that outlasts the tick.
+    func layout(in request: Request) -> ProduceLayout {
+        let batches = slots.map { slot in
+            let bytes = request.range(of: UnsafeRawBufferPointer(slot.records))
+            return ProduceLayout.Batch(partition: slot.outcome.index, bytes: bytes)
+        }
+        return ProduceLayout(
+            acks: acks, timeout: deadline - times.served, transactionalID: transactionalID.map(request.range(of:)),
+            topics: topics, batches: batches)
+    }
+
+    /// Takes the place of `read` for a request that is delivered again. Its topics are looked up anew.
+    func restore(_ layout: ProduceLayout, of request: Request, table: TopicTable, recent: inout RecentTopics) {
+        acks = layout.acks
+        transactionalID = layout.transactionalID.map { UnsafeRawBufferPointer(request.field(at: $0)) }
+        for earlier in layout.topics {
+            let topic = earlier.lookedUpAgain(for: request, table: table, recent: &recent)
+            topics.append(topic)
+            let start = slots.count
+            for batch in layout.batches[start..<start + topic.partitionCount] {
+                addSlot(for: request.field(at: batch.bytes), partition: batch.partition, topicTraits: topic.traits)
+            }
+        }
+    }
+
+    func refuse(_ batch: Batch, with error: ErrorCode, details: ProduceErrorDetails) {
+        slots[batch.slot].refuse(with: error)
+        slots[batch.slot].outcome.details = details
+    }
+
+    /// Refuses the batches from a slot on, except those that have an error already.
+    func refuseBatches(from first: Int, with error: ErrorCode) {
+        for slot in first..<slots.count where slots[slot].outcome.error == .none { slots[slot].refuse(with: error) }
+    }
+
+    /// Returns the fewest slots from `first` on whose due batches have so many bytes, or else all that remain.
+    func slots(from first: Int, reaching bytes: Int) -> Range<Int> {
+        var end = first
+        var sum = 0
+        while end < slots.count, sum < bytes {
+            if slots[end].isDue { sum += slots[end].records.count }
+            end += 1
+        }
+        return first..<end
+    }
+
+    /// Leaves the batches of other parts to their own turns.
+    func skipBatches(outside part: Range<Int>) {
+        for slot in slots.indices where !part.contains(slot) { slots[slot].isDue = false }
+    }
+
+    func outcomes(in part: Range<Int>) -> [ProducedPartition] { slots[part].map(\.outcome) }
+
+    /// Gives the first slots the outcomes that they had in earlier parts.
+    func replaceFirstOutcomes(with outcomes: [ProducedPartition]) {
+        for (slot, outcome) in zip(slots.indices, outcomes) { slots[slot].outcome = outcome }
+    }
+}
+
 extension ProduceResponsePartition {
-    fileprivate init(_ produced: ProducedPartition, _ leader: LeaderIdAndEpoch?) {
+    fileprivate init(_ produced: ProducedPartition, leader: LeaderIdAndEpoch?) {
         self.init(
             index: produced.index, errorCode: produced.error, baseOffset: produced.baseOffset,
             logAppendTimeMs: produced.logAppendTimeMs, logStartOffset: produced.logStartOffset,

@@ -6,49 +6,75 @@ import Partitions
 
 /// A topic that a produce request names.
 struct ProducedTopic {
-    /// nil if there is no such topic.
+    /// The topic, or nil if there is no such topic.
     let entry: TopicEntry?
     /// Why the topic cannot be written, or `none`.
     private(set) var refusal: ErrorCode
-    private(set) var validatesSchemas = false
-    private(set) var setsCompression = false
+    /// The traits that all batches for the topic have.
+    let traits: BatchTraits
     /// The ID or name by which the request named a topic that does not exist.
-    private let unknown: UnknownTopic?
+    private var unknown: UnknownTopic?
     /// The number of the topic's partitions in the request. They follow one another in the response.
     var partitionCount: Int
 
+    /// Looks a topic up by its name in UTF-8 or, from version 13 on, by its ID.
+    ///
     /// - Parameter recent: the topics that this connection wrote to last.
+    @inline(__always)
     init(
-        _ topic: ProduceRequestReader.Topic, of request: Request, _ topics: TopicTable, _ recent: inout RecentTopics
+        name: UnsafeRawBufferPointer, id: UUID, partitionCount: Int, of request: Request, table: TopicTable,
+        recent: inout RecentTopics
     ) {
-        partitionCount = topic.partitionCount
+        self.partitionCount = partitionCount
         let isNamedByID = request.version >= 13
-        entry = isNamedByID ? recent.entry(topic.topicId, in: topics) : recent.entry(named: topic.name, in: topics)
+        entry = isNamedByID ? recent.entry(id, in: table) : recent.entry(named: name, in: table)
+        traits = BatchTraits(topic: entry, requestBytes: request.body.count)
         if let entry {
-            unknown = nil
-            (validatesSchemas, setsCompression) = (entry.validatesSchemas, entry.setsCompression)
             // Clients cannot write to internal topics. As in Kafka, one client ID is exempt.
-            refusal =
-                entry.isInternal && request.clientID != "__admin_client" ? .invalidTopicException : .none
+            let isForbidden = entry.isInternal && request.clientID != "__admin_client"
+            refusal = isForbidden ? .invalidTopicException : .none
         } else if isNamedByID {
-            unknown = UnknownTopic(id: topic.topicId, name: [])
+            unknown = UnknownTopic(id: id, name: [])
             refusal = .unknownTopicId
         } else {
-            let name = String(decoding: topic.name, as: UTF8.self)
-            unknown = UnknownTopic(id: .zero, name: Array(name.utf8))
-            refusal = TopicName.isInternal(name) ? .invalidTopicException : .unknownTopicOrPartition
+            let text = String(decoding: name, as: UTF8.self)
+            unknown = UnknownTopic(id: .zero, name: Array(text.utf8))
+            refusal = TopicName.isInternal(text) ? .invalidTopicException : .unknownTopicOrPartition
         }
+    }
+
+    /// The topic's ID; zero for an unknown name.
+    private var id: UUID {
+        if let entry { return entry.id }
+        return unknown?.id ?? .zero
+    }
+
+    /// The name of a topic that does not exist; empty otherwise.
+    private var unknownName: [UInt8] { unknown?.name ?? [] }
+
+    /// Returns the topic that the same name or ID stands for now. It is not authorized yet.
+    func lookedUpAgain(for request: Request, table: TopicTable, recent: inout RecentTopics) -> ProducedTopic {
+        let name = entry?.nameBytes ?? unknownName
+        var current = name.withUnsafeBytes { name in
+            ProducedTopic(
+                name: name, id: id, partitionCount: partitionCount, of: request, table: table, recent: &recent)
+        }
+        // A request may have megabytes of unknown names, so its turns share one copy.
+        if entry == nil, current.entry == nil { current.unknown = unknown }
+        return current
     }
 
     /// Refuses a topic to which the client may not write, whether or not it exists.
     @inline(__always)
     mutating func authorize(_ access: Access) {
-        if !(entry.map { access.mayWrite($0) } ?? mayWriteUnknown(access)) { refusal = .topicAuthorizationFailed }
+        let isAllowed = if let entry { access.mayWrite(entry) } else { mayWriteUnknown(access) }
+        if !isAllowed { refusal = .topicAuthorizationFailed }
     }
 
     private func mayWriteUnknown(_ access: Access) -> Bool {
-        refusal == .unknownTopicId
-            || access.may(.write, .topic(String(decoding: unknown?.name ?? [], as: UTF8.self)), in: .produce)
+        // ACLs apply to names, and an unknown ID has none.
+        if refusal == .unknownTopicId { return true }
+        return access.may(.write, .topic(String(decoding: unknownName, as: UTF8.self)), in: .produce)
     }
 
     /// How the request names a topic that does not exist yet; nil for any other topic.
@@ -68,13 +94,13 @@ struct ProducedTopic {
     }
 
     func mention(_ index: Int32) -> Mention {
-        Mention(topic: entry?.id ?? unknown?.id ?? .zero, name: unknown?.name ?? [], index: index)
+        Mention(topic: id, name: unknownName, index: index)
     }
 
     /// Begins the topic's part of the response.
-    func begin(in writer: inout ProduceResponseWriter, _ output: inout ByteWriter) {
+    func begin(in writer: inout ProduceResponseWriter, output: inout ByteWriter) {
         if let entry {
-            begin(entry, in: &writer, &output)
+            begin(entry, in: &writer, output: &output)
         } else if let unknown {
             unknown.name.withUnsafeBytes { name in
                 writer.beginTopic(name: name, topicId: unknown.id, partitionCount: partitionCount, into: &output)
@@ -82,15 +108,15 @@ struct ProducedTopic {
         }
     }
 
-    private func begin(_ entry: TopicEntry, in writer: inout ProduceResponseWriter, _ output: inout ByteWriter) {
+    private func begin(_ entry: TopicEntry, in writer: inout ProduceResponseWriter, output: inout ByteWriter) {
         entry.nameBytes.withUnsafeBytes { name in
             writer.beginTopic(name: name, topicId: entry.id, partitionCount: partitionCount, into: &output)
         }
     }
 }
 
-/// The ID, or the name in UTF-8, by which a client named an unknown topic. A class, so that `ProducedTopic` stays small for known
-/// topics.
+/// The ID, or the name in UTF-8, by which a client named an unknown topic. A class, so that `ProducedTopic` stays small
+/// for known topics.
 private final class UnknownTopic {
     let id: UUID
     let name: [UInt8]

@@ -5,31 +5,29 @@ import Runtime
 /// Decides whether the next request of a connection may be served now.
 ///
 /// States: *idle*; *producing*, when produce requests wait for their batches to be committed and further ones are
-/// accepted; *committing*, the same for offset commits; *busy*, when one other request is being served. Kafka serves one
-/// request of a connection at a time. Here only requests of the same API are served while earlier ones wait for the disk, so
-/// that clients see every effect in the order of their requests.
+/// accepted; *committing*, the same for offset commits; *busy*, when one other request is being served. Kafka serves
+/// one request of a connection at a time. Here only requests of the same API are served while earlier ones wait for the
+/// disk, so that clients see every effect in the order of their requests.
 struct RequestOrder {
     /// How many produce requests of a connection may wait at a time. At that limit nothing more is read from the
     /// connection until one completes.
     static var maximumPendingProduces: Int { Threshold.pipelinedRequests.isSmall ? 2 : 1_024 }
     /// The same for offset commits.
     static var maximumPendingCommits: Int { Threshold.pipelinedRequests.isSmall ? 2 : 16 }
-    /// No request is served behind a commit of more bytes, until it has its response. This limits a connection's memory.
+    /// No request is served behind a commit of more bytes, until it has its response. This limits a connection's
+    /// memory.
     static let largestPipelinedCommit = 4 << 10
 
     private(set) var isBusy = false
     /// The peer has finished sending: the connection closes once every response is out.
     private(set) var hasInputEnded = false
+    /// Whether the connection keeps a frame that it has to deliver again.
     private(set) var holdsFrame = false
     /// When the frame that is being held first arrived; nil if none is.
     private var heldSince: MonotonicTime?
-    /// When the present request was first postponed; nil if it was not.
-    private(set) var postponedSince: MonotonicTime?
-    /// The results of the batch checks for which the current request was postponed.
-    private var checkedBatches: CheckedBatches?
     private var nextNumber: UInt64 = 0
-    /// Until when the present request for leaders waits.
-    var pause: MonotonicTime?
+    /// Until when `LostBrokers` delays the present Metadata request.
+    var metadataDelayEnd: MonotonicTime?
     var commits = CommitQueue()
 
     enum Verdict {
@@ -39,28 +37,34 @@ struct RequestOrder {
         case hold
     }
 
+    /// Lets the connection's next request be served, or holds it.
+    ///
     /// - Parameters:
     ///   - apiKey: nil if the request's header is malformed.
-    ///   - isPremature: whether the request has to wait for another reason.
+    ///   - isDelayed: whether the request has to wait for another reason.
     ///   - waitingProduces: produce requests that have no response yet.
-    mutating func judge(
-        apiKey: Int16?, isPremature: Bool, waitingProduces: Int, now: MonotonicTime
+    mutating func admit(
+        apiKey: Int16?, isDelayed: Bool, waitingProduces: Int, now: MonotonicTime
     ) -> Verdict {
-        if heldSince == nil, postponedSince != nil { (postponedSince, checkedBatches) = (nil, nil) }
-        let mayStart =
-            !isBusy && !isPremature
-            && (waitingProduces == 0
-                || apiKey == ApiKey.produce.rawValue && waitingProduces < RequestOrder.maximumPendingProduces)
-            && (commits.count == 0
-                || apiKey == ApiKey.offsetCommit.rawValue && commits.count < RequestOrder.maximumPendingCommits)
-        guard mayStart else {
+        guard !isBusy, !isDelayed, mayJoinWaitingRequests(apiKey: apiKey, waitingProduces: waitingProduces) else {
             holdsFrame = true
             if heldSince == nil { heldSince = now }
             return .hold
         }
         holdsFrame = false
-        defer { heldSince = nil }
-        return .serve(arrived: heldSince ?? now)
+        let arrived = heldSince ?? now
+        heldSince = nil
+        return .serve(arrived: arrived)
+    }
+
+    /// Whether all requests that wait for the disk are of this API, and there is room for one more.
+    @inline(__always)
+    private func mayJoinWaitingRequests(apiKey: Int16?, waitingProduces: Int) -> Bool {
+        if waitingProduces != 0 {
+            guard apiKey == ApiKey.produce.rawValue, waitingProduces < Self.maximumPendingProduces else { return false }
+        }
+        if commits.count == 0 { return true }
+        return apiKey == ApiKey.offsetCommit.rawValue && commits.count < Self.maximumPendingCommits
     }
 
     /// Whether hardly any request of the connection was served yet.
@@ -72,15 +76,12 @@ struct RequestOrder {
         return nextNumber
     }
 
-    /// The request that is being served has to be served again, after `finish`.
-    mutating func postpone(_ times: RequestTimes, keeping checked: CheckedBatches?) {
-        checkedBatches = checked
-        (isBusy, holdsFrame, heldSince) = (true, true, times.arrived)
-        postponedSince = postponedSince ?? times.served
+    /// Holds the frame of the request that is being served, so that it is served again after `finish`.
+    mutating func postpone(arrived: MonotonicTime) {
+        isBusy = true
+        holdsFrame = true
+        heldSince = arrived
     }
-
-    /// What `postpone` has kept for the request that is being served.
-    mutating func takeCheckedBatches() -> CheckedBatches? { checkedBatches.take() }
 
     mutating func begin() { isBusy = true }
     mutating func finish() { isBusy = false }

@@ -30,6 +30,8 @@ struct UnsupportedClientLogger {
 
     init(_ logger: Logger) { log = LimitedLogger(logger, limit: 1) }
 
+    /// Logs the client's warning, unless it was logged within `interval`.
+    ///
     /// - Parameter now: milliseconds of a monotonic clock.
     mutating func warn(of client: Client, at now: Int64) {
         let key = Key(message: client.feature.message, host: client.host, id: client.id)
@@ -43,7 +45,7 @@ struct UnsupportedClientLogger {
     }
 
     /// Logs how many lines the rate limit dropped. To be called at regular intervals.
-    mutating func settle(at now: Int64) { log.settle(at: now) }
+    mutating func logOmittedCount(at now: Int64) { log.settle(at: now) }
 
     private static func metadata(of client: Client) -> LogMetadata {
         var metadata: LogMetadata = ["address": "\(client.host)"]

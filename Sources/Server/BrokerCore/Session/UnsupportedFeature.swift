@@ -3,6 +3,17 @@ import MartletLogging
 import Runtime
 import TLS
 
+/// A service's reason why a topic takes no records now, for the broker's log.
+package struct TopicWarning: Sendable, Equatable {
+    let message: String
+    let advice: String
+
+    package init(message: String, advice: String) {
+        self.message = message
+        self.advice = advice
+    }
+}
+
 /// A feature that a client tried to use and that this broker does not support.
 enum UnsupportedFeature: Sendable, Equatable {
     case sasl
@@ -16,12 +27,14 @@ enum UnsupportedFeature: Sendable, Equatable {
     case longRequest(Int32)
     /// A request that exceeds the lower limit of a connection that has not logged in.
     case longLogin(Int32)
-    /// Records for a topic that a mirror fetches.
-    case mirroredTopic(String, mirror: String)
+    /// Records for a topic that takes none now.
+    case topic(String, TopicWarning)
     /// An advertised address that the client will probably not reach.
     case address(AdvertisingMistake, HostPort, listener: String)
     /// Bytes that are not a request of Kafka's protocol, or a malformed request; with the reason.
     case unreadable(String)
+
+    private static let httpPrefixes = ["GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI "]
 
     /// Infers from an impossible frame length what the client really sent: the four bytes may begin a message of
     /// another protocol.
@@ -29,9 +42,7 @@ enum UnsupportedFeature: Sendable, Equatable {
         let bytes = withUnsafeBytes(of: frameLength.bigEndian) { Array($0) }
         if bytes.starts(with: [0x16, 0x03]) {
             self = .tls  // The record of a ClientHello.
-        } else if ["GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI "].contains(where: {
-            $0.utf8.elementsEqual(bytes)
-        }) {
+        } else if UnsupportedFeature.httpPrefixes.contains(where: { $0.utf8.elementsEqual(bytes) }) {
             self = .http
         } else if frameLength < 0 {
             self = .unreadable("a request of \(frameLength) bytes")
@@ -51,7 +62,7 @@ enum UnsupportedFeature: Sendable, Equatable {
         case .version: "a client uses a version of an API that is not served yet"
         case .handshake(let failure): "TLS with a client fails: \(failure)"
         case .api: "a client uses an API that is not served"
-        case .mirroredTopic: "a producer waits for a topic that is still mirrored from another cluster"
+        case .topic(_, let warning): warning.message
         case .address(let mistake, _, _): mistake.message
         case .longRequest: "a client sends a request that is too long"
         case .longLogin: "a client sends a request that is too long before it has logged in"
@@ -71,10 +82,10 @@ enum UnsupportedFeature: Sendable, Equatable {
         case .handshake(.certificate): "check the client's certificate against the listener's trust store"
         case .handshake(.other): "check that the client trusts the broker's certificate, and has TLS 1.2 or 1.3"
         case .api: "see docs/FEATURES.md for what is served"
-        case .mirroredTopic(_, let mirror):
-            "write to the source, or end the mirroring by 'martlet mirror promote \(mirror)'"
+        case .topic(_, let warning): warning.advice
         case .address:
-            "clients go on at the address in advertised.listeners: give each network a listener with an address that works there"
+            "clients go on at the address in advertised.listeners: "
+                + "give each network a listener with an address that works there"
         case .longRequest: "raise socket.request.max.bytes, or let the client send less at a time"
         case .longLogin: "raise sasl.server.max.receive.size if the client logs in with a large token"
         case .unreadable: "check that it is a Kafka client"
@@ -91,7 +102,7 @@ enum UnsupportedFeature: Sendable, Equatable {
                 "served": "\(served.lowerBound) to \(served.upperBound)",
             ]
         case .api(let number): ["api": "\(ApiKey(rawValue: number)?.name ?? "\(number)")"]
-        case .mirroredTopic(let topic, _): ["topic": "\(topic)"]
+        case .topic(let topic, _): ["topic": "\(topic)"]
         case .longRequest(let length), .longLogin(let length): ["bytes": LogValue(length)]
         case .address(_, let address, let listener): ["listener": "\(listener)", "advertised": "\(address)"]
         case .unreadable(let reason): ["reason": "\(reason)"]

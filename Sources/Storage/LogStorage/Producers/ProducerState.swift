@@ -16,6 +16,7 @@ struct ProducerState: Sendable {
     /// Transactions that have a marker which the high watermark has not passed: their records are not stable yet.
     private(set) var completedTransactions: [CompletedTransaction] = []
     /// Producers that are unknown because a failed write has reverted their first batch, each as it was after that batch.
+    /// `RefusedBatches` explains which other tables keep the batches of an unknown producer in order.
     private var revertedEntries: [Int64: ProducerEntry] = [:]
 
     enum Verdict: Equatable {

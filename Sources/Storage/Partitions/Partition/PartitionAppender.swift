@@ -56,8 +56,8 @@ public struct PartitionAppender {
             refusal.details = hosted.status.mirrorFence?.refusal
             return refusal
         }
-        if options.followsRefusedBatch || !resources.refusedBatches.isEmpty, wouldOvertake(records, options) {
-            return ProducedPartition(index: index, error: .notEnoughReplicas)
+        if options.followsRefusedBatch || !resources.refusedBatches.isEmpty {
+            if let refusal = refuseIfOvertaking(records, options: options) { return refusal }
         }
         let now = resources.loop.wallClockMs
         if let prepared = options.prepared { return append(records, prepared, options, index: index, now: now) }
@@ -84,15 +84,24 @@ public struct PartitionAppender {
         return ProducedPartition(index: hosted.id.partition, error: error)
     }
 
-    /// Whether the batch would get into the log before a refused one. The log itself prevents that for the producers that it knows.
+    /// Refuses a batch that would get into the log before a refused one. The log itself prevents that for the producers
+    /// that it knows.
     @inline(never)
-    private func wouldOvertake(_ records: UnsafeMutableRawBufferPointer, _ options: ProduceOptions) -> Bool {
+    private func refuseIfOvertaking(
+        _ records: UnsafeMutableRawBufferPointer, options: ProduceOptions
+    ) -> ProducedPartition? {
         guard let header = try? RecordBatchHeader(UnsafeRawBufferPointer(records)),
             hosted.log.producer(header.producerId) == nil
-        else { return false }
-        return options.followsRefusedBatch
-            || resources.refusedBatches.checkForBatch(
-                before: records, topic: .id(hosted.topicID), partition: hosted.id.partition)
+        else { return nil }
+        let partition = hosted.id.partition
+        if !options.followsRefusedBatch {
+            let table = resources.refusedBatches
+            guard let refusal = table.refusal(before: header, topic: .id(hosted.topicID), partition: partition) else {
+                return nil
+            }
+            table.countBatch(after: refusal)
+        }
+        return ProducedPartition(index: partition, error: .notEnoughReplicas)
     }
 
     /// Checks and stages a client's batch that was copied out of its request.

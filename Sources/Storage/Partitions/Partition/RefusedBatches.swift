@@ -1,15 +1,26 @@
 public import Bytes
-import Records
+public import Records
 import Runtime
 
-/// The batches of idempotent producers that one shard has lately refused with an error after which they are sent again.
+/// The batches of idempotent producers that one shard has lately refused with a retriable error.
 ///
-/// A log takes any sequence from a producer that it does not know, since that producer's earlier batches may have expired.
-/// Without this table that loses records:
+/// A log takes any sequence from a producer that it does not know, since that producer's earlier batches may have
+/// expired. Without this table that loses records:
 ///
 /// 1. A new producer sends the sequences 0 and 1 without waiting. The first gets NOT_ENOUGH_REPLICAS.
 /// 2. A follower joins the in-sync replicas, so the second is appended and acknowledged.
 /// 3. librdkafka concludes that the first is in the log too, and reports it as delivered.
+///
+/// Three tables keep the batches of an unknown producer in order. Each is where the first batch can fail:
+///
+/// - **Before the log**, in this table. There may be no log or even topic yet, so it belongs to the shard. The shard of
+///   the connection and that of the partition each consult their own. A later batch gets NOT_ENOUGH_REPLICAS. The retry
+///   may go to another broker, so an entry ends after some later batches or minutes.
+/// - **At the transaction coordinator**, in `TransactionalAppender.awaitedSequences`: the batch was held while its
+///   transaction was verified, and then got a retriable error. A later batch gets OUT_OF_ORDER_SEQUENCE_NUMBER until
+///   one is appended. Transactions of version 2 (KIP-890) need no entry, since their first sequence has to be 0.
+/// - **In the log**, in `ProducerState.revertedEntries`: the batch was appended, but its write failed and was reverted.
+///   A later batch gets OUT_OF_ORDER_SEQUENCE_NUMBER until one is appended or the producer expires.
 public final class RefusedBatches {
     /// A topic that this shard does not know yet has only the name in the request.
     public enum Topic: Hashable {
@@ -17,7 +28,8 @@ public final class RefusedBatches {
         case name(String)
     }
 
-    private struct Key: Hashable {
+    /// One epoch of a producer in one partition.
+    public struct Key: Hashable {
         let topic: Topic
         let partition: Int32
         let producerID: Int64
@@ -30,8 +42,9 @@ public final class RefusedBatches {
         var laterBatchCount = 0
     }
 
-    /// A producer has at most five batches in flight. One that sends far more has given the refused batch up, or has sent it to another leader.
-    /// A short timeout would not do, since a quota can keep the next batch in its socket for a long time.
+    /// A producer has at most five batches in flight. One that sends far more has given the refused batch up, or has
+    /// sent it to another leader. A short timeout would not do, since a quota can keep the next batch in its socket for
+    /// a long time.
     private static let maximumLaterBatches = 10
     /// A refusal is remembered for at least this long. That is beyond the request timeouts of clients.
     private static let generationLifetime = Interval.seconds(300)
@@ -47,25 +60,28 @@ public final class RefusedBatches {
 
     init(loop: EventLoop) { self.loop = loop }
 
-    /// Remembers a refused batch. Bytes that do not begin with the header of an idempotent producer's batch are ignored.
+    /// Remembers a refused batch. Bytes that are not a batch of an idempotent producer are ignored.
     public func add(_ records: UnsafeMutableRawBufferPointer, topic: Topic, partition: Int32) {
-        guard let header = Self.header(of: records) else { return }
+        guard let header = try? RecordBatchHeader(UnsafeRawBufferPointer(records)), header.hasProducerId else { return }
         let key = Self.key(of: header, topic: topic, partition: partition)
-        let sequence = min(header.baseSequence, remove(key)?.lowestSequence ?? .max)
+        let earlier = remove(key)
+        let sequence = min(header.baseSequence, earlier?.lowestSequence ?? .max)
         insert(Refusal(lowestSequence: sequence), for: key)
     }
 
-    /// Returns whether an earlier batch of the same producer was refused for this partition, and counts this batch if so.
-    public func checkForBatch(before records: UnsafeMutableRawBufferPointer, topic: Topic, partition: Int32) -> Bool {
-        guard let header = Self.header(of: records) else { return false }
+    /// Finds the refusal of a batch that has the producer of `header` and a lower sequence.
+    public func refusal(before header: RecordBatchHeader, topic: Topic, partition: Int32) -> Key? {
+        guard header.hasProducerId else { return nil }
         let key = Self.key(of: header, topic: topic, partition: partition)
-        guard var refusal = current[key] ?? previous[key], refusal.lowestSequence < header.baseSequence else {
-            return false
-        }
-        remove(key)
+        guard let refusal = current[key] ?? previous[key] else { return nil }
+        return refusal.lowestSequence < header.baseSequence ? key : nil
+    }
+
+    /// Counts a batch that has arrived behind a refused one, and forgets the refusal at `maximumLaterBatches`.
+    public func countBatch(after key: Key) {
+        guard var refusal = remove(key) else { return }
         refusal.laterBatchCount += 1
         if refusal.laterBatchCount < Self.maximumLaterBatches { insert(refusal, for: key) }
-        return true
     }
 
     private func insert(_ refusal: Refusal, for key: Key) {
@@ -75,7 +91,6 @@ public final class RefusedBatches {
         scheduleGeneration()
     }
 
-    @discardableResult
     private func remove(_ key: Key) -> Refusal? {
         let refusal = current.removeValue(forKey: key) ?? previous.removeValue(forKey: key)
         isEmpty = current.isEmpty && previous.isEmpty
@@ -97,11 +112,6 @@ public final class RefusedBatches {
             beginGeneration()
             scheduleGeneration()
         }
-    }
-
-    private static func header(of records: UnsafeMutableRawBufferPointer) -> RecordBatchHeader? {
-        guard let header = try? RecordBatchHeader(UnsafeRawBufferPointer(records)) else { return nil }
-        return header.hasProducerId ? header : nil
     }
 
     private static func key(of header: RecordBatchHeader, topic: Topic, partition: Int32) -> Key {

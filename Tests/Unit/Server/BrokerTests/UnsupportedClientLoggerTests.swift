@@ -41,7 +41,7 @@ import Testing
         for number in 0..<3 * UnsupportedClientLogger.capacity {
             clients.warn(of: client(.tls, id: "\(number)"), at: 0)
         }
-        clients.settle(at: 1_000)
+        clients.logOmittedCount(at: 1_000)
         #expect(lines.all.count == 2)
         #expect(
             lines.all.last?.hasSuffix("further lines omitted count=\(3 * UnsupportedClientLogger.capacity - 1)") == true

@@ -1,0 +1,16 @@
+import BrokerCore
+import Bytes
+import Metadata
+
+extension MirrorsImage {
+    /// What the broker logs about producers of the topics that are still mirrored, by the topics' IDs. Their batches
+    /// get a retriable error, so the producers themselves only wait.
+    var producerWarnings: [UUID: TopicWarning] {
+        topics.compactMapValues { topic in
+            guard !topic.isPromoted else { return nil }
+            return TopicWarning(
+                message: "a producer waits for a topic that is still mirrored from another cluster",
+                advice: "write to the source, or end the mirroring by 'martlet mirror promote \(topic.mirror)'")
+        }
+    }
+}

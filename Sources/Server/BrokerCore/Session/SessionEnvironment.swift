@@ -1,0 +1,33 @@
+import Bytes
+import KafkaProtocol
+import MartletLogging
+import Runtime
+
+/// The parts of a shard that its sessions use.
+package final class SessionEnvironment {
+    package let loop: EventLoop
+    let requests: RequestMetrics
+    package let quotas: ShardQuotas
+    package let access: AccessManager
+    package let lostBrokers: LostBrokers
+    let memory: MemoryReleaser
+    package let log = Logger(label: "broker")
+    /// What is logged when a client produces to a topic, by the topic's ID. A service sets it.
+    package var producerWarnings: [UUID: TopicWarning] = [:]
+    /// Logs that a client used an unsupported feature.
+    var warn: (UnsupportedClientLogger.Client) -> Void = { _ in }
+    /// Finds the address by which clients of a listener reach a broker.
+    var endpoint: (NodeID, ListenerInfo) -> NodeEndpoint? = { _, _ in nil }
+    /// Called with each session that has ended.
+    package var closeObservers: [(ClientSession) -> Void] = []
+
+    init(loop: EventLoop, requests: RequestMetrics, quotas: ShardQuotas, access: AccessManager, memory: MemoryReleaser)
+    {
+        self.memory = memory
+        self.access = access
+        self.loop = loop
+        self.requests = requests
+        self.quotas = quotas
+        lostBrokers = LostBrokers(loop)
+    }
+}
