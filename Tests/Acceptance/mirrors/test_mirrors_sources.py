@@ -277,9 +277,9 @@ def test_a_dropped_password_leaves_etcd(tmp_path):
         command = {
             "action": 1,
             "name": "m",
-            "settings": [{"name": key, "value": value} for key, value in settings.items()],
+            "settings": [{"name": key, "valueBytes": value.encode()} for key, value in settings.items()],
         }
-        assert transactions.call(cluster.brokers[0], "Envelope", 0, mirror=command)["errorCode"] == 0
+        assert transactions.call(cluster.brokers[0], "ManageMirrors", 0, **command)["errorCode"] == 0
         assert keys_with_password()
         assert cluster.brokers[2].stop() == 0
         mirrors.promote(cluster, "--now")
