@@ -1,5 +1,4 @@
 import BrokerCore
-import ConsoleService
 import HTTPServer
 import MartletConfiguration
 import MartletMetrics
@@ -7,15 +6,16 @@ import Metadata
 import Partitions
 import Runtime
 
-/// Serves the broker's health and metrics, the console and the API over HTTP.
+/// Serves the broker's health and metrics over HTTP, with the routes that services add.
 enum BrokerHTTP {
     /// Starts the HTTP server on the configured addresses. Returns nil if there are none.
     static func start(
-        _ configuration: BrokerConfiguration.Observability, _ status: BrokerStatus, _ security: HTTPSecurity,
-        _ limits: HTTPLimits, _ console: ConsoleHTTP?, _ firstShard: PublishedValue<Mailbox<ShardMessage>>
+        _ configuration: BrokerConfiguration.Observability, status: BrokerStatus, security: HTTPSecurity,
+        limits: HTTPLimits, serviceRoutes: [any ServiceRoutes], firstShard: PublishedValue<Mailbox<ShardMessage>>
     ) throws(StartupError) -> HTTPServer? {
         guard !configuration.httpListeners.isEmpty else { return nil }
-        var (routes, limits) = (routes(status), limits)
+        var routes = routes(status)
+        var limits = limits
         routes.add(.get, "/health/in-sync") { _, responder in
             guard status.phase == .running, let shard = firstShard.current else {
                 responder.respond(readiness(status))
@@ -23,11 +23,10 @@ enum BrokerHTTP {
             }
             shard.post(.call { responder.respond(replication(of: $0.view)) })
         }
-        console?.add(to: &routes, &limits)
+        for service in serviceRoutes { service.add(to: &routes, &limits) }
+        let served = (serviceRoutes.map(\.name) + ["metrics and health"]).joined(separator: ", ")
         do {
-            return try security.serve(
-                routes, on: configuration.httpListeners, limits,
-                saying: "\(console == nil ? "" : "the console, ")metrics and health are served")
+            return try security.serve(routes, on: configuration.httpListeners, limits, saying: "\(served) are served")
         } catch {
             throw StartupError(.environment, "\(error)")
         }
@@ -49,8 +48,8 @@ enum BrokerHTTP {
         return routes
     }
 
-    /// Status 200 once the broker serves clients, else 503. The body has the progress of the start, and the problems with
-    /// which the broker goes on.
+    /// Status 200 once the broker serves clients, else 503. The body has the progress of the start, and the problems
+    /// with which the broker goes on.
     private static func readiness(_ status: BrokerStatus) -> HTTPResponse {
         let phase = status.phase
         let logs = status.progress.logs
@@ -67,7 +66,8 @@ enum BrokerHTTP {
 
     /// Status 200 if this broker has caught up, so that another one may be restarted.
     private static func replication(of view: ClusterView) -> HTTPResponse {
-        let (isActive, behind) = (view.image.isActive(view.nodeID), view.laggingReplicaCount)
+        let isActive = view.image.isActive(view.nodeID)
+        let behind = view.laggingReplicaCount
         return .json(
             "{\"active\":\(isActive),\"behind\":\(behind)}\n",
             status: isActive && behind == 0 ? .ok : .serviceUnavailable)

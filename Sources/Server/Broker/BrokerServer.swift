@@ -43,7 +43,8 @@ public final class BrokerServer: Sendable {
         let started: Rendezvous<StartedBroker.Outcome>
         let stopped: Rendezvous<Bool>
         do {
-            (started, stopped) = (try Rendezvous(), try Rendezvous())
+            started = try Rendezvous()
+            stopped = try Rendezvous()
         } catch {
             throw StartupError(.environment, "\(error)")
         }
@@ -52,12 +53,13 @@ public final class BrokerServer: Sendable {
             configuration, fileSystem: fileSystem, build: build, interruption: interruption, failed: failed,
             then: { started.put($0) })
         switch started.wait() {
-        case .success(let endpoints): return BrokerServer(broker, endpoints, stopped)
+        case .success(let endpoints): return BrokerServer(broker, endpoints: endpoints, outcome: stopped)
         case .failure(let error):
             if broker.hasOpenLogs {
                 // The next start finds closed logs, and need not recover them.
                 broker.end(within: .zero) { stopped.put($0) }
-                broker.close(isClean: stopped.wait())
+                let isClean = stopped.wait()
+                broker.close(isClean: isClean)
             } else {
                 broker.abandon()
             }
@@ -65,7 +67,7 @@ public final class BrokerServer: Sendable {
         }
     }
 
-    private init(_ broker: StartedBroker, _ endpoints: [BoundListener], _ outcome: Rendezvous<Bool>) {
+    private init(_ broker: StartedBroker, endpoints: [BoundListener], outcome: Rendezvous<Bool>) {
         self.broker = broker
         self.endpoints = endpoints
         self.outcome = outcome
@@ -77,11 +79,12 @@ public final class BrokerServer: Sendable {
     /// - Parameter timeout: how long connections may take to finish.
     public func stop(timeout: Interval = .seconds(5)) {
         broker.end(within: timeout) { [outcome] in outcome.put($0) }
-        broker.close(isClean: outcome.wait())
+        let isClean = outcome.wait()
+        broker.close(isClean: isClean)
     }
 
-    /// Ends the broker as `kill -9` ends a process: it hands nothing over and makes nothing durable, and the next start checks the
-    /// logs. For tests. Call it only once, and not after `stop`.
+    /// Ends the broker as `kill -9` ends a process: it hands nothing over and makes nothing durable, and the next start
+    /// checks the logs. For tests. Call it only once, and not after `stop`.
     public func kill() { broker.abandon() }
 
     /// How many brokers of the cluster are active, as known to every shard of this one.
@@ -91,7 +94,7 @@ public final class BrokerServer: Sendable {
         var least = Int.max
         for shard in broker.shards {
             let counted = try Rendezvous<Int>()
-            shard.post(.call { counted.put($0.view.image.brokers.values.count { $0.isActive }) })
+            shard.post(.call { counted.put($0.view.image.brokers.values.count(where: \.isActive)) })
             least = min(least, counted.wait())
         }
         return least

@@ -11,34 +11,38 @@ extension BrokerShard {
     /// accepted once every shard has applied the registration, so that no client gets metadata in which this broker is
     /// missing.
     ///
-    /// - Parameter then: is called once, on this shard.
-    func openListeners(then: @escaping (StartedBroker.Outcome) -> Void) {
+    /// - Parameter completion: is called once, on this shard.
+    func openListeners(completion: @escaping (StartedBroker.Outcome) -> Void) {
         var bound: [BoundListener] = []
         var endpoints: [BrokerEndpoint] = []
         do throws(StartupError) {
-            for listener in view.context.configuration.listeners {
+            for listener in view.configurationAtStart.listeners {
                 if listener.securityProtocol.usesTLS { try startTLS(of: listener) }
                 let port = try open(listener)
                 bound.append(BoundListener(name: listener.name, host: listener.host, port: port))
                 if let endpoint = advertised(listener, port: port) { endpoints.append(endpoint) }
             }
         } catch {
-            return then(.failure(error))
+            completion(.failure(error))
+            return
         }
         let registered = loop.expect { [self, bound] (error: StartupError?) in
-            if let error { return then(.failure(error)) }
+            if let error {
+                completion(.failure(error))
+                return
+            }
             loop.startAccepting()
-            then(.success(bound))
+            completion(.success(bound))
         }
         controllerChannel.control?.post(.register(endpoints, done: registered))
     }
 
     private func startTLS(of listener: MartletConfiguration.Listener) throws(StartupError) {
         do {
-            try TLSRenewal(listener, view, loop) { [unowned self] in
-                connections.renew(listener.name, $0)
-                guard listener.name == view.context.configuration.interBrokerListener else { return }
-                view.context.interBroker.tls?.renew($0.settings, from: loop, on: view.context.pool)
+            try TLSRenewal(listener, view: view, loop: loop) { [unowned self] renewed in
+                connections.renew(listener.name, renewed)
+                guard listener.name == view.configurationAtStart.interBrokerListener else { return }
+                view.context.interBroker.tls?.renew(renewed.settings, from: loop, on: view.pool)
             }
         } catch {
             throw StartupError(.configuration, "\(error)")
@@ -75,7 +79,7 @@ extension BrokerShard {
     // MARK: Registration
 
     private func advertised(_ listener: MartletConfiguration.Listener, port: UInt16) -> BrokerEndpoint? {
-        guard let configured = view.context.configuration.advertisedAddress(of: listener) else { return nil }
+        guard let configured = view.configurationAtStart.advertisedAddress(of: listener) else { return nil }
         var host = configured.host
         if configured.isWildcard {
             host = ProcessSetup.hostName

@@ -1,6 +1,5 @@
 import BrokerCore
 import Bytes
-import ConsoleService
 import ControlPlane
 import DiskScheduler
 import Files
@@ -28,6 +27,8 @@ struct BrokerStartup {
     private var descriptors: DescriptorShares { DescriptorShares(limit: descriptorLimit, configuration) }
     private let log = Logger(label: "broker")
 
+    /// Reads the certificates and the files for etcd. Nothing is started yet.
+    ///
     /// - Parameters:
     ///   - etcd: makes the client for a cluster's etcd; nil for one that uses etcd's HTTP gateway.
     ///   - interruption: is notified of each step of the start.
@@ -44,7 +45,7 @@ struct BrokerStartup {
         self.build = build
         https = try HTTPSecurity(configuration)
         if let store = configuration.metadataStore {
-            cluster = try ClusterSettings(store, makeClient: etcd, fileSystem)
+            cluster = try ClusterSettings(store, makeClient: etcd, fileSystem: fileSystem)
         } else {
             cluster = nil
         }
@@ -52,34 +53,33 @@ struct BrokerStartup {
 
     /// Starts the threads, which then bring the broker up.
     ///
-    /// - Parameter then: as for `StartedBroker.begin`.
-    func run(then: @escaping @Sendable (StartedBroker.Outcome) -> Void) throws(StartupError) -> StartedBroker {
+    /// - Parameter completion: as for `StartedBroker.begin`.
+    func run(completion: @escaping @Sendable (StartedBroker.Outcome) -> Void) throws(StartupError) -> StartedBroker {
         ProcessSetup.ignoreBrokenPipes()
         for warning in configuration.warnings { log.warning("configuration: \(warning)") }
-        let directories = try OpenedDirectories.open(configuration, fileSystem)
+        let directories = try OpenedDirectories.open(configuration, on: fileSystem)
         var threads = StartedThreads()
         do {
-            return try start(directories, &threads, then)
-        } catch let error as StartupError {
-            threads.stop()
-            directories.release()
-            throw error
+            return try start(in: directories, threads: &threads, completion: completion)
         } catch {
             threads.stop()
             directories.release()
-            throw StartupError(.environment, "\(error)")
+            throw error as? StartupError ?? StartupError(.environment, "\(error)")
         }
     }
 
+    /// Starts all threads, and adds them to `threads`, so that the caller can stop them if a later step throws.
     private func start(
-        _ directories: OpenedDirectories, _ threads: inout StartedThreads,
-        _ then: @escaping @Sendable (StartedBroker.Outcome) -> Void
+        in directories: OpenedDirectories, threads: inout StartedThreads,
+        completion: @escaping @Sendable (StartedBroker.Outcome) -> Void
     ) throws -> StartedBroker {
         let status = BrokerStatus(failed: failed)
-        let console = ConsoleHTTP(configuration, descriptors.http)
+        let serviceRoutes = brokerServices.compactMap { $0.makeRoutes(configuration, limits: descriptors.http) }
         let firstShard = PublishedValue<Mailbox<ShardMessage>>()
+        // This server comes first, so that it reports the progress of the start.
         threads.http = try BrokerHTTP.start(
-            configuration.observability, status, https, descriptors.http, console, firstShard)
+            configuration.observability, status: status, security: https, limits: descriptors.http,
+            serviceRoutes: serviceRoutes, firstShard: firstShard)
         // An audit that cannot be written is better noticed now.
         if let path = configuration.settings.auditFile { _ = try fileSystem.open(path, .readWriteCreate) }
         if let topic = configuration.settings.auditTopic,
@@ -87,40 +87,51 @@ struct BrokerStartup {
         {
             throw StartupError(.configuration, "martlet.audit.topic: '\(topic)' is not valid, or is an internal topic")
         }
-        let context = try makeContext(directories, status, &threads)
+        let context = try makeContext(directories, status: status, threads: &threads)
         if cluster != nil, let problem = context.interBroker.problem { throw problem }
-        for service in brokerServices { threads.services.append(try service.start(context, https, descriptors.http)) }
+        for service in brokerServices {
+            threads.services.append(try service.start(context, security: https, limits: descriptors.http))
+        }
         for (index, directory) in directories.all.enumerated() {
             threads.directoryManagers.append(
                 try LogDirectoryManager(DirectoryIndex(index), of: directory, fileSystem, pool: context.pool))
         }
-        let control = try startControlPlane(context, &threads, then)
-        let shards = try startShards(context, &threads)
-        introduce(shards, control)
+        let control = try startControlPlane(context, threads: &threads) { completion(.failure($0)) }
+        let shards = try startShards(context, threads: &threads)
+        introduce(shards: shards, control: control)
         firstShard.set(shards[0])
         control.post(
             .publishStart {
                 BrokerStartup.logRecovery(context)
-                guard interruption.enter(.joining) else { return }
-                shards[0].post(
-                    .call { shard in
-                        shard.startServices()
-                        if let console { shard.context.service(ConsoleManager.self).serve(console) }
-                        do throws(StartupError) { try https.keepRenewed(shard.view, shard.loop) } catch {
-                            return then(.failure(error))
-                        }
-                        shard.openListeners { outcome in
-                            if case .success(let endpoints) = outcome { BrokerStartup.serves(context, endpoints) }
-                            then(outcome)
-                        }
-                    })
+                let continues = interruption.enter(.joining)
+                guard continues else { return }
+                shards[0].post(.call { beginServing(on: $0, serviceRoutes: serviceRoutes, completion: completion) })
             })
         return StartedBroker(
             context: context, threads: threads, shards: shards, control: control, directories: directories)
     }
 
+    /// Takes the last step of the start, on shard 0, when all shards have opened their logs.
+    private func beginServing(
+        on shard: BrokerShard, serviceRoutes: [any ServiceRoutes], completion: @escaping (StartedBroker.Outcome) -> Void
+    ) {
+        shard.startServices()
+        for routes in serviceRoutes { routes.connect(to: shard.context) }
+        do throws(StartupError) {
+            try https.keepRenewed(view: shard.view, loop: shard.loop)
+        } catch {
+            completion(.failure(error))
+            return
+        }
+        let context = shard.view.context
+        shard.openListeners { outcome in
+            if case .success(let endpoints) = outcome { BrokerStartup.markRunning(context, endpoints: endpoints) }
+            completion(outcome)
+        }
+    }
+
     private func makeContext(
-        _ directories: OpenedDirectories, _ status: BrokerStatus, _ threads: inout StartedThreads
+        _ directories: OpenedDirectories, status: BrokerStatus, threads: inout StartedThreads
     ) throws -> BrokerContext {
         let pool = try BlockingPool(name: "pool")
         threads.pool = pool
@@ -135,15 +146,13 @@ struct BrokerStartup {
         let limits = shareDescriptors()
         let shardCount = configuration.shardCount ?? max(1, ProcessSetup.processorCount - 1)
         var random = ProcessRandomNumberGenerator()
+        let partitions = PartitionEnvironment(
+            nodeID: NodeID(configuration.nodeId), incarnationID: UUID.random(using: &random), shardCount: shardCount,
+            fileSystem: fileSystem, pool: pool, compactors: compactors, directories: directories.all,
+            diskThreads: threads.disks, openFileLimit: limits.logs, progress: status.progress)
         return BrokerContext(
             configuration: configuration, build: build, cluster: cluster, makeEtcdClient: makeEtcdClient,
-            status: status,
-            connectionLimit: limits.connections,
-            partitions: PartitionEnvironment(
-                nodeID: NodeID(configuration.nodeId), incarnationID: UUID.random(using: &random),
-                shardCount: shardCount, fileSystem: fileSystem,
-                pool: pool, compactors: compactors, directories: directories.all, diskThreads: threads.disks,
-                openFileLimit: limits.logs, progress: status.progress),
+            status: status, connectionLimit: limits.connections, partitions: partitions,
             resolvers: try BlockingPool(name: "resolver", threads: 2),
             searches: try BlockingPool(name: "search", threads: 1),
             logins: try BlockingPool(name: "login", threads: 1 + ProcessSetup.processorCount / 8, queueCapacity: 512),
@@ -152,7 +161,7 @@ struct BrokerStartup {
     }
 
     /// Marks the broker as running, and logs its start.
-    private static func serves(_ context: BrokerContext, _ endpoints: [BoundListener]) {
+    private static func markRunning(_ context: BrokerContext, endpoints: [BoundListener]) {
         let status = context.status
         status.enter(.running)
         Logger(label: "broker").info(
@@ -161,14 +170,15 @@ struct BrokerStartup {
                 "node": .init(context.nodeID.rawValue), "cluster": "\(context.identity.id)",
                 "shards": .init(context.shardCount),
                 "listeners": "\(endpoints.map(\.description).joined(separator: ","))",
-                "data": "\(context.directories.map(\.path).joined(separator: ","))",
+                "data": "\(context.directoryPaths.joined(separator: ","))",
                 "clean": .bool(context.startsClean), "logs": .init(status.progress.logs.open),
                 "seconds": .seconds(status.startDuration),
             ])
     }
 
     private func shareDescriptors() -> DescriptorShares {
-        let (limit, shares) = (descriptorLimit, descriptors)
+        let limit = descriptorLimit
+        let shares = descriptors
         let wanted = configuration.network.maximumConnections
         if shares.connections < wanted {
             let isWanted = configuration.settings.origin(of: "max.connections") != .defaultValue
@@ -182,20 +192,22 @@ struct BrokerStartup {
         return shares
     }
 
-    /// Starts the control plane. It handles messages once the metadata is read and every log directory manager knows the
-    /// partitions in its directory.
+    /// Starts the control plane. It handles messages once the metadata is read and every log directory manager knows
+    /// the partitions in its directory.
     private func startControlPlane(
-        _ context: BrokerContext, _ threads: inout StartedThreads,
-        _ then: @escaping @Sendable (StartedBroker.Outcome) -> Void
+        _ context: BrokerContext, threads: inout StartedThreads, onFailure: @escaping @Sendable (StartupError) -> Void
     ) throws -> Mailbox<ControlMessage> {
-        let (directoryManagers, interruption) = (threads.directoryManagers, interruption)
+        let directoryManagers = threads.directoryManagers
+        let interruption = interruption
         let (handle, mailbox) = try EventLoop.start(name: "control", receiving: ControlMessage.self) { loop, inbox in
             ControlThread.start(on: loop, context) { started in
                 switch started {
-                case .failure(let error): then(.failure(error))
+                case .failure(let error): onFailure(error)
                 case .success(let plane):
-                    guard interruption.enter(.openingLogs) else { return }
-                    let (image, control) = (plane.image, inbox.mailbox)
+                    let continues = interruption.enter(.openingLogs)
+                    guard continues else { return }
+                    let image = plane.image
+                    let control = inbox.mailbox
                     context.status.enter(.recovering)
                     let node = context.nodeID
                     loop.run(
@@ -215,12 +227,13 @@ struct BrokerStartup {
     }
 
     private func startShards(
-        _ context: BrokerContext, _ threads: inout StartedThreads
+        _ context: BrokerContext, threads: inout StartedThreads
     ) throws -> [Mailbox<ShardMessage>] {
         var mailboxes: [Mailbox<ShardMessage>] = []
         var options = EventLoopOptions()
         options.memory = MemoryBudget(limit: configuration.network.connectionMemoryBytes)
-        let (directoryManagers, services) = (threads.directoryManagers, threads.services)
+        let directoryManagers = threads.directoryManagers
+        let services = threads.services
         for index in 0..<context.shardCount {
             let (handle, mailbox) = try EventLoop.start(
                 name: "shard-\(index)", options: options, receiving: ShardMessage.self
@@ -237,11 +250,14 @@ struct BrokerStartup {
     }
 
     /// Gives every thread the mailboxes of the others, before any other message.
-    private func introduce(_ shards: [Mailbox<ShardMessage>], _ control: Mailbox<ControlMessage>) {
+    private func introduce(shards: [Mailbox<ShardMessage>], control: Mailbox<ControlMessage>) {
         for mailbox in shards {
             mailbox.post(.call { shard in shard.attach(peers: shards, control: control) })
         }
-        control.post(.attach(shards.map { shard in { shard.post(.metadata($0)) } }))
+        let subscribers = shards.map { shard -> MetadataSubscriber in
+            { update in shard.post(.metadata(update)) }
+        }
+        control.post(.attach(subscribers))
         control.post(.measure(shards))
         let contacts = shards.map { shard in
             ShardContacts(

@@ -11,8 +11,9 @@ import Runtime
 struct OpenedDirectories: Sendable {
     let all: [BrokerDirectory]
 
+    /// Opens and locks all directories, or none. They keep the order of `log.dirs`.
     static func open(
-        _ configuration: BrokerConfiguration, _ fileSystem: any FileSystem
+        _ configuration: BrokerConfiguration, on fileSystem: any FileSystem
     ) throws(StartupError) -> OpenedDirectories {
         var opened: [BrokerDirectory] = []
         var generator = ProcessRandomNumberGenerator()
@@ -23,7 +24,8 @@ struct OpenedDirectories: Sendable {
                 try fileSystem.status("\(path)/\(LogDirectory.metaProperties)") != nil
             }
             var clusterID: String?
-            for path in formatted + paths.filter({ !formatted.contains($0) }) {
+            let unformatted = paths.filter { !formatted.contains($0) }
+            for path in formatted + unformatted {
                 let directory = try LogDirectory.open(
                     path, fileSystem, clusterID: clusterID, nodeID: configuration.nodeId,
                     newID: UUID.random(using: &generator))
@@ -49,8 +51,8 @@ struct OpenedDirectories: Sendable {
         }
         var failure = error as? FileError
         if case .file(let inner)? = error as? LogDirectoryError { failure = inner }
-        return failure?.isForbidden == true
-            ? " (not writable by this user; choose another with --data, or run as its owner)" : ""
+        guard let failure, failure.isForbidden else { return "" }
+        return " (not writable by this user; choose another with --data, or run as its owner)"
     }
 
     /// Releases the locks of the directories after a failed start.

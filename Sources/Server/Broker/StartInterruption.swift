@@ -8,6 +8,7 @@ public final class StartInterruption: Sendable {
         case readingMetadata
         /// This cannot be interrupted.
         case openingLogs
+        /// The logs are open, and the broker registers with its cluster.
         case joining
     }
 
@@ -31,7 +32,7 @@ public final class StartInterruption: Sendable {
         end?()
     }
 
-    /// - Parameter end: may be called several times.
+    /// Sets the function that ends the start. It may be called several times, and at once.
     func begin(_ end: @escaping @Sendable () -> Void) {
         let isInterrupted = state.withLock { state in
             state.end = end
@@ -40,15 +41,17 @@ public final class StartInterruption: Sendable {
         if isInterrupted { end() }
     }
 
-    /// - Returns: whether the start goes on.
+    /// Moves to the next stage, or ends the start if it was interrupted.
+    ///
+    /// - Returns: whether the start continues.
     @discardableResult func enter(_ stage: Stage) -> Bool {
-        let end = state.withLock { state -> (@Sendable () -> Void)? in
+        let current = state.withLock { state in
             // A start that was interrupted before stays in its stage, as the broker is being ended.
             if !state.isInterrupted || state.stage == .openingLogs { state.stage = stage }
-            return state.isInterrupted ? state.end ?? {} : nil
+            return state
         }
-        guard let end else { return true }
-        end()
+        guard current.isInterrupted else { return true }
+        current.end?()
         return false
     }
 }

@@ -30,31 +30,35 @@ package struct StartedBroker: Sendable {
     ///   - etcd: makes the client for the etcd of a cluster; nil for one that uses etcd's HTTP gateway.
     ///   - interruption: is notified of each step of the start.
     ///   - failed: is called if the broker cannot go on after it has started. The caller has to stop it.
-    ///   - then: is called once, on one of the broker's threads, perhaps before this returns. After a failure the caller
-    ///     has to call `abandon`.
-    /// - Throws: if a thread could not be started. Everything is released in that case, and a call of `then` is to be
-    ///   ignored.
+    ///   - completion: is called once, on one of the broker's threads, perhaps before this returns. After a failure the
+    ///     caller has to call `abandon`.
+    /// - Throws: if a thread could not be started. Everything is released in that case, and a call of `completion` is
+    ///   to be ignored.
     package static func begin(
         _ configuration: BrokerConfiguration, fileSystem: any FileSystem, build: BuildInfo = .unknown,
         etcd: (@Sendable (_ loop: EventLoop) throws -> any EtcdClient)? = nil,
         interruption: StartInterruption = StartInterruption(),
         failed: @escaping @Sendable (StartupError) -> Void = { _ in },
-        then: @escaping @Sendable (Outcome) -> Void
+        then completion: @escaping @Sendable (Outcome) -> Void
     ) throws(StartupError) -> StartedBroker {
-        try BrokerStartup(
-            configuration, fileSystem: fileSystem, build: build, etcd: etcd, interruption: interruption, failed: failed
-        ).run(then: then)
+        let startup = try BrokerStartup(
+            configuration, fileSystem: fileSystem, build: build, etcd: etcd, interruption: interruption, failed: failed)
+        return try startup.run(completion: completion)
     }
 
     /// Serves a registry request without authorization. For the simulation, which has no HTTP.
-    package func serveRegistry(_ operation: RegistryOperation, then: @escaping @Sendable (RegistryResponse) -> Void) {
+    package func serveRegistry(
+        _ operation: RegistryOperation, then completion: @escaping @Sendable (RegistryResponse) -> Void
+    ) {
         shards[0].post(
-            .call { $0.context.service(SchemaManager.self).registry.serve(operation, changed: { _, _ in }, then: then) }
-        )
+            .call { shard in
+                let registry = shard.context.service(SchemaManager.self).registry
+                registry.serve(operation, changed: { _, _ in }, then: completion)
+            })
     }
 
-    /// Shows each open replica to `observer` at the end of every tick of its shard, before anything of that tick is sent. For the
-    /// simulation, which checks what no client can see.
+    /// Shows each open replica to `observer` at the end of every tick of its shard, before anything of that tick is
+    /// sent. For the simulation, which checks what no client can see.
     package func observeReplicas(_ observer: @escaping @Sendable (Partition) -> Void) {
         for shard in shards {
             shard.post(
@@ -65,11 +69,12 @@ package struct StartedBroker: Sendable {
         }
     }
 
-    /// Whether a failed start had opened the logs, so that `end` and `close` can stop the broker as after any other start.
+    /// Whether a failed start had opened the logs, so that `end` and `close` can stop the broker as after any other
+    /// start.
     var hasOpenLogs: Bool { context.status.phase != .starting }
 
-    /// Ends the threads and releases the directories, without making anything durable: after a failed start, or in place of a
-    /// crash. Blocks until the threads have ended.
+    /// Ends the threads and releases the directories, without making anything durable: after a failed start, or in
+    /// place of a crash. Blocks until the threads have ended.
     package func abandon() {
         threads.stop()
         directories.release()
@@ -80,37 +85,45 @@ package struct StartedBroker: Sendable {
     ///
     /// - Parameters:
     ///   - timeout: how long connections may take to finish.
-    ///   - then: receives whether everything is durable, on one of the broker's threads.
-    package func end(within timeout: Interval, then: @escaping @Sendable (_ isClean: Bool) -> Void) {
+    ///   - completion: receives whether everything is durable, on one of the broker's threads.
+    package func end(within timeout: Interval, then completion: @escaping @Sendable (_ isClean: Bool) -> Void) {
         Logger(label: "broker").info("stopping")
         context.status.enter(.stopping)
         // In a cluster clients still get responses, and learn from them which broker leads now.
         control.post(
             .beginLeaving {
-                endConnections(within: timeout) { control.post(.leave { closeLogs(then) }) }
+                endConnections(within: timeout) {
+                    control.post(.leave { closeLogs(completion: completion) })
+                }
             })
     }
 
-    /// - Parameter then: runs when the last connection has ended. Until then no log is closed, as a connection of one shard
-    ///   appends to the logs of all.
-    private func endConnections(within timeout: Interval, then: @escaping @Sendable () -> Void) {
+    /// Ends the connections of all shards, and then the audit. Until then no log may be closed, as a connection of one
+    /// shard appends to the logs of all.
+    private func endConnections(within timeout: Interval, completion: @escaping @Sendable () -> Void) {
         let ended = JointOutcome(of: shards.count) { _ in
-            shards[0].post(.call { $0.environment.access.audit.close(then: then) })
+            shards[0].post(.call { $0.environment.access.audit.close(completion: completion) })
         }
-        for shard in shards { shard.post(.call { $0.endConnections(within: timeout) { ended.put(true) } }) }
+        for mailbox in shards {
+            mailbox.post(.call { shard in shard.endConnections(within: timeout) { ended.put(true) } })
+        }
     }
 
-    private func closeLogs(_ then: @escaping @Sendable (_ isClean: Bool) -> Void) {
+    /// Closes the partitions, then the log directories, then the metadata log.
+    private func closeLogs(completion: @escaping @Sendable (_ isClean: Bool) -> Void) {
         let logsClosed = JointOutcome(of: shards.count) { [self] areLogsDurable in
-            closeDirectoryManagers { [control] in control.post(.close { isStored in then(isStored && areLogsDurable) })
+            closeDirectoryManagers { [control] in
+                control.post(.close { isStored in completion(isStored && areLogsDurable) })
             }
         }
-        for shard in shards { shard.post(.call { $0.partitions.close { logsClosed.put($0) } }) }
+        for mailbox in shards {
+            mailbox.post(.call { shard in shard.partitions.close { isDurable in logsClosed.put(isDurable) } })
+        }
     }
 
     /// Writes the final checkpoint files of each log directory, which record where the logs end.
-    private func closeDirectoryManagers(_ then: @escaping @Sendable () -> Void) {
-        let closed = JointOutcome(of: threads.directoryManagers.count) { _ in then() }
+    private func closeDirectoryManagers(completion: @escaping @Sendable () -> Void) {
+        let closed = JointOutcome(of: threads.directoryManagers.count) { _ in completion() }
         for directoryManager in threads.directoryManagers { directoryManager.close { closed.put(true) } }
     }
 

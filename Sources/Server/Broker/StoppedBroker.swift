@@ -15,7 +15,8 @@ package struct StoppedBroker {
     private let fileSystem: any FileSystem
 
     package init(_ configuration: BrokerConfiguration, _ fileSystem: any FileSystem) {
-        (self.configuration, self.fileSystem) = (configuration, fileSystem)
+        self.configuration = configuration
+        self.fileSystem = fileSystem
     }
 
     /// Reads the log directories, and changes nothing in them. Blocks.
@@ -35,7 +36,7 @@ package struct StoppedBroker {
             var known = export ?? BrokerExport(node: NodeID(directory.nodeID), clusterID: directory.clusterID ?? "")
             known.directories.append(directory.id)
             known.logs += try logs(in: directory)
-            readMetadata(in: path, into: &known, warn)
+            readMetadata(in: path, into: &known, warn: warn)
             export = known
         }
         guard let export else {
@@ -45,6 +46,8 @@ package struct StoppedBroker {
         return export
     }
 
+    /// Makes the recovery of the etcd that the broker's settings name.
+    ///
     /// - Throws: if the settings name no etcd, or its files cannot be read.
     package func makeRecovery(on loop: EventLoop) throws -> OfflineRecovery {
         guard let store = configuration.metadataStore else {
@@ -53,7 +56,7 @@ package struct StoppedBroker {
                 "the settings name no etcd: give a broker's file by --config FILE, or add "
                     + "--set martlet.metadata.store=etcd://HOST:PORT/NAME")
         }
-        let settings = try ClusterSettings(store, makeClient: nil, fileSystem)
+        let settings = try ClusterSettings(store, makeClient: nil, fileSystem: fileSystem)
         return OfflineRecovery(
             try settings.makeClient(loop), timers: EventLoopTimers(loop), random: ProcessRandomNumberGenerator(),
             settings: EtcdMetadataLog.Settings(prefix: settings.address.prefix))
@@ -68,17 +71,18 @@ package struct StoppedBroker {
         return try partitions.map { found in
             let end = try LogEnd(
                 of: found.path, recoveryPoint: recoveryPoints?[found.partition], fileSystem, after: replay)
+            let start = max(starts?[found.partition] ?? 0, end.firstSegmentOffset)
             return ReplicaLog(
                 partition: found.partition, topicID: found.topicID ?? .zero,
-                startOffset: min(max(starts?[found.partition] ?? 0, end.firstSegmentOffset), end.offset),
-                endOffset: end.offset,
+                startOffset: min(start, end.offset), endOffset: end.offset,
                 epochs: end.epochs.map { ReplicaLog.EpochStart(epoch: $0.epoch, offset: $0.startOffset) })
         }
     }
 
     /// Keeps the newest files of all directories: a directory that was full or missing has older ones.
-    private func readMetadata(in path: String, into export: inout BrokerExport, _ warn: (String) -> Void) {
-        let (copyFile, entryFile) = (MetadataCopyFile(in: path, fileSystem), NewestEntryFile(in: path, fileSystem))
+    private func readMetadata(in path: String, into export: inout BrokerExport, warn: (String) -> Void) {
+        let copyFile = MetadataCopyFile(in: path, fileSystem)
+        let entryFile = NewestEntryFile(in: path, fileSystem)
         do {
             let known = export.copy?.newest ?? .none
             if let copy = try copyFile.read(), known.position.precedes(copy.newest.position) { export.copy = copy }

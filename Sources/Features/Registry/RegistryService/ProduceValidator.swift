@@ -78,7 +78,7 @@ final class ProduceValidator: RecordValidator {
         guard !isCatchingUp else { return }
         isCatchingUp = true
         // In a later tick, so that the response holds for all requests of this one.
-        loop.schedule(after: .nanoseconds(1)) { [self] in
+        loop.scheduleInLaterTick { [self] in
             let requestedAt = loop.now
             catchUp(BatchChecker.registryTimeout) { [self] isCurrent in
                 isCatchingUp = false

@@ -9,11 +9,30 @@ import Runtime
 package final class Access {
     /// Topics for which an operation was allowed. A client names the same ones in request after request.
     private struct GrantedTopics {
-        /// Of the rules that have allowed it.
+        static let maximumCount = 3_000
+
+        /// The generation of the rules that have allowed the operation.
         var generation = -1
+        /// The topic that was checked last. Comparing with it costs less than a lookup in `all`.
         var last = UUID.zero
         var all: Set<UUID> = []
     }
+
+    /// The first rules that allowed parts of one request, for the audit of its changes.
+    private struct RequestRulings {
+        private static let maximumCount = 8
+
+        let request: UInt64
+        private(set) var rulings: [Ruling] = []
+
+        mutating func add(_ ruling: Ruling) {
+            if rulings.count < Self.maximumCount, !rulings.contains(ruling) { rulings.append(ruling) }
+        }
+    }
+
+    /// Audits the changes of a request. `changes` is called only if there is an audit. If they are not confirmed, they
+    /// may or may not have been stored.
+    package typealias ChangeAuditor = (_ changes: () -> [String], _ isConfirmed: Bool) -> Void
 
     /// What the audit has as the listener of the HTTP API.
     package static let httpListener = "console"
@@ -24,15 +43,17 @@ package final class Access {
     private(set) var listener: String
     private var isImpersonating = false
     private(set) lazy var host = peer.hostText
-    private lazy var requester = makeRequester()
-    private var (readable, writable) = (GrantedTopics(), GrantedTopics())
+    private lazy var requester = login.requester(at: peer)
+    private var readable = GrantedTopics()
+    private var writable = GrantedTopics()
     /// The generation of the rules that last allowed a fetch as a follower.
     private var replicationGeneration = -1
-    /// The first rules that allowed parts of a request, for the audit of its changes.
-    private var grounds: (request: UInt64, rulings: [Ruling]) = (0, [])
+    private var lastRulings = RequestRulings(request: 0)
 
     init(_ manager: AccessManager, peer: SocketAddress, listener: String) {
-        (self.manager, self.peer, self.listener) = (manager, peer, listener)
+        self.manager = manager
+        self.peer = peer
+        self.listener = listener
     }
 
     // MARK: Logins
@@ -40,16 +61,21 @@ package final class Access {
     /// Makes the connection that of a user of the HTTP API, for good.
     func impersonate(_ user: Login, at peer: SocketAddress) {
         guard !isImpersonating else { return }
-        (self.peer, host, listener) = (peer, peer.hostText, Access.httpListener)
+        self.peer = peer
+        host = peer.hostText
+        listener = Access.httpListener
         logIn(Login(user.principal, groups: user.groups, mechanism: nil))
         isImpersonating = true
     }
 
     func logIn(_ login: Login) {
-        // The broker that has made the connection renews its own login (KIP-368), which must not bring its rights back.
+        // The broker that has made the connection renews its own login (KIP-368), which must not bring its permissions
+        // back.
         guard !isImpersonating else { return }
         self.login = login
-        (requester, readable, writable) = (makeRequester(), GrantedTopics(), GrantedTopics())
+        requester = login.requester(at: peer)
+        readable = GrantedTopics()
+        writable = GrantedTopics()
         replicationGeneration = -1
         if let mechanism = login.mechanism {
             manager.audit.count(
@@ -59,20 +85,15 @@ package final class Access {
     }
 
     func refuseLogin(user: String?, mechanism: String, reason: String) {
-        manager.audit.count(
-            .loginFailed(mechanism: mechanism, reason: reason),
-            by: client(user.map { .user($0.clippedForAudit) } ?? .anonymous))
-    }
-
-    private func makeRequester() -> Requester {
-        login.requester(at: peer)
+        let claimed = user.map { Principal.user($0.clippedForAudit) } ?? .anonymous
+        manager.audit.count(.loginFailed(mechanism: mechanism, reason: reason), by: client(claimed))
     }
 
     private func client(_ principal: Principal) -> AuditedClient {
         AuditedClient(principal: principal, host: host, listener: listener)
     }
 
-    // MARK: Rights
+    // MARK: Permissions
 
     /// Whether the client may perform the operation. A refusal is audited.
     ///
@@ -80,14 +101,12 @@ package final class Access {
     func may(_ operation: AclOperation, _ resource: Resource, in api: ApiKey, request: UInt64? = nil) -> Bool {
         guard let ruling = manager.authorizer?.decide(requester, operation, resource) else { return true }
         if let request {
-            if grounds.request != request { grounds = (request, []) }
-            let counts = ruling.isAllowed || manager.isObserving
-            if counts, grounds.rulings.count < 8, !grounds.rulings.contains(ruling) { grounds.rulings.append(ruling) }
+            if lastRulings.request != request { lastRulings = RequestRulings(request: request) }
+            if ruling.isAllowed || manager.isObserving { lastRulings.add(ruling) }
         }
-        return ruling.isAllowed
-            || manager.tolerates(
-                Refusal(request: api.name, operation: operation, resource: resource, ruling: ruling),
-                of: client(login.principal))
+        if ruling.isAllowed { return true }
+        let refusal = Refusal(request: api.name, operation: operation, resource: resource, ruling: ruling)
+        return manager.tolerates(refusal, of: client(login.principal))
     }
 
     /// Whether the rules allow something, also while they are only observed.
@@ -109,23 +128,29 @@ package final class Access {
     /// The operations that the client may do, with a bit for each (KIP-430).
     package func operations(on resource: Resource) -> Int32 {
         if resource.type == .cluster, !sees(.describe, resource) { return 0 }
-        return resource.type.operations.reduce(0) { sees($1, resource) ? $0 | 1 << Int32($1.rawValue) : $0 }
+        var bits: Int32 = 0
+        for operation in resource.type.operations where sees(operation, resource) {
+            bits |= 1 << Int32(operation.rawValue)
+        }
+        return bits
     }
 
     package var mayWriteAnyTopic: Bool { manager.authorizer?.allowsWritingAnyTopic(requester) ?? true }
 
+    /// Whether the client may produce to a topic. Inlined, so that the usual case costs a produce two comparisons.
     @inline(__always)
     func mayWrite(_ topic: TopicEntry) -> Bool {
-        topic.id == writable.last && writable.generation == manager.generation
-            || may(.write, topic, in: .produce, &writable)
+        if topic.id == writable.last, writable.generation == manager.generation { return true }
+        return may(.write, topic: topic, in: .produce, granted: &writable)
     }
 
     func mayRead(_ topic: TopicEntry) -> Bool {
-        topic.id == readable.last && readable.generation == manager.generation
-            || may(.read, topic, in: .fetch, &readable)
+        if topic.id == readable.last, readable.generation == manager.generation { return true }
+        return may(.read, topic: topic, in: .fetch, granted: &readable)
     }
 
-    /// Whether the client may still fetch as a follower. It is asked for each partition, so the rules are consulted once per change.
+    /// Whether the client may still fetch as a follower. It is called for each partition, so it consults the rules only
+    /// after they have changed.
     func mayReplicate() -> Bool {
         if replicationGeneration == manager.generation { return true }
         guard sees(.clusterAction, .cluster) else { return false }
@@ -133,14 +158,16 @@ package final class Access {
         return true
     }
 
+    /// Checks another topic than the last one. Not inlined, so that its callers stay small.
     @inline(never)
     private func may(
-        _ operation: AclOperation, _ topic: TopicEntry, in api: ApiKey, _ granted: inout GrantedTopics
+        _ operation: AclOperation, topic: TopicEntry, in api: ApiKey, granted: inout GrantedTopics
     ) -> Bool {
-        if granted.generation != manager.generation || granted.all.count > 3_000 {
+        if granted.generation != manager.generation || granted.all.count > GrantedTopics.maximumCount {
             granted = GrantedTopics(generation: manager.generation)
         }
         if !granted.all.contains(topic.id) {
+            // What passes only because the rules are observed is not remembered, so that it is audited each time.
             guard has(operation, .topic(topic.name)) else { return may(operation, .topic(topic.name), in: api) }
             granted.all.insert(topic.id)
         }
@@ -151,14 +178,13 @@ package final class Access {
     // MARK: Changes
 
     /// Returns the function that audits what the request that is being served will change.
-    package func changeAuditor(_ api: ApiKey, request: UInt64) -> (_ changes: () -> [String], _ isConfirmed: Bool) ->
-        Void
-    {
+    package func changeAuditor(_ api: ApiKey, request: UInt64) -> ChangeAuditor {
         guard manager.audit.isComplete else { return { _, _ in } }
-        let (client, rulings) = (client(login.principal), grounds.request == request ? grounds.rulings : [])
+        let client = client(login.principal)
+        let rulings = lastRulings.request == request ? lastRulings.rulings : []
         return { [audit = manager.audit] changes, isConfirmed in
-            audit.write(
-                changes().map { .changed($0, request: api.name, rulings, isConfirmed: isConfirmed) }, by: client)
+            let events = changes().map { AuditEvent.changed($0, request: api.name, rulings, isConfirmed: isConfirmed) }
+            audit.write(events, by: client)
         }
     }
 }

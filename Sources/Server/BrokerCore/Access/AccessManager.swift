@@ -7,9 +7,9 @@ import Runtime
 
 /// The rules of access as one shard knows them.
 package final class AccessManager {
-    /// How many rules `wanted` may have for one principal, and for all.
-    private static let wantedPerPrincipal = 5_000
-    private static let maximumWanted = 50_000
+    /// How many rules `suggestions` may have for one principal, and for all.
+    private static let maximumSuggestionsPerPrincipal = 5_000
+    private static let maximumSuggestions = 50_000
 
     /// nil if all requests are allowed.
     package private(set) var authorizer: Authorizer?
@@ -19,15 +19,16 @@ package final class AccessManager {
     private(set) var generation = 0
     package let audit: AuditLogger
     /// The rules that would allow what was observed.
-    private var wanted: [Principal: Set<AclBinding>] = [:]
-    private var wantedCount = 0
+    private var suggestions: [Principal: Set<AclBinding>] = [:]
+    private var suggestionCount = 0
     private let log = Logger(label: "broker")
     private let view: ClusterView
     private let peers: Peers<AccessManager>
 
-    init(_ view: ClusterView, _ loop: EventLoop, _ peers: Peers<AccessManager>) {
-        (self.view, self.peers) = (view, peers)
-        audit = AuditLogger(loop, view.context, peers.map { $0.audit })
+    init(view: ClusterView, loop: EventLoop, peers: Peers<AccessManager>) {
+        self.view = view
+        self.peers = peers
+        audit = AuditLogger(loop: loop, context: view.context, peers: peers.map { $0.audit })
         let settings = view.context.configuration.settings
         guard settings.hasAuthorizer else { return }
         authorizer = Authorizer(
@@ -46,9 +47,14 @@ package final class AccessManager {
     }
 
     private func readMode() {
-        let (key, live, wasObserving) = (BrokerKeys.authorizerMode, view.liveSettings, isObserving)
+        let key = BrokerKeys.authorizerMode
+        let live = view.liveSettings
+        let wasObserving = isObserving
         isObserving = live.settings.observesRules(storedMode: live.cluster[key])
-        if !isObserving { (wanted, wantedCount) = ([:], 0) }
+        if !isObserving {
+            suggestions = [:]
+            suggestionCount = 0
+        }
         if isObserving, !wasObserving, peers.index == 0 { log.warning("no ACL is enforced: \(key) is observe") }
     }
 
@@ -58,30 +64,37 @@ package final class AccessManager {
         shown.resource = Resource(refusal.resource.type, refusal.resource.name.text.clippedForAudit)
         audit.count(.refused(shown, isEnforced: !isObserving), by: client)
         let pattern = ResourcePattern(refusal.resource.type, refusal.resource.name)
-        // A client that calls its topic `*` must not be suggested a right to all topics.
-        if isObserving, refusal.ruling == .nothingAllows, shown == refusal, !pattern.isWildcard,
-            client.principal != .everybody
-        {
-            want(AclBinding(.allow, client.principal, refusal.operation, pattern))
+        // A client that calls its topic or itself `*` must not be suggested a rule for all topics or all users.
+        let hasWildcard = pattern.isWildcard || client.principal == .everybody
+        let isClipped = shown != refusal
+        if isObserving, refusal.ruling == .nothingAllows, !isClipped, !hasWildcard {
+            addSuggestion(AclBinding(.allow, client.principal, refusal.operation, pattern))
         }
         return isObserving
     }
 
-    private func want(_ rule: AclBinding) {
-        func hasCapacity() -> Bool {
-            wantedCount < AccessManager.maximumWanted
-                && wanted[rule.principal]?.count ?? 0 < AccessManager.wantedPerPrincipal
-        }
-        guard hasCapacity(), wanted[rule.principal, default: []].insert(rule).inserted else { return }
-        wantedCount += 1
-        guard !hasCapacity() else { return }
+    private func hasSpaceForSuggestion(to principal: Principal) -> Bool {
+        let countOfPrincipal = suggestions[principal]?.count ?? 0
+        return suggestionCount < Self.maximumSuggestions && countOfPrincipal < Self.maximumSuggestionsPerPrincipal
+    }
+
+    private func addSuggestion(_ rule: AclBinding) {
+        guard hasSpaceForSuggestion(to: rule.principal) else { return }
+        let isNew = suggestions[rule.principal, default: []].insert(rule).inserted
+        guard isNew else { return }
+        suggestionCount += 1
+        if hasSpaceForSuggestion(to: rule.principal) { return }
         log.warning(
             "too much was observed: 'martlet acl suggest' will miss rules", metadata: ["principal": "\(rule.principal)"]
         )
     }
 
     /// Gives the rules that would allow what all shards have observed.
-    package func suggest(then: @escaping ([AclBinding]) -> Void) {
-        peers.callAll({ Array($0.wanted.values.joined()) }, then: { then(Array($0.joined())) })
+    package func suggest(then completion: @escaping ([AclBinding]) -> Void) {
+        peers.callAll { manager in
+            Array(manager.suggestions.values.joined())
+        } then: { rulesByShard in
+            completion(Array(rulesByShard.joined()))
+        }
     }
 }

@@ -74,16 +74,21 @@ package enum AuditEvent: Hashable, Sendable {
 /// One line of the audit.
 struct AuditLine: Sendable {
     let event: AuditEvent
-    /// nil for a flood from too many addresses.
+    /// Who caused the event; nil for a flood from too many addresses.
     let client: AuditedClient?
     /// The time of the first of the equal events, in milliseconds since 1970.
     var time: Int64
     var count = 1
 
     func metadata(on broker: NodeID) -> LogMetadata {
-        let who = client.map { [("principal", "\($0.principal)"), ("host", $0.host), ("listener", $0.listener)] } ?? []
-        let texts = (who + event.fields).map { key, text in
-            (key, LogValue.string(String(decoding: text.utf8.prefix(key == "change" ? 65_536 : 1_024), as: UTF8.self)))
+        var fields: [(key: String, text: String)] = []
+        if let client {
+            fields = [("principal", "\(client.principal)"), ("host", client.host), ("listener", client.listener)]
+        }
+        fields += event.fields
+        let texts = fields.map { key, text in
+            let maximumBytes = key == "change" ? 65_536 : 1_024
+            return (key, LogValue.string(String(decoding: text.utf8.prefix(maximumBytes), as: UTF8.self)))
         }
         return LogMetadata(texts + [("broker", LogValue(broker.rawValue)), ("count", LogValue(count))])
     }
@@ -118,12 +123,12 @@ struct AuditTally: Sendable {
     private static let maximumLines = 5_000
 
     private(set) var lines: [AuditLine] = []
-    private var places: [Key: Int] = [:]
+    private var indexByKey: [Key: Int] = [:]
     private var usedShares: [Key: Int] = [:]
 
     mutating func add(_ line: AuditLine) {
         var key = Key(event: line.event, client: line.client)
-        if places[key] == nil, let flood = key.flood {
+        if indexByKey[key] == nil, let flood = key.flood {
             if lines.count >= AuditTally.maximumLines {
                 key = Key(event: flood.event, client: nil)
             } else {
@@ -131,11 +136,12 @@ struct AuditTally: Sendable {
                 if usedShares[flood, default: 0] > AuditTally.share { key = flood }
             }
         }
-        guard let place = places[key] else {
-            places[key] = lines.count
-            return lines.append(AuditLine(event: key.event, client: key.client, time: line.time, count: line.count))
+        guard let index = indexByKey[key] else {
+            indexByKey[key] = lines.count
+            lines.append(AuditLine(event: key.event, client: key.client, time: line.time, count: line.count))
+            return
         }
-        lines[place].count += line.count
-        lines[place].time = min(lines[place].time, line.time)
+        lines[index].count += line.count
+        lines[index].time = min(lines[index].time, line.time)
     }
 }

@@ -14,9 +14,10 @@ struct AuditCounts: Sendable {
 /// One shard's part of the audit. Each shard counts equal logins and refusals, and the first shard collects the counts
 /// a second later. Changes go to the first shard at once.
 package final class AuditLogger {
-    /// Whether the audit has a file or a topic. If not, only refusals and failed logins are written, to the broker's log.
+    /// Whether the audit has a file or a topic. If not, only refusals and failed logins are written, to the broker's
+    /// log.
     package let isComplete: Bool
-    /// Set on the first shard.
+    /// A queue for each sink. Only the first shard has them.
     var queues: [AuditQueue] = []
     private(set) var counts = AuditCounts()
     private let loop: EventLoop
@@ -25,8 +26,10 @@ package final class AuditLogger {
     private var tally = AuditTally()
     private var isCollectionDue = false
 
-    init(_ loop: EventLoop, _ context: BrokerContext, _ peers: Peers<AuditLogger>) {
-        (self.loop, self.peers, nodeID) = (loop, peers, context.nodeID)
+    init(loop: EventLoop, context: BrokerContext, peers: Peers<AuditLogger>) {
+        self.loop = loop
+        self.peers = peers
+        nodeID = context.nodeID
         isComplete = context.configuration.settings.auditFile != nil || context.configuration.settings.auditTopic != nil
     }
 
@@ -49,30 +52,35 @@ package final class AuditLogger {
         if !lines.isEmpty { peers.send(0) { $0.write(lines) } }
     }
 
-    /// Called on the first shard when the last connection has ended. `then` runs when every line is written somewhere.
-    package func close(then: @escaping () -> Void) {
-        guard isComplete || isCollectionDue else { return then() }
+    /// Writes the remaining lines to their sinks, or else to the broker's log. Called on the first shard when the last
+    /// connection has ended.
+    package func close(completion: @escaping () -> Void) {
+        guard isComplete || isCollectionDue else {
+            completion()
+            return
+        }
         collect { [self] in
-            let closed = ResultCollector<Void>(count: queues.count) { _ in then() }
-            for (place, queue) in queues.enumerated() { queue.close { closed.put((), at: place) } }
+            let closed = ResultCollector<Void>(count: queues.count) { _ in completion() }
+            for (index, queue) in queues.enumerated() { queue.close { closed.put((), at: index) } }
         }
     }
 
     private func collectSoon() {
-        guard !exchange(&isCollectionDue, with: true) else { return }
+        guard !isCollectionDue else { return }
+        isCollectionDue = true
         loop.schedule(after: .seconds(1)) { [self] in collect {} }
     }
 
-    private func collect(then: @escaping () -> Void) {
+    private func collect(completion: @escaping () -> Void) {
         isCollectionDue = false
-        peers.callAll(
-            { exchange(&$0.tally, with: AuditTally()).lines },
-            then: { [self] lists in
-                var all = AuditTally()
-                for line in lists.joined() { all.add(line) }
-                write(all.lines.sorted { $0.time < $1.time })
-                then()
-            })
+        peers.callAll { logger in
+            exchange(&logger.tally, with: AuditTally()).lines
+        } then: { [self] linesByShard in
+            var all = AuditTally()
+            for line in linesByShard.joined() { all.add(line) }
+            write(all.lines.sorted { $0.time < $1.time })
+            completion()
+        }
     }
 
     private func write(_ lines: [AuditLine]) {

@@ -5,8 +5,8 @@ import Runtime
 
 /// Where the lines of the audit are stored.
 protocol AuditSink {
-    /// `then` gets the reason if the lines, each with its newline, are not known to be durable.
-    func store(_ lines: [[UInt8]], then: @escaping (_ problem: String?) -> Void)
+    /// Stores lines, each with its newline. `completion` gets the reason if they are not known to be durable.
+    func store(_ lines: [[UInt8]], completion: @escaping (_ problem: String?) -> Void)
 }
 
 /// Sends lines to a sink in order, and retries until it has stored them. So a line may be stored twice. One that
@@ -23,9 +23,12 @@ final class AuditQueue {
     /// The lines that are being stored.
     private var batch: [[UInt8]] = []
     private var failures = 0
-    private var closed: (() -> Void)?
+    private var closeCompletion: (() -> Void)?
 
-    init(_ sink: any AuditSink, _ loop: EventLoop) { (self.sink, self.loop) = (sink, loop) }
+    init(_ sink: any AuditSink, loop: EventLoop) {
+        self.sink = sink
+        self.loop = loop
+    }
 
     func add(_ lines: [[UInt8]]) {
         for line in lines {
@@ -40,31 +43,44 @@ final class AuditQueue {
     }
 
     /// Waits up to two seconds for the sink.
-    func close(then: @escaping () -> Void) {
-        guard !batch.isEmpty else { return then() }
-        closed = then
+    func close(completion: @escaping () -> Void) {
+        guard !batch.isEmpty else {
+            completion()
+            return
+        }
+        closeCompletion = completion
         loop.schedule(after: .seconds(2)) { [self] in
             for line in batch + waiting { divert(line) }
-            closed.take()?()
+            finishClosing()
         }
     }
 
+    private func finishClosing() {
+        guard let completion = closeCompletion.take() else { return }
+        completion()
+    }
+
     private func storeNext() {
-        let rest = waitingBytes - AuditQueue.batchBytes
-        while waitingBytes > rest, let line = waiting.popFirst() {
+        var bytes = 0
+        while bytes < AuditQueue.batchBytes, let line = waiting.popFirst() {
             batch.append(line)
-            waitingBytes -= line.count
+            bytes += line.count
         }
-        if batch.isEmpty { closed.take()?() } else { store() }
+        waitingBytes -= bytes
+        if batch.isEmpty { finishClosing() } else { store() }
     }
 
     private func store() {
         sink.store(batch) { [self] problem in
             guard let problem else {
-                (batch, failures) = ([], 0)
-                return storeNext()
+                batch = []
+                failures = 0
+                storeNext()
+                return
             }
             failures += 1
+            // The first failures are normal while the topic is created. This logs after two seconds, and then each
+            // minute.
             if failures % 300 == 10 {
                 log.error("the audit cannot be stored: trying again", metadata: ["reason": "\(problem)"])
             }
@@ -86,14 +102,17 @@ struct AuditFile: AuditSink {
     let loop: EventLoop
     let pool: BlockingPool
 
-    func store(_ lines: [[UInt8]], then: @escaping (String?) -> Void) {
+    func store(_ lines: [[UInt8]], completion: @escaping (String?) -> Void) {
         loop.run(
             patientlyOn: pool,
             job: { [path, fileSystem] in
                 do {
-                    let (file, bytes) = (try fileSystem.open(path, .readWriteCreate), Array(lines.joined()))
+                    let file = try fileSystem.open(path, .readWriteCreate)
+                    let bytes = Array(lines.joined())
                     let end = try file.size()
-                    guard try bytes.withUnsafeBytes({ try file.write([$0], at: end) }) == bytes.count else {
+                    let written = try bytes.withUnsafeBytes { try file.write([$0], at: end) }
+                    guard written == bytes.count else {
+                        // The retry must not append to half a line.
                         try file.truncate(to: end)
                         return "\(path): the disk is full"
                     }
@@ -102,6 +121,6 @@ struct AuditFile: AuditSink {
                 } catch {
                     return "\(error)"
                 }
-            }, then: then)
+            }, then: completion)
     }
 }

@@ -17,8 +17,10 @@ package final class Login: Sendable {
     package init(
         _ principal: Principal, groups: [Principal] = [], mechanism: String?, isByDelegationToken: Bool = false
     ) {
-        (self.principal, self.groups) = (principal, groups)
-        (self.mechanism, self.isByDelegationToken) = (mechanism, isByDelegationToken)
+        self.principal = principal
+        self.groups = groups
+        self.mechanism = mechanism
+        self.isByDelegationToken = isByDelegationToken
     }
 
     package func requester(at peer: SocketAddress) -> Requester {

@@ -12,8 +12,9 @@ extension MetadataRecord {
         case .topic(let record): "create topic \(record.name)"
         case .topicRemoval(let record): "delete topic \(base.topics[record.topicId]?.name ?? "\(record.topicId)")"
         case .partition(let record):
-            base.topics[record.topicId].map {
-                "set partition \($0.name)-\(record.partition) to replicas \(record.state.replicas), leader \(record.state.leader)"
+            base.topics[record.topicId].map { topic in
+                "set partition \(topic.name)-\(record.partition) to replicas \(record.state.replicas), "
+                    + "leader \(record.state.leader)"
             }
         case .acl(let record): "\(record.isRemoval ? "remove" : "add") rule: \(record.rule.text)"
         case .account(let record): record.description
@@ -21,7 +22,7 @@ extension MetadataRecord {
         case .configuration(let record): record.auditText
         case .clientQuota(let record):
             assignment(
-                record.key, record.value?.description,
+                record.key, to: record.value?.description,
                 of: record.entity.parts.map { "\($0.kind.name) \($0.name ?? "(default)")" }.joined(separator: ", "))
         case .featureLevel(let record): "set feature \(record.name) to \(record.level)"
         case .brokerUnregistration(let record): "unregister broker \(record.brokerId)"
@@ -35,10 +36,12 @@ extension ConfigurationRecord {
     fileprivate var auditText: String {
         let isSecret = resource.kind == .broker && BrokerKeys.isSensitive(key)
         let name = resource.name.isEmpty ? "(default)" : resource.name
-        return assignment(key, value.map { isSecret ? "[hidden]" : $0 }, of: "\(resource.kind) \(name)")
+        let shownValue = isSecret && value != nil ? "[hidden]" : value
+        return assignment(key, to: shownValue, of: "\(resource.kind) \(name)")
     }
 }
 
-private func assignment(_ key: String, _ value: String?, of owner: String) -> String {
-    value.map { "set \(key) of \(owner) to \($0)" } ?? "unset \(key) of \(owner)"
+private func assignment(_ key: String, to value: String?, of owner: String) -> String {
+    guard let value else { return "unset \(key) of \(owner)" }
+    return "set \(key) of \(owner) to \(value)"
 }

@@ -4,25 +4,28 @@ import Runtime
 package final class Awaited<Outcome> {
     package let deadline: MonotonicTime
     private let loop: EventLoop
-    private var then: ((Outcome) -> Void)?
+    private var completion: ((Outcome) -> Void)?
     private var timer: DeadlineToken?
 
     package init(
-        on loop: EventLoop, within time: Interval, else late: @escaping () -> Outcome, then: @escaping (Outcome) -> Void
+        on loop: EventLoop, within time: Interval, else late: @escaping () -> Outcome,
+        then completion: @escaping (Outcome) -> Void
     ) {
         deadline = loop.now + time
         self.loop = loop
-        self.then = then
+        self.completion = completion
         timer = loop.schedule(at: deadline) { [self] in
             timer = nil
             finish(late())
         }
     }
 
-    package var isFinished: Bool { then == nil }
+    package var isFinished: Bool { completion == nil }
 
     package func finish(_ outcome: Outcome) {
-        if let timer = timer.take() { loop.cancel(timer) }
-        then.take()?(outcome)
+        if let timer { loop.cancel(timer) }
+        timer = nil
+        guard let completion = completion.take() else { return }
+        completion(outcome)
     }
 }

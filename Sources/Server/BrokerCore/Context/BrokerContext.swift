@@ -58,11 +58,13 @@ package final class BrokerContext: Sendable {
     package var incarnationID: UUID { partitions.incarnationID }
     package var shardCount: Int { partitions.shardCount }
     package var directories: [BrokerDirectory] { partitions.directories }
+    package var directoryPaths: [String] { directories.map(\.path) }
     /// The paths of the log directories, as a list for messages.
-    package var directoryList: String { directories.map(\.path).joined(separator: ", ") }
+    package var directoryList: String { directoryPaths.joined(separator: ", ") }
     package var pool: BlockingPool { partitions.pool }
 
-    /// The settings for a metadata store that the configuration does not name. Its user and its files count all the same.
+    /// The settings for a metadata store at another address than the configured one, with the configured user and
+    /// files.
     package func clusterSettings(at address: String) throws(StartupError) -> ClusterSettings {
         if let problem = interBroker.problem { throw problem }
         let store: BrokerConfiguration.MetadataStore
@@ -71,7 +73,7 @@ package final class BrokerContext: Sendable {
         } catch {
             throw StartupError(.configuration, error.description)
         }
-        return try ClusterSettings(store, makeClient: makeEtcdClient, partitions.fileSystem)
+        return try ClusterSettings(store, makeClient: makeEtcdClient, fileSystem: partitions.fileSystem)
     }
 
     /// The settings for the store that a log directory names. If the configuration names the same cluster, its address

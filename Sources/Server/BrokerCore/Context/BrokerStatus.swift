@@ -42,7 +42,7 @@ package final class BrokerStatus: Sendable {
             }
         }
 
-        /// Has no character that JSON would escape.
+        /// The text for the health endpoint. It has no character that JSON would escape.
         package var description: String {
             switch self {
             case .metadataUnavailable: "etcd does not respond: changes of the metadata wait for it"
@@ -63,16 +63,20 @@ package final class BrokerStatus: Sendable {
     private let firstFailure = Mutex<StartupError?>(nil)
     private let metricsSource = PublishedValue<MetricsSource>()
 
+    /// Creates the status of a broker that begins to start now.
+    ///
     /// - Parameter failed: is called if the running broker cannot go on. It has to be stopped then.
     package init(failed: @escaping @Sendable (StartupError) -> Void = { _ in }) { self.failed = failed }
 
     /// The broker's fatal error; nil if there is none.
     package var failure: StartupError? { firstFailure.withLock { $0 } }
 
+    /// Records a fatal error, and calls `failed`. Only the first error counts.
     package func fail(_ error: StartupError) {
         let isFirst = firstFailure.withLock { known in
-            defer { known = known ?? error }
-            return known == nil
+            guard known == nil else { return false }
+            known = error
+            return true
         }
         if isFirst { failed(error) }
     }
@@ -90,10 +94,10 @@ package final class BrokerStatus: Sendable {
     /// The problems that there are now.
     package var troubles: [Trouble] {
         let bits = troubleBits.load(ordering: .relaxed)
-        return Trouble.allCases.filter { bits & 1 << $0.rawValue != 0 }
+        return Trouble.allCases.filter { bits & (1 << $0.rawValue) != 0 }
     }
 
-    /// Notes that a problem has begun or ended.
+    /// Records that a problem has begun or ended.
     package func set(_ trouble: Trouble, _ isThere: Bool) {
         if isThere {
             troubleBits.bitwiseOr(1 << trouble.rawValue, ordering: .relaxed)
@@ -104,8 +108,8 @@ package final class BrokerStatus: Sendable {
 
     /// How long the start took. While the broker is still starting: the time since the start began.
     package var startDuration: Interval {
-        let settled = startNanoseconds.load(ordering: .relaxed)
-        return settled > 0 ? .nanoseconds(settled) : MonotonicTime.current() - beginning
+        let recorded = startNanoseconds.load(ordering: .relaxed)
+        return recorded > 0 ? .nanoseconds(recorded) : MonotonicTime.current() - beginning
     }
 
     /// Requests the text of the metrics. `reply` is called later, on another thread; its error says why there is no

@@ -17,11 +17,13 @@ package struct ClusterSettings: Sendable {
     package let compactsHistory: Bool
     package let makeClient: EtcdClientMaker
 
+    /// Parses the store's address, and reads its files.
+    ///
     /// - Parameters:
     ///   - makeClient: nil for a client that talks to etcd's HTTP gateway.
     ///   - fileSystem: has the files that the settings name.
     package init(
-        _ store: BrokerConfiguration.MetadataStore, makeClient: EtcdClientMaker?, _ fileSystem: any FileSystem
+        _ store: BrokerConfiguration.MetadataStore, makeClient: EtcdClientMaker?, fileSystem: any FileSystem
     ) throws(StartupError) {
         do throws(EtcdAddressError) {
             address = try EtcdAddress(store.address)
@@ -32,15 +34,16 @@ package struct ClusterSettings: Sendable {
         compactsHistory = store.compactsHistory
         var settings = EtcdGateway.Settings(address: address)
         if let user = store.user, let file = store.passwordFile {
-            let text = try ClusterSettings.read(file, of: "password.file", fileSystem)
+            let text = try ClusterSettings.read(file, of: "password.file", from: fileSystem)
             let password = text.prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }
             settings.user = EtcdUser(name: user, password: String(decoding: password, as: UTF8.self))
         }
-        for (name, file) in [
-            ("ca.file", store.authoritiesFile), ("certificate.file", store.certificateFile),
-            ("key.file", store.keyFile),
-        ] {
-            if let file { _ = try ClusterSettings.read(file, of: name, fileSystem) }
+        // The HTTP client reads these files later. A missing one fails the start here, with the name of its setting.
+        let tlsFiles: KeyValuePairs = [
+            "ca.file": store.authoritiesFile, "certificate.file": store.certificateFile, "key.file": store.keyFile,
+        ]
+        for (key, file) in tlsFiles {
+            if let file { _ = try ClusterSettings.read(file, of: key, from: fileSystem) }
         }
         settings.tls = TLSFiles(
             authorities: store.authoritiesFile, certificate: store.certificateFile, key: store.keyFile)
@@ -48,7 +51,7 @@ package struct ClusterSettings: Sendable {
     }
 
     private static func read(
-        _ file: String, of key: String, _ fileSystem: any FileSystem
+        _ file: String, of key: String, from fileSystem: any FileSystem
     ) throws(StartupError) -> [UInt8] {
         do throws(FileError) {
             if let bytes = try fileSystem.readAll(file) { return bytes }

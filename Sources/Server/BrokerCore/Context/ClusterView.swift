@@ -2,6 +2,7 @@ import Bytes
 import MartletConfiguration
 import Metadata
 import Partitions
+import Runtime
 
 /// The cluster as one shard sees it: the newest metadata that the shard has applied, and this broker's current
 /// configuration.
@@ -20,11 +21,16 @@ package final class ClusterView {
     }
 
     package var nodeID: NodeID { context.nodeID }
+    package var incarnationID: UUID { context.incarnationID }
+    /// The threads for work that waits for the disk.
+    package var pool: BlockingPool { context.pool }
+    /// The configuration with which the broker has started, without the changes that were made at run time.
+    package var configurationAtStart: BrokerConfiguration { context.configuration }
 
     /// The broker's settings from its start, overridden by those that were changed at run time.
     package var liveSettings: LiveSettings { image.liveSettings(context.configuration.settings, brokerId: nodeID) }
 
-    /// - Returns: whether this broker's settings have changed.
+    /// Applies a change of the metadata. Returns whether this broker's settings have changed.
     func update(_ delta: ClusterDelta) -> Bool {
         image = delta.image
         if delta.mirrorsChanged { hasMirroredTopics = image.mirrors.topics.contains { !$0.value.isPromoted } }
@@ -36,15 +42,17 @@ package final class ClusterView {
 }
 
 extension ClusterView {
-    /// The replicas of this broker that are not in sync, without those that have no leader to catch up with or are being moved here.
+    /// The replicas of this broker that are not in sync, without those that have no leader to catch up with or are
+    /// being moved here.
     package var laggingReplicaCount: Int {
         let id = nodeID
-        return image.topics.all.reduce(0) { count, topic in
-            count
-                + topic.partitions.count {
-                    !$0.inSyncReplicas.contains(id) && $0.replicas.contains(id) && $0.leader != .none
-                        && !$0.addingReplicas.contains(id)
-                }
+        var count = 0
+        for topic in image.topics.all {
+            for partition in topic.partitions where partition.replicas.contains(id) {
+                let shouldBeInSync = partition.leader != .none && !partition.addingReplicas.contains(id)
+                if shouldBeInSync, !partition.inSyncReplicas.contains(id) { count += 1 }
+            }
         }
+        return count
     }
 }

@@ -1,8 +1,8 @@
 import HTTPServer
 import MartletConfiguration
 
-/// Divides the process's limit of open files between logs, HTTP and the connections of clients, so that no connections can
-/// use up the share of the logs.
+/// Divides the process's limit of open files between logs, HTTP and the connections of clients, so that no connections
+/// can use up the share of the logs.
 public struct DescriptorShares: Sendable {
     /// Open files for the logs of all shards.
     public let logs: Int
@@ -11,14 +11,17 @@ public struct DescriptorShares: Sendable {
     /// The limits of each HTTP server: that of the metrics, and that of the schema registry.
     package let http: HTTPLimits
 
-    /// - Parameter limit: how many files the process may have open.
+    /// Divides `limit`, the number of files that the process may have open.
     public init(limit: Int, _ configuration: BrokerConfiguration) {
         logs = limit / 2
         var http = HTTPLimits()
         http.connections = max(min(http.connections, limit / 32), 2)
         self.http = http
-        let ofHTTP = [configuration.observability.httpListeners, configuration.registryListeners]
-            .filter { !$0.isEmpty }.reduce(0) { $0 + http.connections + $1.count * http.spareConnections }
+        var ofHTTP = 0
+        let servers = [configuration.observability.httpListeners, configuration.registryListeners]
+        for listeners in servers where !listeners.isEmpty {
+            ofHTTP += http.connections + listeners.count * http.spareConnections
+        }
         // The reserve is for event loops, listeners, files that are open for a moment, and logs that exceed their share
         // until some are closed.
         let reserve = 32 + limit / 16

@@ -11,7 +11,7 @@ package struct InterBrokerSecurity: Sendable {
     /// Why the settings give no links. A broker that is alone needs none, but cannot join or found a cluster then.
     package private(set) var problem: StartupError?
 
-    /// Reads files.
+    /// Reads the listener's settings and certificate files. A failure is kept in `problem`.
     init(_ configuration: BrokerConfiguration) {
         guard let listener = configuration.listeners.first(where: { $0.name == configuration.interBrokerListener })
         else { return }

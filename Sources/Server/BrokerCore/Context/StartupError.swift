@@ -5,7 +5,8 @@ public struct StartupError: Error, Sendable, CustomStringConvertible {
         case configuration
         /// A directory, a port or the like cannot be used.
         case environment
-        /// Another process is the broker with this id, or the cluster has lost metadata that this one has. Another start does not help.
+        /// Another process is the broker with this id, or the cluster has lost metadata that this one has. Another
+        /// start does not help.
         case identity
         /// The start was interrupted.
         case interrupted

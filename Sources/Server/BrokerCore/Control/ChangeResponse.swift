@@ -15,7 +15,8 @@ package protocol DecisionMaker: AnyObject {
             @escaping (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) -> ControllerResult<Response>,
         reply: @escaping @Sendable (Response, ProposedChange) -> Void)
 
-    /// The same for a decision whose reply is no response of Kafka's protocol. The reply is nil if the change was not stored.
+    /// The same for a decision whose reply is no response of Kafka's protocol. The reply is nil if the change was not
+    /// stored.
     func decide<Reply>(
         _ decision: @escaping (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Reply>,
         reply: @escaping @Sendable (Reply?, ProposedChange) -> Void)
@@ -49,7 +50,7 @@ package protocol ChangeResponse: ThrottledResponse {
 private let storageError = ErrorCode.kafkaStorageError
 
 extension Array where Element: Outcome {
-    fileprivate mutating func failWhatWasToBeDone(_ reason: String) {
+    fileprivate mutating func failSuccesses(because reason: String) {
         for index in indices where self[index].errorCode == .none {
             self[index].errorCode = storageError
             self[index].errorMessage = reason
@@ -58,45 +59,42 @@ extension Array where Element: Outcome {
 }
 
 extension CreateAclsResponse: ChangeResponse {
-    package mutating func notStored(because reason: String) { results.failWhatWasToBeDone(reason) }
+    package mutating func notStored(because reason: String) { results.failSuccesses(because: reason) }
 }
 
 extension DeleteAclsResponse: ChangeResponse {
-    package mutating func notStored(because reason: String) { filterResults.failWhatWasToBeDone(reason) }
+    package mutating func notStored(because reason: String) { filterResults.failSuccesses(because: reason) }
 }
 
 extension CreateTopicsResponse: ChangeResponse {
     package mutating func notStored(because reason: String) {
         for index in topics.indices where topics[index].errorCode == .none {
-            var row = CreatableTopicResult()
-            row.name = topics[index].name
-            row.errorCode = storageError
-            row.errorMessage = reason
-            topics[index] = row
+            topics[index] = CreatableTopicResult(
+                name: topics[index].name, errorCode: storageError, errorMessage: reason)
         }
     }
 }
 
 extension DeleteTopicsResponse: ChangeResponse {
-    package mutating func notStored(because reason: String) { responses.failWhatWasToBeDone(reason) }
+    package mutating func notStored(because reason: String) { responses.failSuccesses(because: reason) }
 }
 
 extension CreatePartitionsResponse: ChangeResponse {
-    package mutating func notStored(because reason: String) { results.failWhatWasToBeDone(reason) }
+    package mutating func notStored(because reason: String) { results.failSuccesses(because: reason) }
 }
 
 extension AlterConfigsResponse: ChangeResponse {
-    package mutating func notStored(because reason: String) { responses.failWhatWasToBeDone(reason) }
+    package mutating func notStored(because reason: String) { responses.failSuccesses(because: reason) }
 }
 
 extension IncrementalAlterConfigsResponse: ChangeResponse {
-    package mutating func notStored(because reason: String) { responses.failWhatWasToBeDone(reason) }
+    package mutating func notStored(because reason: String) { responses.failSuccesses(because: reason) }
 }
 
 extension ElectLeadersResponse: ChangeResponse {
     package mutating func notStored(because reason: String) {
         for topic in replicaElectionResults.indices {
-            replicaElectionResults[topic].partitionResult.failWhatWasToBeDone(reason)
+            replicaElectionResults[topic].partitionResult.failSuccesses(because: reason)
         }
     }
 }
@@ -109,7 +107,7 @@ extension AlterPartitionReassignmentsResponse: ChangeResponse {
 }
 
 extension AlterClientQuotasResponse: ChangeResponse {
-    package mutating func notStored(because reason: String) { entries.failWhatWasToBeDone(reason) }
+    package mutating func notStored(because reason: String) { entries.failSuccesses(because: reason) }
 }
 
 extension UpdateFeaturesResponse: ChangeResponse {
@@ -128,11 +126,14 @@ extension UnregisterBrokerResponse: ChangeResponse {
 }
 
 extension AlterUserScramCredentialsResponse: ChangeResponse {
-    package mutating func notStored(because reason: String) { results.failWhatWasToBeDone(reason) }
+    package mutating func notStored(because reason: String) { results.failSuccesses(because: reason) }
 }
 
 extension CreateDelegationTokenResponse: ChangeResponse {
-    package mutating func notStored(because reason: String) { (errorCode, hmac) = (storageError, []) }
+    package mutating func notStored(because reason: String) {
+        errorCode = storageError
+        hmac = []
+    }
 }
 
 extension RenewDelegationTokenResponse: ChangeResponse {

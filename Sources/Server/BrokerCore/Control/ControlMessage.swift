@@ -16,8 +16,8 @@ package enum ControlMessage: Sendable {
     case watch([ShardContacts])
     /// Send the metadata to the shards for the first time. `done` is called when they have opened their partitions.
     case publishStart(done: @Sendable () -> Void)
-    /// Register the broker with these addresses, so that it may lead partitions. `done` is called when all shards know it,
-    /// or with the reason if the broker cannot be registered.
+    /// Register the broker with these addresses, so that it may lead partitions. `done` is called when all shards know
+    /// it, or with the reason if the broker cannot be registered.
     case register([BrokerEndpoint], done: @Sendable (StartupError?) -> Void)
     /// Let other brokers of the cluster lead, as far as they can.
     case beginLeaving(done: @Sendable () -> Void)
@@ -29,14 +29,15 @@ package enum ControlMessage: Sendable {
     case decide(@Sendable (any DecisionMaker) -> Void)
     /// Creates topics that a client named and that do not exist, with the broker's defaults.
     case autoCreate([String], reply: @Sendable ([String: ErrorCode]) -> Void)
-    /// Change the in-sync replicas of partitions that this broker leads. The reply has the partitions that were refused.
+    /// Change the in-sync replicas of partitions that this broker leads. The reply has the partitions that were
+    /// refused.
     case changeInSyncReplicas([InSyncProposal], reply: @Sendable (Set<PartitionKey>) -> Void)
     /// Take this broker out of the in-sync replicas of partitions whose disk it cannot use.
     case leaveInSyncReplicas([PartitionKey])
     /// Allocate a block of producer IDs to a shard. The reply is nil if it could not be stored.
     case producerIDs(reply: @Sendable (Range<Int64>?) -> Void)
-    /// Move the metadata into the etcd with this address, or with nil into a log directory of this broker. The reply has the
-    /// reason if it is not there.
+    /// Move the metadata into the etcd with this address, or with nil into a log directory of this broker. The reply
+    /// has the reason if it is not there.
     case move(to: String?, isTrial: Bool, reply: @Sendable (ControllerError?) -> Void)
     /// Store this broker's metadata in an etcd that has lost it. The reply has the reason if that is not done.
     case recover(isTrial: Bool, reply: @Sendable (ControllerError?) -> Void)

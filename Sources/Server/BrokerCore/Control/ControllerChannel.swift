@@ -31,7 +31,7 @@ package final class ControllerChannel {
         self.autoCreatesTopics = autoCreatesTopics
     }
 
-    /// Submits a change to the controller. `then` runs when every shard has applied it.
+    /// Submits a change to the controller. `completion` runs when every shard has applied it.
     ///
     /// - Parameters:
     ///   - limit: the quota on creating and removing partitions; nil if there is none.
@@ -42,53 +42,65 @@ package final class ControllerChannel {
         _ decision:
             @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) ->
             ControllerResult<Response>,
-        then: @escaping (Response, ProposedChange) -> Void
+        then completion: @escaping (Response, ProposedChange) -> Void
     ) {
-        let decided = loop.expect(then)
-        control?.post(.decide { $0.decide(within: limit, decision) { decided(($0, $1)) } })
+        let decided = loop.expect(completion)
+        control?.post(
+            .decide { maker in
+                maker.decide(within: limit, decision) { response, change in decided((response, change)) }
+            })
     }
 
-    /// The same for a decision whose reply is no response of Kafka's protocol. `then` gets nil if the change was not stored.
+    /// The same for a decision whose reply is no response of Kafka's protocol. `completion` gets nil if the change was
+    /// not stored.
     package func decide<Reply>(
         _ decision: @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Reply>,
-        then: @escaping (Reply?, ProposedChange) -> Void
+        then completion: @escaping (Reply?, ProposedChange) -> Void
     ) {
-        let decided = loop.expect(then)
-        control?.post(.decide { $0.decide(decision) { decided(($0, $1)) } })
+        let decided = loop.expect(completion)
+        control?.post(
+            .decide { maker in
+                maker.decide(decision) { reply, change in decided((reply, change)) }
+            })
     }
 
-    /// Proposes changes of in-sync replicas. `then` receives the partitions whose change was refused.
-    func changeInSyncReplicas(_ changes: [InSyncProposal], then: @escaping (Set<PartitionKey>) -> Void) {
-        control?.post(.changeInSyncReplicas(changes, reply: loop.expect(then)))
+    /// Proposes changes of in-sync replicas. `completion` receives the partitions whose change was refused.
+    func changeInSyncReplicas(_ changes: [InSyncProposal], completion: @escaping (Set<PartitionKey>) -> Void) {
+        control?.post(.changeInSyncReplicas(changes, reply: loop.expect(completion)))
     }
 
     /// Removes this broker from the in-sync replicas of partitions, where others are in sync.
     func leaveInSyncReplicas(_ partitions: [PartitionKey]) { control?.post(.leaveInSyncReplicas(partitions)) }
 
-    /// Turns a broker that is alone into the first one of a cluster, or the last one of a cluster into one that is alone. `then` gets
-    /// the reason if it is not that.
+    /// Turns a single broker into the first one of a cluster, or the last one of a cluster into a single broker.
+    /// `completion` gets the reason if that fails.
     ///
     /// - Parameter store: the address of the etcd that gets the metadata; nil for the broker's own disk.
-    package func moveMetadata(to store: String?, isTrial: Bool, then: @escaping (ControllerError?) -> Void) {
-        control?.post(.move(to: store, isTrial: isTrial, reply: loop.expect(then)))
+    package func moveMetadata(to store: String?, isTrial: Bool, then completion: @escaping (ControllerError?) -> Void) {
+        control?.post(.move(to: store, isTrial: isTrial, reply: loop.expect(completion)))
     }
 
-    /// Restores this broker's metadata to an etcd that has lost it. `then` receives the reason if that is not done.
-    package func recoverMetadata(isTrial: Bool, then: @escaping (ControllerError?) -> Void) {
-        control?.post(.recover(isTrial: isTrial, reply: loop.expect(then)))
+    /// Restores this broker's metadata to an etcd that has lost it. `completion` receives the reason if that is not
+    /// done.
+    package func recoverMetadata(isTrial: Bool, then completion: @escaping (ControllerError?) -> Void) {
+        control?.post(.recover(isTrial: isTrial, reply: loop.expect(completion)))
     }
 
     // MARK: Topics that are created on demand
 
     /// Auto-creates topics that a client named. The current response says that they do not exist; a retry finds them.
     ///
-    /// - Parameter each: is given the name of each new topic.
-    func create(_ names: [String], each: @escaping (String) -> Void) {
-        let fresh = names.filter { autoCreating.insert($0).inserted }
+    /// - Parameter onCreation: is given the name of each new topic.
+    func create(_ names: [String], onCreation: @escaping (String) -> Void) {
+        var fresh: [String] = []
+        for name in names where !autoCreating.contains(name) {
+            autoCreating.insert(name)
+            fresh.append(name)
+        }
         guard !fresh.isEmpty else { return }
         let reply = loop.expect { [unowned self] (outcome: [String: ErrorCode]) in
             created(outcome)
-            for name in fresh where outcome[name] == ErrorCode.none { each(name) }
+            for name in fresh where outcome[name] == ErrorCode.none { onCreation(name) }
         }
         control?.post(.autoCreate(fresh, reply: reply))
     }
@@ -110,31 +122,39 @@ package final class ControllerChannel {
 
     // MARK: Producer ids
 
-    /// Passes a producer ID to `then` that was never used before; nil if the metadata cannot be stored.
-    package func nextProducerID(_ then: @escaping (Int64?) -> Void) {
+    /// Passes a producer ID to `completion` that was never used before; nil if the metadata cannot be stored.
+    package func nextProducerID(_ completion: @escaping (Int64?) -> Void) {
         guard !producerIDs.isEmpty else {
             requestBlock()
-            waitingForIDs?.append(then)
+            waitingForIDs?.append(completion)
             return
         }
         let id = producerIDs[0].removeFirst()
         producerIDs.removeAll(where: \.isEmpty)
         refill()
-        then(id)
+        completion(id)
     }
 
     private func refill() {
-        if reservesProducerIDs, producerIDs.map(\.count).reduce(0, +) < ControllerChannel.reservedIDs { requestBlock() }
+        guard reservesProducerIDs else { return }
+        let available = producerIDs.map(\.count).reduce(0, +)
+        if available < ControllerChannel.reservedIDs { requestBlock() }
     }
 
     private func requestBlock() {
         guard waitingForIDs == nil else { return }
         waitingForIDs = []
-        control?.post(.producerIDs(reply: loop.expect { [unowned self] in received($0) }))
+        let reply = loop.expect { [unowned self] (block: Range<Int64>?) in received(block) }
+        control?.post(.producerIDs(reply: reply))
     }
 
     private func received(_ block: Range<Int64>?) {
-        if let block { producerIDs.append(block) }
-        for then in waitingForIDs.take() ?? [] { if block == nil { then(nil) } else { nextProducerID(then) } }
+        let waiting = waitingForIDs.take() ?? []
+        guard let block else {
+            for completion in waiting { completion(nil) }
+            return
+        }
+        producerIDs.append(block)
+        for completion in waiting { nextProducerID(completion) }
     }
 }

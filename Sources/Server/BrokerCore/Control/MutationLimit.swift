@@ -22,7 +22,8 @@ extension RequestContext {
     package func mutationLimit(strictFrom version: Int16) -> MutationLimit? {
         let quotas = shard.environment.quotas
         guard quotas.isEnabled else { return nil }
-        return quotas.table.quota(.controllerMutation, user: principal.name, clientID: Name(request.clientID))
-            .map { MutationLimit(quota: $0, isStrict: self.version >= version) }
+        let quota = quotas.table.quota(.controllerMutation, user: principal.name, clientID: Name(request.clientID))
+        guard let quota else { return nil }
+        return MutationLimit(quota: quota, isStrict: self.version >= version)
     }
 }

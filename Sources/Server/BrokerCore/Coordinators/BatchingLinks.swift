@@ -6,7 +6,7 @@ import MartletConfiguration
 import Metadata
 import Runtime
 
-/// A request between brokers that is a list of rows, each of which has a row at the same place of the response.
+/// A request between brokers that is a list of rows, each of which has a row at the same index of the response.
 package protocol BatchedRequest: KafkaRequest {
     associatedtype Row
     associatedtype RowResponse
@@ -21,7 +21,7 @@ package final class BatchingLinks<Request: BatchedRequest> {
     private struct QueuedRow {
         let row: Request.Row
         let weight: Int
-        let then: (Request.RowResponse?) -> Void
+        let completion: (Request.RowResponse?) -> Void
     }
 
     private final class Link {
@@ -32,7 +32,8 @@ package final class BatchingLinks<Request: BatchedRequest> {
         init(_ address: BrokerAddress) { self.address = address }
 
         func shut() {
-            for queued in exchange(&queue, with: []) { queued.then(nil) }
+            let unsent = exchange(&queue, with: [])
+            for queued in unsent { queued.completion(nil) }
             for connection in connections { connection.shut() }
         }
     }
@@ -53,19 +54,26 @@ package final class BatchingLinks<Request: BatchedRequest> {
     private var hasEnded = false
 
     package init(_ view: ClusterView, _ writer: PartitionWriter, purpose: String) {
-        (self.view, self.writer, self.purpose) = (view, writer, purpose)
-        let configuration = view.context.configuration
-        listeners = InterBrokerListeners(configuration)
+        self.view = view
+        self.writer = writer
+        self.purpose = purpose
+        listeners = InterBrokerListeners(view.configurationAtStart)
     }
 
-    /// `then` runs once; with nil if the broker has not responded, whether or not it has got the row.
+    /// Queues a row for a broker. The rows of a tick are sent together.
+    ///
+    /// - Parameter completion: runs once; with nil if the broker has not responded, whether or not it has got the row.
     package func send(
-        _ row: Request.Row, weight: Int, to broker: NodeID, then: @escaping (Request.RowResponse?) -> Void
+        _ row: Request.Row, weight: Int, to broker: NodeID, then completion: @escaping (Request.RowResponse?) -> Void
     ) {
-        guard let link = links[broker] ?? address(of: broker).map(Link.init) else { return then(nil) }
-        links[broker] = link
+        if links[broker] == nil, let address = address(of: broker) { links[broker] = Link(address) }
+        guard let link = links[broker] else {
+            completion(nil)
+            return
+        }
+        // If rows are queued already, a flush is due, or follows the next response.
         if link.queue.isEmpty { writer.beforeWrites { [self] in flush(link) } }
-        link.queue.append(QueuedRow(row: row, weight: weight, then: then))
+        link.queue.append(QueuedRow(row: row, weight: weight, completion: completion))
     }
 
     /// Gives up brokers that have moved or were fenced, without waiting for their responses.
@@ -87,37 +95,42 @@ package final class BatchingLinks<Request: BatchedRequest> {
 
     private func flush(_ link: Link) {
         while !link.queue.isEmpty, let connection = idleConnection(of: link) {
-            let batch = takeRequests(of: link)
+            let batch = takeBatch(from: link)
             connection.send(Request(batch.map(\.row)), deadline: loop.now + .seconds(5)) { [self] result in
-                let rowResponses = (try? result.get()).map(Request.rowResponses) ?? []
-                for (place, queued) in batch.enumerated() {
-                    queued.then(rowResponses.count == batch.count ? rowResponses[place] : nil)
+                var rowResponses: [Request.RowResponse] = []
+                if case .success(let response) = result { rowResponses = Request.rowResponses(in: response) }
+                // Rows are matched by their index, so a response with another number of rows counts as none.
+                let isComplete = rowResponses.count == batch.count
+                for (index, queued) in batch.enumerated() {
+                    queued.completion(isComplete ? rowResponses[index] : nil)
                 }
                 if !link.queue.isEmpty { writer.beforeWrites { [self] in flush(link) } }
             }
         }
     }
 
-    private func takeRequests(of link: Link) -> [QueuedRow] {
-        var (batch, remaining) = ([QueuedRow](), Self.weightPerRequest)
-        while let next = link.queue.first,
-            batch.isEmpty || next.weight <= remaining && batch.count < Self.rowsPerRequest
-        {
+    /// Removes the rows of one request from the queue: as many as fit, and at least one.
+    private func takeBatch(from link: Link) -> [QueuedRow] {
+        var batch: [QueuedRow] = []
+        var remainingWeight = Self.weightPerRequest
+        while let next = link.queue.first {
+            let fits = next.weight <= remainingWeight && batch.count < Self.rowsPerRequest
+            guard fits || batch.isEmpty else { break }
             _ = link.queue.popFirst()
             batch.append(next)
-            remaining -= next.weight
+            remainingWeight -= next.weight
         }
         return batch
     }
 
+    /// Returns a connection without a request in flight, and opens one if need be; nil if all are busy.
     private func idleConnection(of link: Link) -> BrokerConnection? {
         if let idle = link.connections.first(where: { $0.load == 0 }) { return idle }
         guard link.connections.count < Self.connectionsPerBroker else { return nil }
-        link.connections.append(
-            BrokerConnection(
-                endpoint: link.address, loop: loop,
-                configuration: .init(clientId: "broker-\(view.nodeID)-\(purpose)"),
-                seed: UInt64(link.connections.count)))
-        return link.connections.last
+        let connection = BrokerConnection(
+            endpoint: link.address, loop: loop, configuration: .init(clientId: "broker-\(view.nodeID)-\(purpose)"),
+            seed: UInt64(link.connections.count))
+        link.connections.append(connection)
+        return connection
     }
 }

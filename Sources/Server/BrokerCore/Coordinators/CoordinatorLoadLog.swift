@@ -11,7 +11,8 @@ package final class CoordinatorLoadLog {
     private var lastEnd = MonotonicTime.distantFuture
 
     package init(on loop: EventLoop, write: @escaping (_ partitions: Int, _ keys: Int, _ duration: Interval) -> Void) {
-        (self.loop, self.write) = (loop, write)
+        self.loop = loop
+        self.write = write
     }
 
     package func add(_ load: CoordinatorLoad) {
@@ -22,7 +23,9 @@ package final class CoordinatorLoadLog {
 
     private func flush() {
         guard let began = loads.map(\.began).min() else { return }
-        write(loads.map(\.partitions).reduce(0, +), loads.map(\.keys).reduce(0, +), lastEnd - began)
+        let partitions = loads.map(\.partitions).reduce(0, +)
+        let keys = loads.map(\.keys).reduce(0, +)
+        write(partitions, keys, lastEnd - began)
         loads.removeAll()
     }
 }

@@ -7,7 +7,7 @@ import Runtime
 @usableFromInline package final class CoordinatorRegistry<Machine: CoordinatorMachine> {
     @usableFromInline package typealias Found = Result<LocalCoordinator<Machine>, CoordinatorFailure>
 
-    /// By partition.
+    /// The coordinators by partition, including those that are still loading.
     package private(set) var running: [Int32: LocalCoordinator<Machine>] = [:]
     private let topic: CoordinatorTopic
     private let host: PartitionHost
@@ -22,6 +22,8 @@ import Runtime
         self.writer = writer
     }
 
+    /// Starts to load a coordinator, if the partition is one of this registry's topic.
+    ///
     /// - Parameters:
     ///   - machine: the state machine of a new coordinator, without any state.
     ///   - count: how many groups or transactional ids a machine has.
@@ -30,40 +32,47 @@ import Runtime
     ) {
         guard hosted.id.topic == topic.name else { return }
         load.begin(at: writer.loop.now)
-        let coordinator = LocalCoordinator(machine(), hosted, writer) { [unowned self] in
-            load.ended(keys: $0.map(count))
+        let coordinator = LocalCoordinator(machine(), partition: hosted, writer: writer) { [unowned self] loaded in
+            load.ended(keys: loaded.map(count))
             loadEnded()
         }
         running[hosted.id.partition] = coordinator
         coordinator.load()
     }
 
+    /// Ends the coordinator of a partition that this broker does not lead any more, if it has one.
     package func closed(_ hosted: HostedPartition) {
-        if hosted.id.topic == topic.name { running.removeValue(forKey: hosted.id.partition)?.end() }
+        guard hosted.id.topic == topic.name else { return }
+        let coordinator = running.removeValue(forKey: hosted.id.partition)
+        coordinator?.end()
     }
 
-    /// The shard with the coordinator of a group or a transactional id; this shard if the broker has no such coordinator.
+    /// The shard with the coordinator of a group or a transactional id; this shard if the broker has no such
+    /// coordinator.
     package func shard(of key: String) -> ShardIndex { ledHere(key)?.route.shard ?? host.peers.index }
 
     /// The coordinator of a key, on `shard(of:)`.
     @usableFromInline package func coordinator(of key: String) -> Found {
         guard let partition = ledHere(key)?.partition else { return .failure(.notHere) }
         // Without a coordinator the partition's log is still being opened.
-        return running[partition].map(Found.success) ?? .failure(.loading)
+        guard let coordinator = running[partition] else { return .failure(.loading) }
+        return .success(coordinator)
     }
 
     /// Submits a command to the coordinator of a key. Call it on `shard(of:)`.
     @inlinable package func call(
-        _ key: String, _ command: Machine.Command, then: @escaping (LocalCoordinator<Machine>.Response) -> Void
+        _ key: String, _ command: Machine.Command,
+        then completion: @escaping (LocalCoordinator<Machine>.Response) -> Void
     ) {
         switch coordinator(of: key) {
-        case .success(let coordinator): coordinator.call(command, then)
-        case .failure(let failure): then(.failure(failure))
+        case .success(let coordinator): coordinator.call(command, completion)
+        case .failure(let failure): completion(.failure(failure))
         }
     }
 
     private func ledHere(_ key: String) -> (partition: Int32, route: PartitionRoute)? {
-        topic.locate(key, in: host.topics).flatMap { $0.route.leader == host.topics.nodeID ? $0 : nil }
+        guard let location = topic.locate(key, in: host.topics) else { return nil }
+        return location.route.leader == host.topics.nodeID ? location : nil
     }
 
     /// The machines of all coordinators; nil if one of them is still loading.
@@ -74,7 +83,10 @@ import Runtime
 
     /// What was loaded since the last call; nil while a partition is being opened or a coordinator is loading, or if
     /// none has loaded.
-    package func takeFinishedLoad() -> CoordinatorLoad? { host.isSettled ? load.takeFinished() : nil }
+    package func takeFinishedLoad() -> CoordinatorLoad? {
+        guard host.isSettled else { return nil }
+        return load.takeFinished()
+    }
 
     /// Ends all coordinators. Waiting requests fail with an error that the coordinator is not here.
     package func end() {
@@ -83,7 +95,10 @@ import Runtime
         for coordinator in ended.values { coordinator.end() }
     }
 
-    package func send(_ command: Machine.Command) { for coordinator in running.values { coordinator.send(command) } }
+    /// Submits a command that needs no response to every coordinator.
+    package func send(_ command: Machine.Command) {
+        for coordinator in running.values { coordinator.send(command) }
+    }
 }
 
 /// Counts the coordinators of one shard that are loaded at the same time.
@@ -98,7 +113,10 @@ package struct CoordinatorLoad: Sendable {
         underWay += 1
     }
 
-    /// - Parameter found: how many groups or transactional ids were loaded; nil if the coordinator ended before its state was loaded.
+    /// Counts the end of one coordinator's load.
+    ///
+    /// - Parameter found: how many groups or transactional ids were loaded; nil if the coordinator ended before its
+    ///   state was loaded.
     mutating func ended(keys found: Int?) {
         underWay -= 1
         if let found {
@@ -109,7 +127,6 @@ package struct CoordinatorLoad: Sendable {
 
     mutating func takeFinished() -> CoordinatorLoad? {
         guard underWay == 0, partitions > 0 else { return nil }
-        defer { self = CoordinatorLoad() }
-        return self
+        return exchange(&self, with: CoordinatorLoad())
     }
 }

@@ -22,6 +22,7 @@ package enum CoordinatorTopic: String, Sendable {
     package func locate(_ key: String, in topics: TopicTable) -> (partition: Int32, route: PartitionRoute)? {
         guard let entry = topics[name] else { return nil }
         let partition = partition(of: key, count: entry.partitions.count)
-        return entry.route(partition).map { (partition, $0) }
+        guard let route = entry.route(partition) else { return nil }
+        return (partition, route)
     }
 }

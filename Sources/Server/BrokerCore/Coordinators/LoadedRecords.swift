@@ -12,7 +12,13 @@ struct LoadedRecords<Record: CoordinatorRecord>: Sendable {
     static var windowBytes: Int { Threshold.coordinatorLoad.isSmall ? 2_048 : 4 << 20 }
     private static var maximumDecompressedBytes: Int { 64 << 20 }
 
-    private(set) var batches: [(records: [Record], transaction: TransactionPart?)] = []
+    struct Batch: Sendable {
+        var records: [Record] = []
+        /// The batch's role in a transaction; nil outside of one.
+        let transaction: TransactionPart?
+    }
+
+    private(set) var batches: [Batch] = []
     /// Describes what could not be read; nil if everything could. Records behind it were read if that was possible.
     private(set) var problem: String?
 
@@ -32,10 +38,11 @@ struct LoadedRecords<Record: CoordinatorRecord>: Sendable {
                 guard let batch = try stored.next() else { return }
                 let header = batch.header
                 if !header.attributes.isControl {
-                    batches.append(([], header.attributes.isTransactional ? .records(of: header.producer) : nil))
-                    decode(batch, scratch)
+                    let isTransactional = header.attributes.isTransactional
+                    batches.append(Batch(transaction: isTransactional ? .records(of: header.producer) : nil))
+                    decode(batch, scratch: scratch)
                 } else if let marker = TransactionMarker(batch) {
-                    batches.append(([], .marker(marker)))
+                    batches.append(Batch(transaction: .marker(marker)))
                 }
             } catch {
                 problem = "\(error)"
@@ -44,7 +51,7 @@ struct LoadedRecords<Record: CoordinatorRecord>: Sendable {
         }
     }
 
-    private mutating func decode(_ batch: RecordBatchView, _ scratch: CodecScratch) {
+    private mutating func decode(_ batch: RecordBatchView, scratch: CodecScratch) {
         do {
             let bytes = try scratch.decompress(
                 batch.storedRecords, batch.header.attributes.compression ?? .none,

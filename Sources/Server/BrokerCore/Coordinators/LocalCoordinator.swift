@@ -12,17 +12,19 @@ import Runtime
 
 /// A coordinator with the partition in which its state is stored. Both belong to the same shard.
 ///
-/// States: *loading*, while the partition is read, and until all that was read is committed; *running*; *ended*, when
-/// this broker does not lead the partition any more. While it is loading, and after it has ended, commands fail with a
-/// `CoordinatorFailure`.
+/// A command changes the state in memory at once. Its records are appended at the end of the tick, and its response is
+/// held back until they are committed. If they cannot be stored, the decision is undone. So a crash loses only
+/// decisions that no client has seen, and the next leader loads the others from the partition.
 ///
 /// The path of a command is inlinable, so that it is specialized for each machine.
 @usableFromInline package final class LocalCoordinator<Machine: CoordinatorMachine> {
     @usableFromInline package typealias Response = Result<Machine.Reply, CoordinatorFailure>
 
     @usableFromInline enum Phase {
+        /// The partition is being read, or what was read is not committed yet. Calls fail with `loading`.
         case loading
         case running
+        /// This broker does not lead the partition any more. Calls fail with `notHere`.
         case ended
     }
 
@@ -31,9 +33,9 @@ import Runtime
         @usableFromInline var waiting: [UInt64: (Response) -> Void] = [:]
         @usableFromInline var newest: UInt64 = 0
 
-        @inlinable mutating func add(_ then: @escaping (Response) -> Void) -> ReplyToken {
+        @inlinable mutating func add(_ completion: @escaping (Response) -> Void) -> ReplyToken {
             newest += 1
-            waiting[newest] = then
+            waiting[newest] = completion
             return ReplyToken(newest)
         }
     }
@@ -54,7 +56,7 @@ import Runtime
     private var alarm: (deadline: Int64, token: DeadlineToken)?
 
     init(
-        _ machine: Machine, _ hosted: HostedPartition, _ writer: PartitionWriter,
+        _ machine: Machine, partition hosted: HostedPartition, writer: PartitionWriter,
         loadEnded: @escaping (Machine?) -> Void
     ) {
         self.loadEnded = loadEnded
@@ -66,10 +68,10 @@ import Runtime
             machine,
             limits: {
                 // 128 bytes are left for the batch's header and the record's own fields.
-                CoordinatorLimits(
-                    record: Machine.boundsItsRecords ? .max : hosted.appender.maximumBatchSize - 128,
-                    decision: min(hosted.log.configuration.segmentBytes, BatchBuilder.maximumSize)
-                        - RecordBatchHeader.size)
+                let recordBytes = Machine.boundsItsRecords ? Int.max : hosted.appender.maximumBatchSize - 128
+                // A decision is one batch, which has to fit into a segment.
+                let batchBytes = min(hosted.log.configuration.segmentBytes, BatchBuilder.maximumSize)
+                return CoordinatorLimits(record: recordBytes, decision: batchBytes - RecordBatchHeader.size)
             },
             ids: { UUID.random(using: &random) })
     }
@@ -83,21 +85,23 @@ import Runtime
         CoordinatorTime(clock: writer.loop.nowMs, wall: writer.loop.expiryClockMs)
     }
 
-    // MARK: Questions
+    // MARK: Commands
 
-    /// Submits a command to the state machine. `then` runs once, when the decisions that the response depends on are
-    /// committed.
-    @inlinable package func call(_ command: Machine.Command, _ then: @escaping (Response) -> Void) {
+    /// Submits a command to the state machine. `completion` runs once, when the decisions that the response depends on
+    /// are committed.
+    @inlinable package func call(_ command: Machine.Command, _ completion: @escaping (Response) -> Void) {
         switch phase {
-        case .loading: then(.failure(.loading))
-        case .ended: then(.failure(.notHere))
+        case .loading: completion(.failure(.loading))
+        case .ended: completion(.failure(.notHere))
         case .running:
-            coordinator.handle(command, from: pendingCalls.add(then), at: now)
-            settle()
+            let token = pendingCalls.add(completion)
+            coordinator.handle(command, from: token, at: now)
+            carryOutEffects()
         }
     }
 
-    /// Reads the state without the cost of a command. Returns nil unless the coordinator runs and all its decisions are committed.
+    /// Reads the state without the cost of a command. Returns nil unless the coordinator runs and all its decisions are
+    /// committed.
     @inlinable package func readCommitted<Value>(_ read: (Machine) -> Value) -> Value? {
         guard case .running = phase, coordinator.isCommitted else { return nil }
         return read(coordinator.machine)
@@ -105,20 +109,23 @@ import Runtime
 
     /// Submits a command that needs no response. While the state is loading, the command waits.
     package func send(_ command: Machine.Command) {
-        guard phase == .running else {
-            if phase == .loading { deferredCommands.append(command) }
-            return
+        switch phase {
+        case .loading: deferredCommands.append(command)
+        case .ended: break
+        case .running:
+            // The tokens of calls begin at 1, so a response to this one is dropped.
+            coordinator.handle(command, from: ReplyToken(0), at: now)
+            carryOutEffects()
         }
-        coordinator.handle(command, from: ReplyToken(0), at: now)
-        settle()
     }
 
-    /// Called after each decision: sends the responses that are ready, has new records appended in this tick, and sets
-    /// the timer for the next deadline.
-    @inlinable func settle() {
+    /// Has new records appended in this tick, sends the responses that are ready, and sets the timer for the next
+    /// deadline. Called after each input to `coordinator`.
+    @inlinable func carryOutEffects() {
         if coordinator.hasRecords, !isAppendDue { scheduleAppend() }
         for reply in coordinator.takeResponses() {
-            pendingCalls.waiting.removeValue(forKey: reply.token.number)?(reply.outcome)
+            let completion = pendingCalls.waiting.removeValue(forKey: reply.token.number)
+            completion?(reply.outcome)
         }
         if case .running = phase, let deadline = coordinator.nextDeadline { setAlarm(deadline) }
     }
@@ -128,6 +135,8 @@ import Runtime
         writer.beforeWrites(appendDecisions)
     }
 
+    /// Wakes the machine no later than `deadline`, in milliseconds of the monotonic clock. An earlier timer is kept,
+    /// and sets the next one when it fires. So a heartbeat that postpones a deadline costs no new timer.
     @usableFromInline func setAlarm(_ deadline: Int64) {
         if let alarm {
             guard deadline < alarm.deadline else { return }
@@ -135,17 +144,18 @@ import Runtime
         }
         let (nanoseconds, overflow) = deadline.multipliedReportingOverflow(by: 1_000_000)
         let moment = MonotonicTime(nanoseconds: overflow ? .max : nanoseconds)
-        alarm = (deadline, writer.loop.schedule(at: moment) { [weak self] in self?.wake() })
+        let token = writer.loop.schedule(at: moment) { [weak self] in self?.wake() }
+        alarm = (deadline, token)
     }
 
     private func wake() {
         alarm = nil
         guard phase == .running else { return }
         coordinator.wake(at: now)
-        settle()
+        carryOutEffects()
     }
 
-    /// Called when the partition leaves this shard.
+    /// Fails all waiting calls, because this broker has ceased to lead. The next leader may still commit their records.
     func end() {
         if phase == .loading { loadEnded(nil) }
         phase = .ended
@@ -153,12 +163,13 @@ import Runtime
         let waiting = pendingCalls.waiting
         pendingCalls.waiting.removeAll()
         if PlantedBug.waiterForgottenAtStop.isOn { return }
-        for then in waiting.values { then(.failure(.notHere)) }
+        for completion in waiting.values { completion(.failure(.notHere)) }
     }
 
     // MARK: Writing
 
-    /// Stages the records of the decisions so far. Only where `PartitionWriter.beforeWrites` allows that.
+    /// Stages the records of the decisions so far. Call it only before the writes of a tick: see
+    /// `PartitionWriter.beforeWrites`.
     package func appendDecisions() {
         isAppendDue = false
         // The records of one decision are always one batch, even if it is larger than the topic accepts from clients.
@@ -166,19 +177,25 @@ import Runtime
         while phase == .running, coordinator.hasRecords {
             let decided = coordinator.takeRecords(upTo: size)
             let version = decided.version
-            guard let batch = decided.batch(at: writer.loop.wallClockMs),
-                writer.append(batch, to: hosted, then: { [self] in acknowledged(version, $0) })
-            else { return fail(version) }
-            if PlantedBug.decisionAcknowledgedBeforeSync.isOn { acknowledged(version, .committed) }
+            guard let batch = decided.batch(at: writer.loop.wallClockMs) else {
+                fail(version)
+                return
+            }
+            let isStaged = writer.append(batch, to: hosted) { [self] in acknowledged(version, outcome: $0) }
+            guard isStaged else {
+                fail(version)
+                return
+            }
+            if PlantedBug.decisionAcknowledgedBeforeSync.isOn { acknowledged(version, outcome: .committed) }
         }
     }
 
-    private func acknowledged(_ version: StateVersion, _ outcome: Acknowledgement.Outcome) {
+    private func acknowledged(_ version: StateVersion, outcome: Acknowledgement.Outcome) {
         guard phase == .running else { return }
         switch outcome {
         case .committed:
             coordinator.committed(version, at: now)
-            settle()
+            carryOutEffects()
         case .failed: fail(version)
         }
     }
@@ -190,13 +207,14 @@ import Runtime
                 metadata: ["partition": "\(hosted.id)", "suppressed": .init(suppressed)])
         }
         coordinator.failed(version, because: .notStored, at: now)
-        settle()
+        carryOutEffects()
     }
 
     // MARK: Loading
 
     /// Reads the partition from its start. The coordinator runs when all of it is committed.
     func load() {
+        // The disk may have changed batches since they were verified, and the whole state is built from them.
         hosted.log.forgetVerification()
         load(from: hosted.log.logStartOffset)
     }
@@ -212,8 +230,13 @@ import Runtime
             case .success(.empty): runWhenCommitted(upTo: offset)
             case .success(.offsetOutOfRange): load(from: hosted.log.logStartOffset)
             case .success(.corrupt(let offsets)):
-                guard hosted.repair.report(offsets) else { return load(from: offsets.upperBound) }
-                writer.loop.schedule(after: .milliseconds(100)) { [weak self] in self?.load(from: offset) }
+                // The load waits while another replica may have the records, and skips them if none is expected to.
+                let isRepairExpected = hosted.repair.report(offsets)
+                if isRepairExpected {
+                    writer.loop.schedule(after: .milliseconds(100)) { [weak self] in self?.load(from: offset) }
+                } else {
+                    load(from: offsets.upperBound)
+                }
             case .failure(let error):
                 writer.log.error(
                     "a coordinator's partition cannot be read",
@@ -236,9 +259,22 @@ import Runtime
         }
     }
 
+    /// Starts to serve once all that was loaded is committed.
+    ///
+    /// The load reads to the log's end, since a new leader's high watermark may be behind what its predecessor has
+    /// acknowledged. But the end may also have records that are not committed. Without the wait:
+    ///
+    /// 1. Leader A appends a group's offset, and dies. Of its followers B and C, only B has the record.
+    /// 2. B becomes leader, loads the offset, and returns it to a consumer.
+    /// 3. B dies and C becomes leader. The offset that the consumer has seen is gone.
     private func runWhenCommitted(upTo offset: Int64) {
-        if hosted.replica.highWatermark >= offset { return run() }
-        let token = writer.token { [self] outcome in if phase == .loading, case .committed = outcome { run() } }
+        if hosted.replica.highWatermark >= offset {
+            run()
+            return
+        }
+        let token = writer.token { [self] outcome in
+            if phase == .loading, case .committed = outcome { run() }
+        }
         hosted.replica.wait(for: offset, token: token)
     }
 
@@ -252,7 +288,7 @@ import Runtime
                 "milliseconds": .init((writer.loop.now - beginning).milliseconds),
             ])
         loadEnded(coordinator.machine)
-        settle()
+        carryOutEffects()
         for command in deferredCommands { send(command) }
         deferredCommands.removeAll()
     }

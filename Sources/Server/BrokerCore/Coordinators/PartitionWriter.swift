@@ -26,49 +26,62 @@ package final class PartitionWriter {
         self.shard = shard
     }
 
-    /// Runs `action` before the next writes. A batch must not be staged behind the writes of a tick, where
-    /// acknowledgements are delivered, because its memory ends with the tick.
+    /// Runs `action` before the next writes, where it may stage batches.
+    ///
+    /// A batch must not be staged after the writes of a tick:
+    ///
+    /// 1. The tick writes what is staged, and delivers acknowledgements.
+    /// 2. An acknowledgement lets a coordinator make its next decision, and it stages the batch at once.
+    /// 3. The tick ends and frees the batch's memory, before the next tick writes from it.
     package func beforeWrites(_ action: @escaping () -> Void) {
         actions.append(action)
         loop.requestTick()
     }
 
-    /// To be called before the writes of a tick.
+    /// Runs the actions of `beforeWrites`, including those that they add. The shard calls it before the writes of a
+    /// tick.
     func appendDecisions() {
         while !actions.isEmpty {
-            for action in exchange(&actions, with: []) { action() }
+            let due = exchange(&actions, with: [])
+            for action in due { action() }
         }
     }
 
-    /// Stages a batch. Returns false, and `then` never runs, if the partition does not take it.
-    package func append(_ batch: Buffer, to hosted: HostedPartition, then: @escaping (Acknowledgement.Outcome) -> Void)
-        -> Bool
-    {
-        let token = token(then)
-        if hosted.appender.append(ownBatch: batch, token) { return true }
-        waiters[token.request] = nil
-        return false
+    /// Stages a batch. Returns false, and `completion` never runs, if the partition does not take it.
+    package func append(
+        _ batch: Buffer, to hosted: HostedPartition, then completion: @escaping (Acknowledgement.Outcome) -> Void
+    ) -> Bool {
+        let token = token(completion)
+        let isStaged = hosted.appender.append(ownBatch: batch, token)
+        if !isStaged { waiters[token.request] = nil }
+        return isStaged
     }
 
-    /// Stages a batch. `then` runs in any case; without an error when all in-sync replicas have the batch.
-    package func commit(_ batch: Buffer, to hosted: HostedPartition, then: @escaping (ErrorCode) -> Void) {
-        let isTaken = append(batch, to: hosted) { outcome in
-            if case .failed(let failure) = outcome { then(failure.errorCode) } else { then(.none) }
+    /// Stages a batch. `completion` runs in any case; without an error when all in-sync replicas have the batch.
+    package func commit(_ batch: Buffer, to hosted: HostedPartition, then completion: @escaping (ErrorCode) -> Void) {
+        let isStaged = append(batch, to: hosted) { outcome in
+            switch outcome {
+            case .committed: completion(.none)
+            case .failed(let failure): completion(failure.errorCode)
+            }
         }
-        if !isTaken { then(.kafkaStorageError) }
+        if !isStaged { completion(.kafkaStorageError) }
     }
 
-    /// A token whose one acknowledgement goes to `then`.
-    package func token(_ then: @escaping (Acknowledgement.Outcome) -> Void) -> AcknowledgementToken {
-        defer { nextNumber += 1 }
-        waiters[nextNumber] = then
-        return AcknowledgementToken(shard: shard, slot: 0, session: PartitionWriter.coordinators, request: nextNumber)
+    /// A token whose one acknowledgement goes to `completion`.
+    package func token(_ completion: @escaping (Acknowledgement.Outcome) -> Void) -> AcknowledgementToken {
+        let number = nextNumber
+        nextNumber += 1
+        waiters[number] = completion
+        return AcknowledgementToken(shard: shard, slot: 0, session: PartitionWriter.coordinators, request: number)
     }
 
-    /// Passes an acknowledgement to its coordinator. Returns false if the acknowledgement is for a connection.
-    func handle(_ acknowledgement: Acknowledgement) -> Bool {
-        guard acknowledgement.token.session == PartitionWriter.coordinators else { return false }
-        waiters.removeValue(forKey: acknowledgement.token.request)?(acknowledgement.outcome)
-        return true
+    /// Whether a token was made by a writer, and not by a connection.
+    static func owns(_ token: AcknowledgementToken) -> Bool { token.session == coordinators }
+
+    /// Passes the acknowledgement of one of this writer's tokens to its completion.
+    func acknowledged(_ acknowledgement: Acknowledgement) {
+        let completion = waiters.removeValue(forKey: acknowledgement.token.request)
+        completion?(acknowledgement.outcome)
     }
 }

@@ -10,15 +10,17 @@ extension DecidedBatch {
         case nil: break
         case .marker(let marker): return marker.batch(at: timestamp)
         case .records(let producer):
-            (options.producerId, options.producerEpoch) = (producer.id, producer.epoch)
-            (options.baseSequence, options.isTransactional) = (0, true)
+            options.producerId = producer.id
+            options.producerEpoch = producer.epoch
+            options.baseSequence = 0
+            options.isTransactional = true
         }
         return BatchBuilder.batch(of: records, timestamp: timestamp, options)
     }
 }
 
 extension TransactionMarker {
-    /// nil for a batch that has no marker.
+    /// Reads the marker of a control batch; nil if it has none.
     init?(_ batch: RecordBatchView) {
         guard let marker = EndTransactionMarker(controlBatch: batch) else { return nil }
         self.init(

@@ -15,6 +15,7 @@ final class FetchContext {
     let id: Int32
     /// Whether the requests of the session name topics by ID.
     let usesTopicIDs: Bool
+    /// Whether a follower has opened the session. It may then evict a consumer's session that is in use.
     let isPrivileged: Bool
     /// The registration of the follower that has the session. The leaders of its partitions must be notified of a new
     /// one.
@@ -24,9 +25,12 @@ final class FetchContext {
     /// The only principal that may use the session; nil without an authorizer.
     var owner: Principal?
     /// The generation of the ACLs. A change marks all partitions dirty, so that the client learns of a lost permission.
-    var rights = 0 { didSet { if rights != oldValue { partitions.all.forEach(markDirty) } } }
+    var aclGeneration = 0 {
+        didSet { if aclGeneration != oldValue { partitions.all.forEach(markDirty) } }
+    }
     /// The epoch that the session's next request must have.
     var nextEpoch: Int32 = 1
+    /// When the last request arrived, in milliseconds since 1970.
     var lastUsed: Int64
     private(set) var partitions = FetchInterests()
     /// The approximate memory of its partitions.
@@ -34,8 +38,11 @@ final class FetchContext {
     private var dirty = Deque<FetchInterest>()
     /// The fetch that waits until this context has enough for a response.
     var parked: (any ParkedFetch)?
-    /// Bytes that have arrived since a fetch began to read. While it waits for other shards or the disk it is not parked, and the
-    /// partitions that get them need not be among those it reads.
+    /// Bytes that have arrived since a fetch began to read. The fetch counts them when it parks. Otherwise:
+    ///
+    /// 1. An incremental fetch reads its one dirty partition, A, and waits for the shard that owns it.
+    /// 2. Records arrive in partition B. No fetch is parked, so none is woken.
+    /// 3. A has nothing, and the fetch parks. The records of B wait until its time is up.
     var arrivedBytes = 0
 
     init(id: Int32, usesTopicIDs: Bool, isPrivileged: Bool, now: Int64) {
@@ -48,6 +55,7 @@ final class FetchContext {
     /// Whether this is a session, in which responses contain only what changed since the last one.
     var isSession: Bool { id != 0 }
 
+    /// Applies a request: removes the forgotten partitions, and adds or updates the others, which become dirty.
     func update(_ targets: [FetchTarget], forgotten: [FetchKey]) {
         for key in forgotten {
             guard let partition = partitions.remove(key) else { continue }
@@ -70,6 +78,8 @@ final class FetchContext {
         }
     }
 
+    /// Marks a partition that has changed as dirty, and notifies the parked fetch.
+    ///
     /// - Parameter bytes: `Int.max` if their number is not known.
     func arrived(bytes: Int, in partition: FetchInterest) {
         markDirty(partition)

@@ -7,8 +7,9 @@ final class FetchInterest: PartitionSubscriber {
     unowned let context: FetchContext
     var isDirty = false
     var subscriberPlace = 0
+    /// Whether the partition was removed from its context. A running read may still refer to it.
     private(set) var isWithdrawn = false
-    /// The high watermark in the last response. -1 has the next response include the partition in any case.
+    /// The high watermark in the last response. With -1, the next response includes the partition in any case.
     var sentHighWatermark: Int64 = -1
     var sentLogStartOffset: Int64 = -1
     private weak var publisher: (any PartitionPublisher)?
@@ -18,11 +19,13 @@ final class FetchInterest: PartitionSubscriber {
         self.context = context
     }
 
-    /// Makes one that was withdrawn stand for another partition of its context.
+    /// Makes a withdrawn interest stand for another partition of its context, which saves an allocation.
     func reuse(for target: FetchTarget) {
         precondition(isWithdrawn && !isDirty, "nothing refers to the former partition")
         self.target = target
-        (isWithdrawn, sentHighWatermark, sentLogStartOffset) = (false, -1, -1)
+        isWithdrawn = false
+        sentHighWatermark = -1
+        sentLogStartOffset = -1
     }
 
     func isSameTopic(as other: FetchInterest) -> Bool { target.key.isSameTopic(as: other.target.key) }

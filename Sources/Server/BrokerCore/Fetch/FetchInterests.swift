@@ -6,48 +6,55 @@ import Partitions
 /// Most fetches name only a few partitions. Comparing with each of them costs less than hashing a key.
 struct FetchInterests {
     private(set) var all: [FetchInterest] = []
-    /// The index of each key in `all`; empty until there are more than `few` partitions.
-    private var places: [FetchKey: Int] = [:]
-    /// Withdrawn ones, for the next request without a session.
+    /// The index of each key in `all`; empty until there are more than `linearSearchLimit` partitions.
+    private var indexByKey: [FetchKey: Int] = [:]
+    /// Withdrawn interests, which the next request without a session reuses.
     private var spare: [FetchInterest] = []
 
-    private static let few = 8
-    /// Memory for so many partitions is kept from one request to the next.
-    static let reusable = 256
+    private static let linearSearchLimit = 8
 
-    subscript(key: FetchKey) -> FetchInterest? { place(of: key).map { all[$0] } }
-
-    private func place(of key: FetchKey) -> Int? {
-        places.isEmpty ? all.firstIndex { $0.target.key == key } : places[key]
+    subscript(key: FetchKey) -> FetchInterest? {
+        guard let index = index(of: key) else { return nil }
+        return all[index]
     }
 
-    /// - Parameter target: its key must not be present yet.
+    private func index(of key: FetchKey) -> Int? {
+        if indexByKey.isEmpty { return all.firstIndex { $0.target.key == key } }
+        return indexByKey[key]
+    }
+
+    /// Adds a partition, whose key must not be present yet.
     mutating func append(_ target: FetchTarget, in context: FetchContext) -> FetchInterest {
-        let interest = context.isSession || spare.isEmpty ? FetchInterest(target, context: context) : spare.removeLast()
-        if interest.isWithdrawn { interest.reuse(for: target) }
+        let interest: FetchInterest
+        if context.isSession || spare.isEmpty {
+            interest = FetchInterest(target, context: context)
+        } else {
+            interest = spare.removeLast()
+            interest.reuse(for: target)
+        }
         all.append(interest)
-        if !places.isEmpty {
-            places[interest.target.key] = all.count - 1
-        } else if all.count > FetchInterests.few {
-            for (place, interest) in all.enumerated() { places[interest.target.key] = place }
+        if !indexByKey.isEmpty {
+            indexByKey[interest.target.key] = all.count - 1
+        } else if all.count > FetchInterests.linearSearchLimit {
+            for (index, interest) in all.enumerated() { indexByKey[interest.target.key] = index }
         }
         return interest
     }
 
-    /// Removes a partition. The last one takes its place.
+    /// Removes a partition. The last one moves to its index.
     mutating func remove(_ key: FetchKey) -> FetchInterest? {
-        guard let place = place(of: key) else { return nil }
-        all.swapAt(place, all.count - 1)
-        if !places.isEmpty {
-            places[all[place].target.key] = place
-            places[key] = nil
+        guard let index = index(of: key) else { return nil }
+        all.swapAt(index, all.count - 1)
+        if !indexByKey.isEmpty {
+            indexByKey[all[index].target.key] = index
+            indexByKey[key] = nil
         }
         return all.removeLast()
     }
 
     /// Withdraws all partitions.
     mutating func removeAll() {
-        guard all.count <= FetchInterests.reusable else {
+        guard all.count <= SpareFetchMemory.maximumPartitions else {
             for interest in all { interest.withdraw() }
             self = FetchInterests()
             return
@@ -56,6 +63,6 @@ struct FetchInterests {
             interest.withdraw()
             spare.append(interest)
         }
-        if !places.isEmpty { places.removeAll(keepingCapacity: true) }
+        if !indexByKey.isEmpty { indexByKey.removeAll(keepingCapacity: true) }
     }
 }

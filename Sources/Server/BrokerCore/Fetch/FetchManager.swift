@@ -4,6 +4,22 @@ import MartletConfiguration
 import Partitions
 import Runtime
 
+/// The memory that a fetch leaves to the next one of its shard, which then need not allocate any for its partitions.
+///
+/// A fetch takes a part out when it needs it, and puts it back empty. A fetch that finds a part taken allocates its
+/// own.
+struct SpareFetchMemory {
+    /// Memory for more partitions is freed, so that one large request does not occupy it for good.
+    static let maximumPartitions = 256
+
+    /// Taken while a request is parsed.
+    var targets: [FetchTarget] = []
+    /// Taken by a request without a session, until its response is written.
+    var context: FetchContext?
+    /// Taken while a fetch reads.
+    var reads: [PartitionRead] = []
+}
+
 /// The fetch requests of one shard: their sessions, and those that wait for records.
 package final class FetchManager {
     let loop: EventLoop
@@ -13,24 +29,27 @@ package final class FetchManager {
     var parkedFetches = 0
     var random = ProcessRandomNumberGenerator()
     let relays: PartitionRelays
-    /// The partitions of the last small request. The next one reuses their memory.
-    var lastTargets: [FetchTarget] = []
-    /// That of a completed request without a session, for the next such request.
-    var spareContext: FetchContext?
-    /// An empty list, for the next fetch that reads.
-    var spareReads: [PartitionRead] = []
+    var spare = SpareFetchMemory()
+    /// `fetch.max.bytes`.
+    let maximumFetchBytes: Int
     var queue: FetchQueue
     /// When other brokers have fetched last, in milliseconds of the monotonic clock.
     package var followers: [NodeID: Int64] = [:]
 
     init(loop: EventLoop, host: PartitionHost, relays: PartitionRelays, settings: BrokerConfiguration.Network) {
         queue = FetchQueue(partitionsInTick: settings.fetchedPartitionsInTick)
+        maximumFetchBytes = settings.maximumFetchBytes
         self.loop = loop
         self.host = host
         self.relays = relays
         sessions = FetchSessionCache(
             capacity: settings.fetchSessionSlots, shard: host.peers.index.rawValue,
             shardCount: host.environment.shardCount)
+    }
+
+    /// Returns an empty context for a request without a session. `FetchOperation` puts it back at its end.
+    func takeSessionlessContext(now: Int64) -> FetchContext {
+        spare.context.take() ?? FetchContext(id: 0, usesTopicIDs: false, isPrivileged: false, now: now)
     }
 
     /// Schedules a parked fetch to read at the end of this tick, after the disk work, or of a later one.
@@ -47,9 +66,10 @@ package final class FetchManager {
     }
 
     /// Finds out where the partition that a client named is served.
-    func locate(_ key: FetchKey, _ recent: inout RecentTopics) -> (destination: RequestDestination, topicID: UUID) {
+    func locate(_ key: FetchKey, using recent: inout RecentTopics) -> (destination: RequestDestination, topicID: UUID) {
         let topics = host.topics
-        guard let entry = key.isByID ? recent.entry(key.topicID, in: topics) : recent.entry(key.name, in: topics) else {
+        let entry = key.isByID ? recent.entry(key.topicID, in: topics) : recent.entry(key.name, in: topics)
+        guard let entry else {
             return (.nobody(key.isByID ? .unknownTopicId : .unknownTopicOrPartition), .zero)
         }
         return (topics.replicaDestination(entry, key.partition), entry.id)

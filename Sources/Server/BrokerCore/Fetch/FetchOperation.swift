@@ -10,12 +10,18 @@ import Runtime
 
 /// One fetch request from its arrival to its response.
 ///
-/// States: *reading*, until all partitions are read, which may take other shards or the disk; *parked*, while there are
-/// fewer bytes than the client requested and its waiting time has not passed; *completed*. A parked fetch reads again
-/// when enough bytes have arrived or the waiting time is over. After the waiting time it responds with whatever it
-/// finds. It also begins as parked if the tick has no time left for it.
+/// A fetch reads its partitions. If they have fewer bytes than the client requested, it discards what it has read, and
+/// parks. It reads again when enough bytes have arrived or its waiting time is over. After the waiting time it responds
+/// with whatever it finds. A fetch stores nothing: after a crash, the client sends it again.
 final class FetchOperation: ParkedFetch {
-    enum State { case reading, parked, completed }
+    enum State {
+        /// Not all partitions are read yet. Some may wait for other shards or for the disk.
+        case reading
+        /// The fetch waits for records, or in the `FetchQueue` for a tick that has time for it.
+        case parked
+        /// The response is written, or the connection has closed.
+        case completed
+    }
 
     private let manager: FetchManager
     private let session: ClientSession
@@ -32,10 +38,12 @@ final class FetchOperation: ParkedFetch {
     private var outstanding = 0
     private var deadline: DeadlineToken?
     private var isTimeUp = false
-    private var wantedBytes = 0
+    /// How many more bytes have to arrive before the parked fetch reads again.
+    private var missingBytes = 0
+    /// Whether the fetch is in the `FetchQueue`.
     private var isWoken = false
 
-    init(_ manager: FetchManager, _ session: ClientSession, _ request: FetchRequest, _ context: FetchContext) {
+    init(_ request: FetchRequest, context: FetchContext, session: ClientSession, manager: FetchManager) {
         self.manager = manager
         self.session = session
         self.request = request
@@ -44,6 +52,7 @@ final class FetchOperation: ParkedFetch {
 
     var isOfFollower: Bool { request.options.replicaID >= 0 }
 
+    /// Serves the request. Unless that ends at once, the connection serves no other request until the response.
     func start() {
         if isOfFollower || manager.queue.hasTime {
             read()
@@ -54,7 +63,7 @@ final class FetchOperation: ParkedFetch {
         guard state != .completed else { return }
         session.beginBusy()
         session.busy.cancel = { [self] in end() }
-        // A follower that has something to say does not want to wait for records.
+        // A follower's next request ends the wait: it has a new offset to report, for which producers may be waiting.
         if isOfFollower { session.busy.hurry = { [self] in timeIsUp() } }
     }
 
@@ -62,8 +71,9 @@ final class FetchOperation: ParkedFetch {
 
     /// A read that cannot be done at once.
     private enum LaterRead {
-        /// - Parameter bytesBefore: what the partitions in front of it have.
+        /// The records may not be in memory. `bytesBefore` are those of the partitions before this one.
         case disk(PendingRead, bytesBefore: Int)
+        /// Another shard owns the partition. The response has space for `budget` more bytes.
         case shard(ShardIndex, topicID: UUID, budget: Int)
     }
 
@@ -71,52 +81,70 @@ final class FetchOperation: ParkedFetch {
         if state == .parked { session.usage.run() }
         state = .reading
         context.arrivedBytes = 0
-        var reads = exchange(&manager.spareReads, with: [])
+        var reads = exchange(&manager.spare.reads, with: [])
         if request.isFull {
             for interest in context.partitions.all { reads.append(PartitionRead(interest)) }
         } else {
             context.takeDirty(into: &reads)
         }
-        readOn(&reads, from: 0, bytes: 0)
+        readPartitions(&reads, from: 0, bytesBefore: 0)
     }
 
-    /// Stops at a partition that needs the disk, and goes on when that is read. So a consumer that catches up on many partitions reads no
-    /// more than its response has space for, and the syncs of producers wait behind one read of it.
+    /// Reads the partitions from index `first` on.
     ///
-    /// - Parameter bytes: what the partitions before `first` have.
-    private func readOn(_ reads: inout [PartitionRead], from first: Int, bytes bytesBefore: Int) {
-        var later: [(place: Int, read: LaterRead)] = []
-        var (place, bytes) = (first, bytesBefore)
-        while place < reads.count {
-            let read = begin(&reads[place], bytesBefore: bytes)
-            bytes += reads[place].fetched.byteCount
-            place += 1
-            guard let read else { continue }
-            later.append((place - 1, read))
-            if case .disk = read { break }
+    /// It stops at a partition that needs the disk, and is called again when that is read. So a consumer that catches
+    /// up on many partitions reads no more than its response has space for, and the syncs of producers wait behind only
+    /// one of its reads.
+    ///
+    /// - Parameter bytesBefore: the bytes that were read from the partitions before `first`.
+    private func readPartitions(_ reads: inout [PartitionRead], from first: Int, bytesBefore: Int) {
+        var laterReads: [(index: Int, read: LaterRead)] = []
+        var next = first
+        var bytes = bytesBefore
+        while next < reads.count {
+            let index = next
+            next += 1
+            let laterRead = readNow(&reads[index], bytesBefore: bytes)
+            bytes += reads[index].fetched.byteCount
+            guard let laterRead else { continue }
+            laterReads.append((index, laterRead))
+            if case .disk = laterRead { break }
         }
-        manager.queue.noteRead(by: self, partitions: place - first, bytes: bytes - bytesBefore)
-        outstanding += later.count
-        guard outstanding > 0 else { return finishReading(&reads) }
+        manager.queue.countRead(by: self, partitions: next - first, bytes: bytes - bytesBefore)
+        outstanding += laterReads.count
+        guard outstanding > 0 else {
+            finishReading(&reads)
+            return
+        }
+        // The array is moved, here and on its way back. With a second reference, the next change would copy it.
         swap(&unfinished, &reads)
-        for (place, read) in later { finish(read, at: place) }
+        for (index, laterRead) in laterReads {
+            switch laterRead {
+            case .disk(let pending, let bytesBefore): readFromDisk(pending, at: index, bytesBefore: bytesBefore)
+            case .shard(let owner, let topicID, let budget):
+                readOnShard(owner, at: index, topicID: topicID, budget: budget)
+            }
+        }
     }
 
     /// Reads a partition if its records are on this shard and in memory.
-    private func begin(_ read: inout PartitionRead, bytesBefore: Int) -> LaterRead? {
+    ///
+    /// - Returns: what remains to be done; nil if `read` has its records or its error.
+    private func readNow(_ read: inout PartitionRead, bytesBefore: Int) -> LaterRead? {
         let budget = max(request.limits.maximumBytes - bytesBefore, 0)
         let wanted = read.interest.target.wanted
         if session.identity.isRestricted, !mayRead(read.interest.target.key) {
             read.fetched = FetchedPartition(index: wanted.index, unread: .topicAuthorizationFailed)
             return nil
         }
-        let (destination, topicID) = manager.locate(read.interest.target.key, &session.recentTopics)
+        let (destination, topicID) = manager.locate(read.interest.target.key, using: &session.recentTopics)
         switch destination {
         case .broker, .nobody(.notLeaderOrFollower): read.fetched.header.errorCode = .notLeaderOrFollower
         case .nobody(let error): read.fetched = FetchedPartition(index: wanted.index, unread: error)
         case .here(let hosted):
             read.source = .here(hosted)
             // The partition is read even if the byte budget is used up: the response needs its offsets and errors.
+            // The first batch of a response may exceed the budget, or a large one would block its consumer (KIP-74).
             let reader = hosted.reader(wanted, request.options, budget: budget, atLeastOneBatch: bytesBefore == 0)
             guard let pending = reader.read(into: &read.fetched, rack: request.rack) else { return nil }
             return .disk(pending, bytesBefore: bytesBefore)
@@ -127,31 +155,35 @@ final class FetchOperation: ParkedFetch {
         return nil
     }
 
-    private func finish(_ read: LaterRead, at place: Int) {
-        switch read {
-        case .disk(let pending, let bytesBefore):
-            pending.finish { [self] fetched in
-                guard receive(fetched, at: place) else { return }
-                var reads = exchange(&unfinished, with: [])
-                readOn(&reads, from: place + 1, bytes: bytesBefore + fetched.byteCount)
+    private func readFromDisk(_ pending: PendingRead, at index: Int, bytesBefore: Int) {
+        pending.finish { [self] fetched in
+            // The connection may have closed meanwhile.
+            guard state == .reading else { return }
+            receive(fetched, at: index)
+            var reads = exchange(&unfinished, with: [])
+            readPartitions(&reads, from: index + 1, bytesBefore: bytesBefore + fetched.byteCount)
+        }
+    }
+
+    private func readOnShard(_ owner: ShardIndex, at index: Int, topicID: UUID, budget: Int) {
+        let wanted = unfinished[index].interest.target.wanted
+        let options = request.options
+        let rack = request.rack
+        manager.host.call(owner, topicID, wanted.index, mustLead: false) { served, reply in
+            switch served {
+            case .success(let hosted):
+                // The owner cannot know whether its records will be the first. If they do not fit, `trim` leaves them
+                // out.
+                let reader = hosted.reader(wanted, options, budget: budget, atLeastOneBatch: true)
+                reader.read(rack: rack, then: reply)
+            case .failure(let refused): reply(FetchedPartition(index: wanted.index, error: refused.error))
             }
-        case .shard(let owner, let topicID, let budget):
-            let (wanted, options, rack) = (unfinished[place].interest.target.wanted, request.options, request.rack)
-            manager.host.call(
-                owner, topicID, wanted.index, mustLead: false,
-                { served, reply in
-                    switch served {
-                    case .success(let hosted):
-                        hosted.reader(wanted, options, budget: budget, atLeastOneBatch: true).read(
-                            rack: rack, then: reply)
-                    case .failure(let refused): reply(FetchedPartition(index: wanted.index, error: refused.error))
-                    }
-                },
-                then: { [self] fetched in
-                    guard receive(fetched, at: place), outstanding == 0 else { return }
-                    var reads = exchange(&unfinished, with: [])
-                    finishReading(&reads)
-                })
+        } then: { [self] fetched in
+            guard state == .reading else { return }
+            receive(fetched, at: index)
+            guard outstanding == 0 else { return }
+            var reads = exchange(&unfinished, with: [])
+            finishReading(&reads)
         }
     }
 
@@ -159,47 +191,51 @@ final class FetchOperation: ParkedFetch {
         let access = session.identity.access
         if isOfFollower { return access.mayReplicate() }
         if let entry = entry(of: key) { return access.mayRead(entry) }
+        // A client without the permission must not learn whether a name exists. An unknown ID has no name to check.
         return key.isByID || access.may(.read, .topic(key.name.text), in: .fetch)
     }
 
-    /// False if the fetch has ended meanwhile.
-    private func receive(_ fetched: FetchedPartition, at place: Int) -> Bool {
-        guard state == .reading else { return false }
-        unfinished[place].fetched = fetched
+    private func receive(_ fetched: FetchedPartition, at index: Int) {
+        unfinished[index].fetched = fetched
         outstanding -= 1
-        return true
     }
 
+    /// Responds or parks, now that all partitions are read.
     private func finishReading(_ reads: inout [PartitionRead]) {
         let bytes = trim(&reads)
-        let limits = request.limits
-        let mustRespond = isTimeUp || limits.maximumWait <= .zero || reads.isEmpty && request.isFull
         if session.isClosed {
             end()
-        } else if mustRespond || bytes >= limits.minimumBytes
-            || reads.indices.contains(where: { reads[$0].mustSpeakNow })
-        {
+        } else if bytes >= request.limits.minimumBytes || !mayWait(after: &reads) {
             respond(&reads, bytes: bytes)
             end()
             session.finishBusy()
         } else {
-            park(&reads, missing: limits.minimumBytes - bytes)
+            park(&reads, missing: request.limits.minimumBytes - bytes)
         }
-        guard reads.capacity <= 2 * FetchInterests.reusable else { return }
+        // An array that grows has up to twice the capacity that it needs.
+        guard reads.capacity <= 2 * SpareFetchMemory.maximumPartitions else { return }
         reads.clear()
-        swap(&manager.spareReads, &reads)
+        swap(&manager.spare.reads, &reads)
     }
 
-    /// Several shards read at the same time, so together they may have read too much. Leaves out the records that do
-    /// not fit, but keeps those of one partition in any case.
+    /// Whether a fetch that has found too few bytes may wait for more.
+    private func mayWait(after reads: inout [PartitionRead]) -> Bool {
+        if isTimeUp || request.limits.maximumWait <= .zero { return false }
+        // A full request without partitions has nothing to wait for. An incremental one waits for those of its session.
+        if reads.isEmpty { return !request.isFull }
+        return !reads.indices.contains { reads[$0].needsResponseNow }
+    }
+
+    /// Leaves out the records that do not fit into the response, but keeps those of one partition in any case. Several
+    /// shards read at the same time, so together they may have read too much.
     ///
     /// - Returns: the number of bytes of the remaining records.
     private func trim(_ reads: inout [PartitionRead]) -> Int {
         var total = 0
-        for place in reads.indices {
-            let bytes = reads[place].fetched.byteCount
+        for index in reads.indices {
+            let bytes = reads[index].fetched.byteCount
             if bytes > 0, total > 0, total + bytes > request.limits.maximumBytes {
-                reads[place].fetched.leaveOut()
+                reads[index].fetched.leaveOut()
             } else {
                 total += bytes
             }
@@ -212,14 +248,15 @@ final class FetchOperation: ParkedFetch {
     private func park(_ reads: inout [PartitionRead], missing: Int) {
         state = .parked
         session.usage.rest()
-        wantedBytes = missing
+        missingBytes = missing
         context.parked = self
         var hasMissedSomething = false
-        for place in reads.indices {
-            let isUpToDate = follow(&reads[place])
+        for index in reads.indices {
+            let isUpToDate = subscribe(after: &reads[index])
             if !isUpToDate { hasMissedSomething = true }
-            if !isUpToDate || reads[place].hasChanges || reads[place].fetched.wasLeftOut {
-                context.markDirty(reads[place].interest)
+            // This read is discarded, so whatever the client has not been sent yet has to be read again.
+            if !isUpToDate || reads[index].hasChanges || reads[index].fetched.wasLeftOut {
+                context.markDirty(reads[index].interest)
             }
         }
         if deadline == nil {
@@ -228,9 +265,19 @@ final class FetchOperation: ParkedFetch {
         if hasMissedSomething { wake() } else { arrived(bytes: context.arrivedBytes) }
     }
 
-    /// Subscribes to what changes in the partition after this read. Returns false if it has changed already or is
-    /// closed.
-    private func follow(_ read: inout PartitionRead) -> Bool {
+    /// Subscribes to what changes in the partition after this read.
+    ///
+    /// The partition may have changed between the read and the subscription:
+    ///
+    /// 1. The fetch reads partition A, finds nothing, and waits for the disk to read B.
+    /// 2. Records arrive in A, to which the fetch has not subscribed yet.
+    /// 3. The fetch subscribes and parks. Nothing would wake it for those records.
+    ///
+    /// So the end that the read saw is compared with the present one. For a partition of another shard its owner
+    /// compares them, and sends a message if they differ.
+    ///
+    /// - Returns: false if a partition of this shard has changed since the read, or is closed.
+    private func subscribe(after read: inout PartitionRead) -> Bool {
         switch read.source {
         case .here(let hosted):
             let feed = PartitionReader.feed(of: hosted.replica, request.options)
@@ -248,8 +295,8 @@ final class FetchOperation: ParkedFetch {
 
     func arrived(bytes: Int) {
         guard state == .parked else { return }
-        wantedBytes = wantedBytes > bytes ? wantedBytes - bytes : 0
-        if wantedBytes == 0 { wake() }
+        missingBytes = missingBytes > bytes ? missingBytes - bytes : 0
+        if missingBytes == 0 { wake() }
     }
 
     private func wake() {
@@ -275,38 +322,45 @@ final class FetchOperation: ParkedFetch {
     private func respond(_ reads: inout [PartitionRead], bytes: Int) {
         var head = FetchResponseBuilder.Head(reply: request.reply, sessionID: request.sessionID)
         if session.usage.meter != nil, !isOfFollower {
-            head.throttleMs = session.pause(session.usage.countFetch(bytes: bytes, session.quotas), after: .fetch)
+            let throttle = session.usage.countFetch(bytes: bytes, session.quotas)
+            head.throttleMs = session.pause(throttle, after: .fetch)
         }
         var included = 0
         if head.throttleMs == 0 {
-            // Partitions whose records did not fit come first in the next response, in the order in which they were read.
-            for place in reads.indices where reads[place].fetched.wasLeftOut {
-                context.markDirty(reads[place].interest)
+            if context.isSession {
+                // Partitions whose records did not fit come first in the next response, in the order in which they were
+                // read. Otherwise a busy partition could fill every response, and starve those behind it.
+                for index in reads.indices where reads[index].fetched.wasLeftOut {
+                    context.markDirty(reads[index].interest)
+                }
             }
             included = request.isFull ? reads.count : reads.moveChangesToFront()
-            for place in reads.indices where context.isSession { remember(&reads[place]) }
+            if context.isSession {
+                for index in reads.indices { rememberSent(&reads[index]) }
+            }
         } else if request.isFull {
             // A client that is over its quota gets no partitions. No session is opened, and it requests one again.
             head.sessionID = 0
             manager.sessions.remove(context.id)
         } else {
-            for place in reads.indices { context.markDirty(reads[place].interest) }
+            // The throttled response is empty, so the session stays as if nothing had been read.
+            for index in reads.indices { context.markDirty(reads[index].interest) }
         }
         if request.options.version >= 16 { head.nodeEndpoints = nameLeaders(in: &reads, first: included) }
         head.topicCount = reads.groupByTopic(first: included)
         head.partitionCount = included
-        FetchResponseBuilder.write(head, &reads, to: session)
-        count(&reads, first: included)
+        FetchResponseBuilder.write(head, reads: &reads, to: session)
+        countInMetrics(&reads, first: included)
     }
 
-    /// Adds the leaders of partitions that another broker leads. Returns where these brokers are reached.
+    /// Adds the leaders of partitions that another broker leads (KIP-951). Returns where these brokers are reached.
     private func nameLeaders(in reads: inout [PartitionRead], first count: Int) -> [NodeEndpoint] {
         guard (0..<count).contains(where: { reads[$0].fetched.header.errorCode != .none }) else { return [] }
         var hints = session.leaderHints
-        for place in 0..<count {
-            let header = reads[place].fetched.header
-            reads[place].fetched.header.currentLeader = hints.leader(
-                of: header.index, entry(of: reads[place].interest.target.key), because: header.errorCode)
+        for index in 0..<count {
+            let header = reads[index].fetched.header
+            reads[index].fetched.header.currentLeader = hints.leader(
+                of: header.index, entry(of: reads[index].interest.target.key), because: header.errorCode)
         }
         return hints.endpoints
     }
@@ -316,22 +370,25 @@ final class FetchOperation: ParkedFetch {
         return key.isByID ? topics[key.topicID] : topics[key.name.text]
     }
 
-    /// Records in the session the offsets sent to the client, and whether the next response has to include the partition.
-    private func remember(_ read: inout PartitionRead) {
+    /// Records in the session the offsets sent to the client, and whether the next response has to include the
+    /// partition.
+    private func rememberSent(_ read: inout PartitionRead) {
         let interest = read.interest
         interest.sentHighWatermark = read.fetched.header.errorCode == .none ? read.fetched.header.highWatermark : -1
         interest.sentLogStartOffset = read.fetched.header.logStartOffset
-        if !follow(&read) || read.mustSpeakNow || read.fetched.byteCount > 0 { context.markDirty(interest) }
+        let isUpToDate = subscribe(after: &read)
+        // A client that leaves the partition out of its next request means the same offset, and gets the same again.
+        if !isUpToDate || read.needsResponseNow || read.fetched.byteCount > 0 { context.markDirty(interest) }
     }
 
-    private func count(_ reads: inout [PartitionRead], first count: Int) {
+    private func countInMetrics(_ reads: inout [PartitionRead], first count: Int) {
         let requests = session.requests
         requests.count(.none, in: .fetch)
-        for place in 0..<count {
-            let error = reads[place].fetched.header.errorCode
+        for index in 0..<count {
+            let error = reads[index].fetched.header.errorCode
             requests.count(error, in: .fetch)
-            guard let topic = metrics(of: &reads[place]) else { continue }
-            let bytes = isOfFollower ? 0 : reads[place].fetched.byteCount
+            guard let topic = metrics(of: &reads[index]) else { continue }
+            let bytes = isOfFollower ? 0 : reads[index].fetched.byteCount
             topic.fetched(bytes: bytes, error)
             if error == .none, !isOfFollower { session.usage.activity.read(topic, bytes: bytes) }
         }
@@ -351,7 +408,7 @@ final class FetchOperation: ParkedFetch {
         if context.parked === self { context.parked = nil }
         if !context.isSession {
             context.close()
-            manager.spareContext = context
+            manager.spare.context = context
         }
     }
 }

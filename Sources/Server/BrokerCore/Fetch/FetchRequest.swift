@@ -23,8 +23,8 @@ struct FetchLimits {
     var maximumWait: Interval
 }
 
-/// One partition of a running fetch. It is passed `inout` even where it is only read: the compiler would copy it, which costs
-/// more than the read.
+/// One partition of a running fetch. It is passed `inout` even where it is only read: the compiler would copy it, which
+/// costs more than the read.
 struct PartitionRead {
     enum Source {
         case here(HostedPartition)
@@ -46,14 +46,14 @@ struct PartitionRead {
     }
 
     /// Whether the response has to be sent at once, because of an error, a diverging epoch or a better replica.
-    var mustSpeakNow: Bool {
+    var needsResponseNow: Bool {
         fetched.header.errorCode != .none || fetched.header.divergingEpoch != nil
             || fetched.header.preferredReadReplica >= 0
     }
 
     /// Whether an incremental response has to include the partition.
     var hasChanges: Bool {
-        mustSpeakNow || fetched.byteCount > 0 || fetched.header.highWatermark != interest.sentHighWatermark
+        needsResponseNow || fetched.byteCount > 0 || fetched.header.highWatermark != interest.sentHighWatermark
             || fetched.header.logStartOffset != interest.sentLogStartOffset
     }
 }
@@ -62,26 +62,31 @@ extension [PartitionRead] {
     /// Moves the reads that have changes to the front, in their order. Returns their number.
     mutating func moveChangesToFront() -> Int {
         var count = 0
-        for place in indices where self[place].hasChanges {
-            swapAt(place, count)
+        for index in indices where self[index].hasChanges {
+            swapAt(index, count)
             count += 1
         }
         return count
     }
 
-    /// Puts the partitions of each topic together, among the first `count`. Topics stay in the order in which they first occur.
+    /// Puts the partitions of each topic together, among the first `count`. Topics stay in the order in which they
+    /// first occur.
     ///
     /// - Returns: the number of topics.
     mutating func groupByTopic(first count: Int) -> Int {
-        let runs = (0..<count).count { $0 == 0 || !self[$0].interest.isSameTopic(as: self[$0 - 1].interest) }
+        guard count > 1 else { return count }
+        // A run is a sequence of neighbours with the same topic.
+        var runs = 1
+        for index in 1..<count where !self[index].interest.isSameTopic(as: self[index - 1].interest) { runs += 1 }
         // A topic can come up again only if there are at least three runs.
         guard runs > 2 else { return runs }
         var ranks: [FetchKey: Int] = [:]
-        for place in 0..<count {
-            var key = self[place].interest.target.key
-            key.partition = 0
-            if ranks[key] == nil { ranks[key] = ranks.count }
-            self[place].topicRank = ranks[key] ?? 0
+        for index in 0..<count {
+            var topic = self[index].interest.target.key
+            topic.partition = 0
+            let rank = ranks[topic] ?? ranks.count
+            if rank == ranks.count { ranks[topic] = rank }
+            self[index].topicRank = rank
         }
         if ranks.count < runs { self[..<count].sort { $0.topicRank < $1.topicRank } }
         return ranks.count

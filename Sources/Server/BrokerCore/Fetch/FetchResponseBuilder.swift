@@ -8,14 +8,21 @@ import Runtime
 
 /// Writes the response to one fetch. Everything but the records goes into the connection's output; large records go
 /// directly from their file to the socket.
+///
+/// `sendFile` cannot be called while the output is borrowed. So the builder writes in rounds: up to the next records
+/// that are in a file, then those records, and on from where it stopped.
 struct FetchResponseBuilder {
     private let frame: ResponseFrame
     private let partitionCount: Int
     private var writer: FetchResponseWriter
-    /// The next partition, and the first one of the next topic.
-    private var (place, topicEnd) = (0, 0)
-    /// Bytes that go directly from files to the socket: of the partition at `place`, and of all.
-    private var (sentBytes, fileBytes) = (0, 0)
+    /// The index of the read that is being written.
+    private var index = 0
+    /// The index of the first read of the next topic.
+    private var topicEnd = 0
+    /// The bytes of the read at `index` that were sent from their file. If there are any, its header is written.
+    private var sentBytes = 0
+    /// The bytes of all reads that were sent from files. They count for the frame's length, but are not in the output.
+    private var fileBytes = 0
 
     /// The fields of a response besides its partitions.
     struct Head {
@@ -23,7 +30,7 @@ struct FetchResponseBuilder {
         var sessionID: Int32
         var throttleMs: Int32 = 0
         var topicCount = 0
-        /// The response has the first so many reads.
+        /// How many of the reads the response has, counted from the first.
         var partitionCount = 0
         /// The endpoints of the brokers that the partitions name as their leaders.
         var nodeEndpoints: [NodeEndpoint] = []
@@ -37,14 +44,20 @@ struct FetchResponseBuilder {
             topicCount: head.topicCount, into: &output)
     }
 
+    /// Writes the whole response, or aborts the connection if a file cannot be read.
+    ///
     /// - Parameter reads: the partitions of a topic follow one another.
-    static func write(_ head: Head, _ reads: inout [PartitionRead], to session: ClientSession) {
+    static func write(_ head: Head, reads: inout [PartitionRead], to session: ClientSession) {
         let connection = session.connection
         guard connection.isOpen else { return }
         var builder = connection.withOutput { FetchResponseBuilder(head, into: &$0) }
         do {
-            while try connection.withOutput({ try builder.writeUpToFile(head, &reads, into: &$0) }) {
-                builder.sendFile(&reads[builder.place].fetched, to: connection)
+            while true {
+                let hasReachedFile = try connection.withOutput {
+                    try builder.writeUpToFile(head, reads: &reads, into: &$0)
+                }
+                guard hasReachedFile else { return }
+                builder.sendFile(&reads[builder.index].fetched, to: connection)
             }
         } catch {
             // The response's length is written already, so the response cannot be replaced by an error.
@@ -52,16 +65,17 @@ struct FetchResponseBuilder {
         }
     }
 
-    /// Goes on up to the next records that are sent from their file. Returns false at the end of the response.
-    private mutating func writeUpToFile(_ head: Head, _ reads: inout [PartitionRead], into output: inout ByteWriter)
+    /// Writes up to the next records that are sent from their file. Returns false at the end of the response.
+    private mutating func writeUpToFile(_ head: Head, reads: inout [PartitionRead], into output: inout ByteWriter)
         throws -> Bool
     {
-        while place < partitionCount {
+        while index < partitionCount {
             if sentBytes == 0 {
-                if place == topicEnd { beginTopic(reads, into: &output) }
-                if beginPartition(&reads[place].fetched, into: &output) { return true }
+                if index == topicEnd { beginTopic(reads, into: &output) }
+                let sendsFile = beginPartition(&reads[index].fetched, into: &output)
+                if sendsFile { return true }
             }
-            try endPartition(&reads[place].fetched, into: &output)
+            try endPartition(&reads[index].fetched, into: &output)
         }
         try writer.end(nodeEndpoints: head.nodeEndpoints, into: &output)
         frame.end(in: &output, elsewhere: fileBytes)
@@ -69,19 +83,19 @@ struct FetchResponseBuilder {
     }
 
     private mutating func beginTopic(_ reads: [PartitionRead], into output: inout ByteWriter) {
-        let key = reads[place].interest.target.key
+        let key = reads[index].interest.target.key
         repeat {
             topicEnd += 1
         } while topicEnd < partitionCount && reads[topicEnd].interest.target.key.isSameTopic(as: key)
         var name = key.name.text
-        let count = topicEnd - place
+        let count = topicEnd - index
         name.withUTF8 { name in
             writer.beginTopic(
                 name: UnsafeRawBufferPointer(name), topicId: key.topicID, partitionCount: count, into: &output)
         }
     }
 
-    /// Returns whether `sendFile` has to follow.
+    /// Writes a partition's header. Returns whether `sendFile` has to follow.
     private mutating func beginPartition(_ fetched: inout FetchedPartition, into output: inout ByteWriter) -> Bool {
         writer.beginPartition(fetched.header, recordsLength: fetched.byteCount, into: &output)
         return fetched.sendableCount >= HostedPartition.fileThreshold
@@ -99,8 +113,9 @@ struct FetchResponseBuilder {
     private mutating func endPartition(_ fetched: inout FetchedPartition, into output: inout ByteWriter) throws {
         if sentBytes < fetched.byteCount { try copy(fetched.records, into: &output) }
         writer.endPartition(fetched.header, into: &output)
-        (place, sentBytes) = (place + 1, 0)
-        if place == topicEnd { writer.endTopic(into: &output) }
+        index += 1
+        sentBytes = 0
+        if index == topicEnd { writer.endTopic(into: &output) }
     }
 
     /// Copies the records that are not sent from their file.
@@ -112,6 +127,7 @@ struct FetchResponseBuilder {
             let file = read.segment.file
             try output.append(atMost: read.count - sentBytes) { destination throws in
                 let count = try file.read(into: destination, at: read.position + Int64(sentBytes))
+                // A file that ends too early counts as an I/O error (EIO).
                 guard count == destination.count else { throw FileError("read", file.path, code: 5) }
                 return count
             }

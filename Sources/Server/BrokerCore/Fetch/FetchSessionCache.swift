@@ -3,8 +3,8 @@ import Metadata
 import Partitions
 
 /// The incremental fetch sessions of one shard (KIP-227). Their number and memory are limited. If the cache is full, a
-/// new session replaces one that has been idle for two minutes; if there is none, the client is served without a
-/// session.
+/// new session replaces one that has been idle for two minutes, and a follower's also replaces a consumer's. If there
+/// is none to replace, the client is served without a session.
 struct FetchSessionCache {
     /// Approximate limit of the memory of all sessions. Without it a client could fill the memory, as it may name
     /// partitions that do not exist.
@@ -46,6 +46,7 @@ struct FetchSessionCache {
         case incremental(FetchContext)
     }
 
+    /// Finds what a request's session ID and epoch stand for, and advances or closes the session that they name.
     mutating func resolve(sessionID: Int32, epoch: Int32, usesTopicIDs: Bool, now: Int64) -> Resolution {
         let initialEpoch: Int32 = 0
         let finalEpoch: Int32 = -1
@@ -69,7 +70,7 @@ struct FetchSessionCache {
 
     /// Updates the partitions of a context, which may be one without a session. Returns false if the session has become
     /// too large for the cache, which has then removed it.
-    mutating func update(_ context: FetchContext, _ targets: [FetchTarget], forgotten: [FetchKey]) -> Bool {
+    mutating func update(_ context: FetchContext, targets: [FetchTarget], forgotten: [FetchKey]) -> Bool {
         let before = context.memoryBytes
         context.update(targets, forgotten: forgotten)
         guard context.isSession else { return true }
@@ -87,7 +88,9 @@ struct FetchSessionCache {
         guard capacity > 0 else { return nil }
         let wanted = targets.reduce(0) { $0 + $1.memoryBytes }
         while sessions.count >= capacity || memoryBytes + wanted > FetchSessionCache.maximumMemoryBytes {
-            guard evict(for: isPrivileged, now: now) else { return nil }
+            guard let victim = sessionToEvict(forFollower: isPrivileged, now: now) else { return nil }
+            remove(victim.id)
+            evictions += 1
         }
         var id: Int32
         repeat {
@@ -99,20 +102,12 @@ struct FetchSessionCache {
         return session
     }
 
-    private mutating func evict(for isPrivileged: Bool, now: Int64) -> Bool {
-        let oldest = sessions.values.min { ($0.lastUsed, $0.id) < ($1.lastUsed, $1.id) }
-        if let oldest, now - oldest.lastUsed > evictableAfterMs {
-            remove(oldest.id)
-            evictions += 1
-            return true
+    private func sessionToEvict(forFollower: Bool, now: Int64) -> FetchContext? {
+        func isOlder(_ session: FetchContext, than other: FetchContext) -> Bool {
+            (session.lastUsed, session.id) < (other.lastUsed, other.id)
         }
-        guard isPrivileged else { return false }
-        let common = sessions.values.lazy.filter { !$0.isPrivileged }.min {
-            ($0.lastUsed, $0.id) < ($1.lastUsed, $1.id)
-        }
-        guard let common else { return false }
-        remove(common.id)
-        evictions += 1
-        return true
+        if let oldest = sessions.values.min(by: isOlder), now - oldest.lastUsed > evictableAfterMs { return oldest }
+        guard forFollower else { return nil }
+        return sessions.values.lazy.filter { !$0.isPrivileged }.min(by: isOlder)
     }
 }

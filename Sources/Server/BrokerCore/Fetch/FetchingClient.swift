@@ -14,11 +14,11 @@ package struct FetchingClient {
     /// Whether the client has stopped sending, and probably reads no response any more.
     package var isAbandoned: Bool { session.isClosed || session.order.hasInputEnded }
 
-    /// How many of the wanted bytes of records a response may have.
+    /// How many of the wanted bytes of records a response may have. Inlined, since every fetch calls it.
     @inline(__always)
     package func largestFetch(of wanted: Int32, hasQuota: Bool = true) -> Int {
-        let maximum = min(Int(wanted), context.view.context.configuration.network.maximumFetchBytes)
-        guard let quota = session.usage.fetchQuota, hasQuota else { return maximum }
+        let maximum = min(Int(wanted), context.shard.fetches.maximumFetchBytes)
+        guard hasQuota, let quota = session.usage.fetchQuota else { return maximum }
         return min(maximum, session.quotas.largestFetch(quota))
     }
 
@@ -26,7 +26,8 @@ package struct FetchingClient {
     package func countSent(bytes: Int) -> Throttle {
         var throttle = Throttle()
         if let quota = session.usage.fetchQuota {
-            throttle.consider(quota.key, ms: session.quotas.record(Double(bytes), of: quota))
+            let pauseMs = session.quotas.record(Double(bytes), of: quota)
+            throttle.consider(quota.key, ms: pauseMs)
         }
         return throttle
     }

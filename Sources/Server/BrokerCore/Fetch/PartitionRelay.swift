@@ -6,9 +6,10 @@ import Replication
 import Runtime
 
 // A fetch that waits for a partition of another shard subscribes to a stand-in for the partition on its own shard. The
-// shard that owns the partition sends one message for each change, however many fetches wait, until the last of them
-// unsubscribes. So a fetch that ends leaves nothing behind on the other shard, and between two shards there is at most
-// one relay for a partition.
+// shard that owns the partition has a relay, which sends one message for each change, however many fetches wait. The
+// first message that finds the stand-in without subscribers ends both. So a consumer that fetches again and again
+// reuses them, and between two shards there is at most one relay for a partition's consumers, and one for its
+// followers.
 
 /// Something that fetches subscribe to: a partition, or its stand-in on another shard.
 protocol PartitionPublisher: AnyObject {
@@ -70,41 +71,20 @@ final class RelayedPartition: PartitionPublisher {
     }
 }
 
-/// All stand-ins on one shard.
-struct RelayedPartitions {
-    private var all: [RelayKey: RelayedPartition] = [:]
-    private var next: UInt64 = 1
-
-    subscript(key: RelayKey) -> RelayedPartition? { all[key] }
-
-    fileprivate mutating func begin(_ key: RelayKey, marks: PartitionMarks) -> RelayedPartition {
-        defer { next += 1 }
-        let relayed = RelayedPartition(number: next, marks: marks)
-        all[key] = relayed
-        return relayed
-    }
-
-    /// The partition's stand-in, if it still is the one with this number.
-    fileprivate func current(_ key: RelayKey, _ number: UInt64) -> RelayedPartition? {
-        guard let relayed = all[key], relayed.number == number else { return nil }
-        return relayed
-    }
-
-    fileprivate mutating func end(_ key: RelayKey) { all[key] = nil }
-}
-
 /// Notifies another shard when a partition changes.
 final class PartitionRelay: PartitionSubscriber {
+    /// The shard that has the stand-in.
     let home: ShardIndex
     var subscriberPlace = 0
     private unowned let replica: Partition
     private let key: RelayKey
+    /// The number of that stand-in.
     fileprivate var number: UInt64
     private let send: Peers<PartitionRelays>.Sender
     private unowned let relays: PartitionRelays
 
     fileprivate init(
-        _ replica: Partition, _ key: RelayKey, number: UInt64, home: ShardIndex,
+        _ replica: Partition, key: RelayKey, number: UInt64, home: ShardIndex,
         send: @escaping Peers<PartitionRelays>.Sender, relays: PartitionRelays
     ) {
         self.replica = replica
@@ -120,13 +100,11 @@ final class PartitionRelay: PartitionSubscriber {
     }
 
     func partitionMoved(bytes: Int) {
-        let (key, number, marks) = (key, number, marks)
-        send { $0.moved(key, number, to: marks, bytes: bytes) }
+        send { [key, number, marks] in $0.moved(key, number: number, to: marks, bytes: bytes) }
     }
 
     func partitionClosed() {
-        let (key, number) = (key, number)
-        send { $0.ended(key, number) }
+        send { [key, number] in $0.ended(key, number: number) }
         relays.closed(key)
     }
 }
@@ -136,11 +114,12 @@ final class PartitionRelays {
     private let host: PartitionHost
     private let peers: Peers<PartitionRelays>
     /// The stand-ins for partitions of other shards.
-    private var relayed = RelayedPartitions()
+    private var standIns: [RelayKey: RelayedPartition] = [:]
+    private var nextStandInNumber: UInt64 = 1
     /// The relays that notify other shards of changes to partitions of this one.
     private var relays: [RelayKey: [PartitionRelay]] = [:]
 
-    init(_ host: PartitionHost, _ peers: Peers<PartitionRelays>) {
+    init(host: PartitionHost, peers: Peers<PartitionRelays>) {
         self.host = host
         self.peers = peers
     }
@@ -152,56 +131,70 @@ final class PartitionRelays {
     func publisher(
         of key: RelayKey, on shard: ShardIndex, seen: PartitionMarks
     ) -> any PartitionPublisher {
-        let known = relayed[key]
-        let stand = known ?? relayed.begin(key, marks: seen)
+        let known = standIns[key]
         // The stand-in has seen the same state, so messages about later changes are still to come.
-        if known?.marks == seen { return stand }
-        let (home, number) = (peers.index, stand.number)
-        peers.send(shard) { $0.relay(key, to: home, number, seen: seen) }
-        return stand
+        if let known, known.marks == seen { return known }
+        let standIn = known ?? addStandIn(for: key, marks: seen)
+        let home = peers.index
+        let number = standIn.number
+        peers.send(shard) { $0.relay(key, to: home, number: number, seen: seen) }
+        return standIn
     }
 
-    fileprivate func moved(_ key: RelayKey, _ number: UInt64, to marks: PartitionMarks, bytes: Int) {
-        guard let stand = relayed.current(key, number) else { return }
-        guard stand.isIdle else { return stand.moved(to: marks, bytes: bytes) }
-        relayed.end(key)
-        let home = peers.index
-        peers.send(host.environment.owner(of: key.partition.topicID, key.partition.partition)) {
-            $0.endRelay(key, to: home)
+    private func addStandIn(for key: RelayKey, marks: PartitionMarks) -> RelayedPartition {
+        let standIn = RelayedPartition(number: nextStandInNumber, marks: marks)
+        nextStandInNumber += 1
+        standIns[key] = standIn
+        return standIn
+    }
+
+    fileprivate func moved(_ key: RelayKey, number: UInt64, to marks: PartitionMarks, bytes: Int) {
+        guard let standIn = standIns[key], standIn.number == number else { return }
+        if standIn.isIdle {
+            standIns[key] = nil
+            let home = peers.index
+            let owner = host.environment.owner(of: key.partition.topicID, key.partition.partition)
+            peers.send(owner) { $0.endRelay(key, to: home) }
+        } else {
+            standIn.moved(to: marks, bytes: bytes)
         }
     }
 
-    fileprivate func ended(_ key: RelayKey, _ number: UInt64) {
-        guard let stand = relayed.current(key, number) else { return }
-        relayed.end(key)
-        stand.ended()
+    fileprivate func ended(_ key: RelayKey, number: UInt64) {
+        guard let standIn = standIns[key], standIn.number == number else { return }
+        standIns[key] = nil
+        standIn.ended()
     }
 
     // MARK: The shard that has the partition
 
-    private func relay(_ key: RelayKey, to home: ShardIndex, _ number: UInt64, seen: PartitionMarks) {
+    /// Notifies a stand-in of all further changes, and at once if the partition has changed since `seen`.
+    private func relay(_ key: RelayKey, to home: ShardIndex, number: UInt64, seen: PartitionMarks) {
         guard let hosted = host.topics.hosted(key.partition.topicID, key.partition.partition) else {
-            return peers.send(home) { $0.ended(key, number) }
+            peers.send(home) { $0.ended(key, number: number) }
+            return
         }
-        let relay = relays[key]?.first { $0.home == home } ?? begin(hosted.replica, key, to: home, number)
-        // A message that has crossed the end of its stand-in leaves a relay with that one's number.
+        let known = relays[key]?.first { $0.home == home }
+        let relay = known ?? addRelay(of: hosted.replica, key: key, to: home, number: number)
+        // A known relay may have the number of a stand-in that has ended:
+        // 1. The partition closes and opens again. The message that ends stand-in 1 is on its way.
+        // 2. A message of stand-in 1 crosses it, and makes a new relay with the number 1.
+        // 3. Stand-in 2 finds that relay here. It would ignore every message with the old number.
         relay.number = number
         if relay.marks != seen { relay.partitionMoved(bytes: Int.max) }
     }
 
-    private func begin(
-        _ replica: Partition, _ key: RelayKey, to home: ShardIndex, _ number: UInt64
-    ) -> PartitionRelay {
-        let relay = PartitionRelay(replica, key, number: number, home: home, send: peers.sender(home), relays: self)
+    private func addRelay(of replica: Partition, key: RelayKey, to home: ShardIndex, number: UInt64) -> PartitionRelay {
+        let relay = PartitionRelay(
+            replica, key: key, number: number, home: home, send: peers.sender(home), relays: self)
         relays[key, default: []].append(relay)
         key.feed(of: replica).subscribe(relay)
         return relay
     }
 
     private func endRelay(_ key: RelayKey, to home: ShardIndex) {
-        guard let place = relays[key]?.firstIndex(where: { $0.home == home }),
-            let relay = relays[key]?.remove(at: place)
-        else { return }
+        guard let relay = relays[key]?.first(where: { $0.home == home }) else { return }
+        relays[key]?.removeAll { $0 === relay }
         let hosted = host.topics.hosted(key.partition.topicID, key.partition.partition)
         if let hosted { key.feed(of: hosted.replica).unsubscribe(relay) }
         if relays[key]?.isEmpty == true { relays[key] = nil }

@@ -17,115 +17,135 @@ enum FetchHandler {
         let limit = context.limits.partitions
         let view = try FetchRequestView(
             UnsafeRawBufferPointer(context.request.body), version: context.version, maximumElements: limit)
+        let usesTopicIDs = context.version >= 13
         // A small request cannot have both a long name and many partitions.
-        if context.version < 13, context.request.body.count > 8 << 10 {
-            try context.limits.check(
-                nameBytes: view.topics.reduce(0) { $0 + $1.name.count * $1.partitions.count }
-                    + view.forgottenTopics.reduce(0) { $0 + $1.name.count * $1.partitions.count })
+        if !usesTopicIDs, context.request.body.count > 8 << 10 {
+            try context.limits.check(nameBytes: nameBytes(in: view))
         }
-        let (manager, parameters) = (context.shard.fetches, view.parameters)
-        guard let targets = targets(view, reusing: &manager.lastTargets) else {
-            return refusePartitions(context, view, .unknownServerError, whole: .unknownServerError)
+        let manager = context.shard.fetches
+        let parameters = view.parameters
+        let isFollower = parameters.replicaId >= 0
+        var targets = exchange(&manager.spare.targets, with: [])
+        let isValid = readTargets(from: view, into: &targets)
+        guard isValid else {
+            refusePartitions(of: view, with: .unknownServerError, topLevelError: .unknownServerError, context: context)
+            return
         }
+
+        // The permission to read a topic is checked later, each time that the topic is read.
         let isRestricted = context.session.identity.isRestricted
-        if isRestricted, !admit(view, context) { return }
-        let (now, usesTopicIDs) = (manager.loop.wallClockMs, context.version >= 13)
-        if parameters.replicaId >= 0, context.view.image.brokers[NodeID(parameters.replicaId)] != nil {
+        if isRestricted {
+            if isFollower, !context.may(.clusterAction, .cluster) {
+                refusePartitions(of: view, with: .topicAuthorizationFailed, topLevelError: .none, context: context)
+                return
+            }
+            if let owner = manager.sessions.owner(of: parameters.sessionId), owner != context.principal {
+                refuse(context, with: .fetchSessionIdNotFound)
+                return
+            }
+        }
+        let now = manager.loop.wallClockMs
+        if isFollower, context.image.brokers[NodeID(parameters.replicaId)] != nil {
             manager.followers[NodeID(parameters.replicaId)] = manager.loop.nowMs
         }
-        if context.session.usage.meter != nil, isOfRegistry(targets, parameters, context) {
+        if context.session.usage.meter != nil, isOfRegistry(targets, parameters: parameters, context: context) {
             context.session.usage.exempt()
         }
-        var session: FetchContext?
+
+        let fetchContext: FetchContext
         var isFull = true
-        switch manager.sessions.resolve(
+        let resolution = manager.sessions.resolve(
             sessionID: parameters.sessionId, epoch: parameters.sessionEpoch, usesTopicIDs: usesTopicIDs, now: now)
-        {
-        case .rejected(let error): return refuse(context, error)
-        case .incremental(let known): (session, isFull) = (known, false)
-        case .sessionless: break
+        switch resolution {
+        case .rejected(let error):
+            refuse(context, with: error)
+            return
+        case .incremental(let session):
+            fetchContext = session
+            isFull = false
+        case .sessionless: fetchContext = manager.takeSessionlessContext(now: now)
         case .new:
-            session = manager.sessions.open(
-                for: targets, usesTopicIDs: usesTopicIDs, isPrivileged: parameters.replicaId >= 0, now: now,
-                using: &manager.random)
+            let session = manager.sessions.open(
+                for: targets, usesTopicIDs: usesTopicIDs, isPrivileged: isFollower, now: now, using: &manager.random)
+            fetchContext = session ?? manager.takeSessionlessContext(now: now)
         }
-        let fetchContext =
-            session ?? manager.spareContext.take()
-            ?? FetchContext(id: 0, usesTopicIDs: false, isPrivileged: false, now: now)
         // Limits the partitions of a session, too: a client can add some with every request.
         guard fetchContext.partitions.all.count + targets.count <= 2 * limit else { throw DecodeError.tooManyElements }
-        guard manager.sessions.update(fetchContext, targets, forgotten: forgotten(view)) else {
-            return refuse(context, .fetchSessionIdNotFound)
+        let fitsCache = manager.sessions.update(fetchContext, targets: targets, forgotten: forgotten(view))
+        guard fitsCache else {
+            refuse(context, with: .fetchSessionIdNotFound)
+            return
+        }
+        if targets.count <= SpareFetchMemory.maximumPartitions {
+            targets.clear()
+            manager.spare.targets = consume targets
         }
         fetchContext.replicaEpoch = BrokerEpoch(parameters.replicaEpoch)
         if isRestricted {
-            (fetchContext.owner, fetchContext.rights) = (context.principal, context.shard.environment.access.generation)
+            fetchContext.owner = context.principal
+            fetchContext.aclGeneration = context.shard.environment.access.generation
         }
+        // A session ends when its last partition is forgotten.
         let hasEnded = !isFull && fetchContext.partitions.all.isEmpty
         if hasEnded { manager.sessions.remove(fetchContext.id) }
+
+        let options = FetchOptions(
+            version: context.version, readsCommitted: parameters.isolationLevel == 1,
+            replicaID: parameters.replicaId, replicaEpoch: BrokerEpoch(parameters.replicaEpoch))
         let request = FetchRequest(
-            reply: context.reply,
-            options: FetchOptions(
-                version: context.version, readsCommitted: parameters.isolationLevel == 1,
-                replicaID: parameters.replicaId, replicaEpoch: BrokerEpoch(parameters.replicaEpoch)),
-            limits: limits(parameters, context), sessionID: hasEnded ? 0 : fetchContext.id, isFull: isFull,
-            rack: view.rackId.isEmpty ? nil : rack(view, context))
-        FetchOperation(manager, context.session, request, fetchContext).start()
+            reply: context.reply, options: options, limits: limits(parameters, context: context),
+            sessionID: hasEnded ? 0 : fetchContext.id, isFull: isFull,
+            rack: view.rackId.isEmpty ? nil : rack(view, context: context))
+        FetchOperation(request, context: fetchContext, session: context.session, manager: manager).start()
     }
 
-    /// Responds with an error and returns false if the whole request is refused. The right to read a topic is checked
-    /// each time that the topic is read.
-    private static func admit(_ view: FetchRequestView, _ context: RequestContext) -> Bool {
-        if view.parameters.replicaId >= 0, !context.may(.clusterAction, .cluster) {
-            refusePartitions(context, view, .topicAuthorizationFailed, whole: .none)
-        } else if let owner = context.shard.fetches.sessions.owner(of: view.parameters.sessionId),
-            owner != context.principal
-        {
-            refuse(context, .fetchSessionIdNotFound)
-        } else {
-            return true
-        }
-        return false
+    /// The bytes of the topics' names, counted once for each partition.
+    private static func nameBytes(in view: FetchRequestView) -> Int {
+        var bytes = 0
+        for topic in view.topics { bytes += topic.name.count * topic.partitions.count }
+        for topic in view.forgottenTopics { bytes += topic.name.count * topic.partitions.count }
+        return bytes
     }
 
     /// Whether this is how other brokers read the schemas, which a quota for all clients must not hold up.
-    private static func isOfRegistry(_ targets: [FetchTarget], _ parameters: FetchParameters, _ context: RequestContext)
-        -> Bool
-    {
-        parameters.sessionEpoch < 0 && targets.map(\.key.topicID) == [context.topics[TopicName.schemas]?.id]
+    private static func isOfRegistry(
+        _ targets: [FetchTarget], parameters: FetchParameters, context: RequestContext
+    ) -> Bool {
+        guard parameters.sessionEpoch < 0, targets.count == 1 else { return false }
+        return targets[0].key.topicID == context.topics[TopicName.schemas]?.id
     }
 
-    /// The rack of a consumer that may be sent to another replica; nil if this broker is in the same rack.
-    private static func rack(_ view: FetchRequestView, _ context: RequestContext) -> Name? {
-        let configuration = context.view.context.configuration
+    /// The rack of a consumer that may be sent to another replica (KIP-392); nil if this broker is in the same rack.
+    private static func rack(_ view: FetchRequestView, context: RequestContext) -> Name? {
+        let configuration = context.view.configurationAtStart
         guard configuration.replication.offersReplicasByRack, view.parameters.replicaId < 0 else { return nil }
         let rack = Name(String(decoding: view.rackId, as: UTF8.self))
-        return rack == configuration.rack.map { Name($0) } ? nil : rack
+        if let ownRack = configuration.rack, Name(ownRack) == rack { return nil }
+        return rack
     }
 
-    private static func limits(_ parameters: FetchParameters, _ context: RequestContext) -> FetchLimits {
+    private static func limits(_ parameters: FetchParameters, context: RequestContext) -> FetchLimits {
         let maximum = FetchingClient(context).largestFetch(of: parameters.maxBytes, hasQuota: parameters.replicaId < 0)
         return FetchLimits(
             minimumBytes: min(Int(parameters.minBytes), maximum), maximumBytes: max(maximum, 0),
             maximumWait: .milliseconds(Int64(max(parameters.maxWaitMs, 0))))
     }
 
-    /// The partitions that the request names. nil if an argument is invalid: then every partition gets
-    /// UNKNOWN_SERVER_ERROR, as in Kafka.
-    private static func targets(_ view: FetchRequestView, reusing targets: inout [FetchTarget]) -> [FetchTarget]? {
-        guard (0...1).contains(view.parameters.isolationLevel) else { return nil }
-        targets.clear()
-        defer { if targets.count > FetchInterests.reusable { targets = [] } }
+    /// Appends the partitions that the request names to `targets`.
+    ///
+    /// - Returns: false if an argument is invalid. Every partition gets UNKNOWN_SERVER_ERROR then, as in Kafka.
+    private static func readTargets(from view: FetchRequestView, into targets: inout [FetchTarget]) -> Bool {
+        guard (0...1).contains(view.parameters.isolationLevel) else { return false }
+        let isByID = view.version >= 13
         for topic in view.topics {
-            let name = Name(String(decoding: topic.name, as: UTF8.self))
+            let name = Name(isByID ? "" : String(decoding: topic.name, as: UTF8.self))
             for row in topic.partitions {
-                guard row.partitionMaxBytes >= 0 else { return nil }
-                let key = FetchKey(
-                    topicID: topic.topicId, name: name, partition: row.index, isByID: view.version >= 13)
+                guard row.partitionMaxBytes >= 0 else { return false }
+                let key = FetchKey(topicID: topic.topicId, name: name, partition: row.index, isByID: isByID)
                 targets.append(FetchTarget(key: key, wanted: row))
             }
         }
-        return targets
+        return true
     }
 
     private static func forgotten(_ view: FetchRequestView) -> [FetchKey] {
@@ -141,13 +161,13 @@ enum FetchHandler {
     }
 
     private static func refusePartitions(
-        _ context: RequestContext, _ view: FetchRequestView, _ error: ErrorCode, whole: ErrorCode
+        of view: FetchRequestView, with error: ErrorCode, topLevelError: ErrorCode, context: RequestContext
     ) {
         let count = view.topics.reduce(0) { $0 + $1.partitions.count }
-        let errors = [whole] + repeatElement(error, count: count)
-        respond(context, errors) { (throttleMs, output) throws(EncodeError) in
+        let errors = [topLevelError] + repeatElement(error, count: count)
+        respond(context, errors: errors) { (throttleMs, output) throws(EncodeError) in
             var writer = FetchResponseWriter(
-                version: context.version, throttleTimeMs: throttleMs, errorCode: whole,
+                version: context.version, throttleTimeMs: throttleMs, errorCode: topLevelError,
                 topicCount: view.topics.count, into: &output)
             for topic in view.topics {
                 writer.beginTopic(
@@ -163,18 +183,20 @@ enum FetchHandler {
         }
     }
 
-    private static func refuse(_ context: RequestContext, _ error: ErrorCode) {
-        respond(context, [error]) { (throttleMs, output) throws(EncodeError) in
+    private static func refuse(_ context: RequestContext, with error: ErrorCode) {
+        respond(context, errors: [error]) { (throttleMs, output) throws(EncodeError) in
             let writer = FetchResponseWriter(
                 version: context.version, throttleTimeMs: throttleMs, errorCode: error, topicCount: 0, into: &output)
             try writer.end(into: &output)
         }
     }
 
+    /// Writes a response without records.
+    ///
     /// - Parameter errors: all error codes in the response, for the metrics.
     private static func respond(
-        _ context: RequestContext, _ errors: [ErrorCode],
-        _ encode: (Int32, inout ByteWriter) throws(EncodeError) -> Void
+        _ context: RequestContext, errors: [ErrorCode],
+        encode: (_ throttleMs: Int32, inout ByteWriter) throws(EncodeError) -> Void
     ) {
         let session = context.session
         var throttle = Throttle()

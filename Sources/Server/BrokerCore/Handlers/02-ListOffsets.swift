@@ -37,24 +37,20 @@ enum ListOffsetsHandler {
     typealias Row = ListOffsetsResponse.ListOffsetsPartitionResponse
 
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(
-            ListOffsetsRequest.self, maximumElements: context.limits.partitions)
+        let body = try context.decode(ListOffsetsRequest.self, maximumElements: context.limits.partitions)
         let version = context.version
         let reader = Reader(version: version, replicaID: body.replicaId, readsCommitted: body.isolationLevel == 1)
-        context.gather(body.topics.merged) { topic, gathering in
+        context.gather(body.topics.merged) { topic, collector in
             guard context.may(.describe, .topic(topic.name)) else {
-                return gathering.add(all: topic.partitions.map { failed($0, .topicAuthorizationFailed) })
+                collector.add(all: topic.partitions.map { failed($0, with: .topicAuthorizationFailed) })
+                return
             }
-            look(topic, reader, gathering)
+            addRows(of: topic, for: reader, to: collector)
         } response: { topics in
-            var response = ListOffsetsResponse()
-            response.topics = topics.map { topic, rows in
-                var row = ListOffsetsResponse.ListOffsetsTopicResponse()
-                row.name = topic.name
-                row.partitions = version >= 4 ? rows : rows.map(withoutLeaderEpoch)
-                return row
-            }
-            return response
+            ListOffsetsResponse(
+                topics: topics.map { topic, rows in
+                    .init(name: topic.name, partitions: version >= 4 ? rows : rows.map(withoutLeaderEpoch))
+                })
         }
     }
 
@@ -74,25 +70,25 @@ enum ListOffsetsHandler {
         }
     }
 
-    private static func look(
-        _ topic: ListOffsetsRequest.ListOffsetsTopic, _ reader: Reader, _ gathering: ResponseCollector<Row>
+    private static func addRows(
+        of topic: ListOffsetsRequest.ListOffsetsTopic, for reader: Reader, to collector: ResponseCollector<Row>
     ) {
         let repeated = repeatedPartitions(topic)
         var seen: Set<Int32> = []
         for partition in topic.partitions {
             guard !repeated.contains(partition.partitionIndex) else {
+                // A partition that is named more than once gets one row, with an error.
                 let isFirst = seen.insert(partition.partitionIndex).inserted
-                if isFirst { gathering.add(failed(partition, .invalidRequest)) }
+                if isFirst { collector.add(failed(partition, with: .invalidRequest)) }
                 continue
             }
             guard let first = Special.firstVersion(partition.timestamp), first <= reader.version else {
-                gathering.add(failed(partition, .unsupportedVersion))
+                collector.add(failed(partition, with: .unsupportedVersion))
                 continue
             }
-            gathering.call(topic.name, partition.partitionIndex, mustLead: false, failed: { failed(partition, $0) }) {
-                local, reply in
-                find(partition, local, reader, reply)
-            }
+            collector.call(
+                topic.name, partition.partitionIndex, mustLead: false, failed: { failed(partition, with: $0) },
+                { local, reply in find(partition, in: local, for: reader, completion: reply) })
         }
     }
 
@@ -104,65 +100,64 @@ enum ListOffsetsHandler {
 
     private static func repeatedPartitions(_ topic: ListOffsetsRequest.ListOffsetsTopic) -> Set<Int32> {
         var seen: Set<Int32> = []
-        return Set(topic.partitions.map(\.partitionIndex).filter { !seen.insert($0).inserted })
+        var repeated: Set<Int32> = []
+        for partition in topic.partitions {
+            let isFirst = seen.insert(partition.partitionIndex).inserted
+            if !isFirst { repeated.insert(partition.partitionIndex) }
+        }
+        return repeated
     }
 
-    private static func failed(_ partition: ListOffsetsRequest.ListOffsetsPartition, _ error: ErrorCode) -> Row {
-        var row = Row()
-        row.partitionIndex = partition.partitionIndex
-        row.errorCode = error
-        return row
+    private static func failed(_ partition: ListOffsetsRequest.ListOffsetsPartition, with error: ErrorCode) -> Row {
+        Row(partitionIndex: partition.partitionIndex, errorCode: error)
     }
 
-    /// Runs on the shard that owns the partition.
+    /// Finds the offset for a timestamp. Runs on the shard that owns the partition.
     private static func find(
-        _ wanted: ListOffsetsRequest.ListOffsetsPartition, _ local: HostedPartition, _ reader: Reader,
-        _ reply: @escaping (Row) -> Void
+        _ wanted: ListOffsetsRequest.ListOffsetsPartition, in local: HostedPartition, for reader: Reader,
+        completion: @escaping (Row) -> Void
     ) {
         let epoch = LeaderEpoch(wanted.currentLeaderEpoch)
         if let error = PartitionReader.refusal(by: local, epoch: epoch, mustLead: reader.mustQueryLeader) {
-            return reply(failed(wanted, error))
+            completion(failed(wanted, with: error))
+            return
         }
-        var row = Row()
-        row.partitionIndex = wanted.partitionIndex
-        let bound = reader.end(of: local)
+        let index = wanted.partitionIndex
+        let end = reader.end(of: local)
         switch wanted.timestamp {
         case Special.latest where reader.isConsumer && !local.replica.isHighWatermarkCurrent:
             // KIP-207: a new leader's high watermark may still be below one that consumers have seen.
-            reply(failed(wanted, reader.version >= 5 ? .offsetNotAvailable : .leaderNotAvailable))
+            completion(failed(wanted, with: reader.version >= 5 ? .offsetNotAvailable : .leaderNotAvailable))
         case Special.latest:
-            row.offset = bound
-            row.leaderEpoch = local.replica.leaderEpoch.rawValue
-            reply(row)
+            completion(Row(partitionIndex: index, offset: end, leaderEpoch: local.replica.leaderEpoch.rawValue))
         case Special.earliest, Special.earliestLocal:
-            row.offset = local.log.logStartOffset
-            row.leaderEpoch = (local.log.leaderEpoch(at: row.offset) ?? local.replica.leaderEpoch).rawValue
-            reply(row)
+            let start = local.log.logStartOffset
+            let startEpoch = local.log.leaderEpoch(at: start) ?? local.replica.leaderEpoch
+            completion(Row(partitionIndex: index, offset: start, leaderEpoch: startEpoch.rawValue))
         case Special.latestTiered, Special.earliestPendingUpload:
             // There is no tiered storage, so there is no such offset.
-            reply(row)
+            completion(Row(partitionIndex: index))
         default:
-            search(wanted, local, bound: bound, row, reply)
+            search(wanted, in: local, before: end, completion: completion)
         }
     }
 
     private static func search(
-        _ wanted: ListOffsetsRequest.ListOffsetsPartition, _ local: HostedPartition, bound: Int64, _ row: Row,
-        _ reply: @escaping (Row) -> Void
+        _ wanted: ListOffsetsRequest.ListOffsetsPartition, in local: HostedPartition, before end: Int64,
+        completion: @escaping (Row) -> Void
     ) {
         let lookup =
             wanted.timestamp == Special.maxTimestamp
             ? local.log.maxTimestampOffset() : local.log.offset(forTimestamp: wanted.timestamp)
         local.consult(lookup) { outcome in
             switch outcome {
-            case .success(let place?) where place.offset < bound:
-                var row = row
-                row.timestamp = place.timestamp
-                row.offset = place.offset
-                row.leaderEpoch = place.leaderEpoch.rawValue
-                reply(row)
-            case .success: reply(row)
-            case .failure: reply(failed(wanted, .kafkaStorageError))
+            case .success(let found?) where found.offset < end:
+                let row = Row(
+                    partitionIndex: wanted.partitionIndex, timestamp: found.timestamp, offset: found.offset,
+                    leaderEpoch: found.leaderEpoch.rawValue)
+                completion(row)
+            case .success: completion(Row(partitionIndex: wanted.partitionIndex))
+            case .failure: completion(failed(wanted, with: .kafkaStorageError))
             }
         }
     }

@@ -10,149 +10,164 @@ import Runtime
 /// In version 0 an empty list requests all topics; since version 1 null does. Version 4 added whether topics may be
 /// created; 8 the operations that the client may do (those on the cluster up to version 10 only); 9 flexible encoding;
 /// 10 topic IDs in the response, and 12 in the request; 13 an error for the whole response.
-enum MetadataHandler {
-    static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(
-            MetadataRequest.self, maximumElements: context.limits.topics)
-        checkAdvertisedAddress(context)
-        if let named = body.topics, !areNamed(named, context.version) {
-            return context.respond(refused(named, context.version))
-        }
-        guard let named = body.topics, !(named.isEmpty && context.version == 0) else {
-            let view = ClientsView(context)
-            return context.respondInSlices(Array(context.topics.entries)) {
-                entry -> MetadataResponse.MetadataResponseTopic? in
-                guard context.topics[entry.id] != nil, context.sees(.describe, .topic(entry.name)) else { return nil }
-                return describe(entry, view, context, operations: body.includeTopicAuthorizedOperations)
-            } response: { rows -> MetadataResponse in
-                response(rows.compactMap { $0 }, body, view, context)
-            }
-        }
-        respond(named, body, context)
+final class MetadataHandler {
+    private typealias RequestedTopic = MetadataRequest.MetadataRequestTopic
+    private typealias Row = MetadataResponse.MetadataResponseTopic
+
+    private static let consoleClientID = "martlet-console"
+
+    private let request: MetadataRequest
+    private let context: RequestContext
+    private let view: ClientsView
+    /// The topics that have their row. One that is requested again gets no second one.
+    private var seenNames: Set<Name> = []
+    private var seenIDs: Set<UUID> = []
+    private var topicsToCreate: [String] = []
+
+    private init(_ request: MetadataRequest, context: RequestContext) {
+        self.request = request
+        self.context = context
+        view = ClientsView(context)
     }
 
+    static func handle(_ context: RequestContext) throws {
+        let request = try context.decode(MetadataRequest.self, maximumElements: context.limits.topics)
+        checkAdvertisedAddress(context)
+        let requested = request.topics ?? []
+        guard requested.allSatisfy({ isValid($0, version: context.version) }) else {
+            context.respond(refusal(of: requested, version: context.version))
+            return
+        }
+        let handler = MetadataHandler(request, context: context)
+        let wantsAll = request.topics == nil || (requested.isEmpty && context.version == 0)
+        if wantsAll {
+            handler.respond(about: Array(context.topics.entries), row: handler.row(listing:))
+        } else {
+            handler.respond(about: requested, row: handler.row(for:))
+        }
+    }
+
+    /// Warns if the address that the response advertises is probably of no use to this client.
     private static func checkAdvertisedAddress(_ context: RequestContext) {
-        let (connection, listener) = (context.session.connection, context.listener.name)
+        let connection = context.session.connection
+        let listener = context.listener.name
         guard let own = context.image.brokers[context.view.nodeID]?.endpoint(listener),
-            let mistake = AdvertisingMistake(advertising: own.host, to: connection.peer, at: connection.local),
-            // The console's connections have the address of its user.
-            context.request.clientID != "martlet-console"
+            let mistake = AdvertisingMistake(advertising: own.host, to: connection.peer, at: connection.local)
         else { return }
+        // The console's connections have the address of its user.
+        guard context.request.clientID != consoleClientID else { return }
         context.warn(of: .address(mistake, HostPort(host: own.host, port: own.port), listener: listener))
     }
 
-    private static func response(
-        _ topics: [MetadataResponse.MetadataResponseTopic], _ body: MetadataRequest, _ view: ClientsView,
-        _ context: RequestContext
-    ) -> MetadataResponse {
-        var response = MetadataResponse()
+    /// Whether a topic is named as the version demands: by a name, or since version 12 by a name or an ID.
+    private static func isValid(_ topic: RequestedTopic, version: Int16) -> Bool {
+        let hasName = topic.name != nil
+        let hasID = !topic.topicId.isZero
+        if version < 12 { return hasName && !hasID }
+        return hasName || hasID
+    }
+
+    private static func refusal(of topics: [RequestedTopic], version: Int16) -> MetadataResponse {
+        let rows = topics.map { topic in
+            let name = topic.name ?? ""
+            return Row(
+                errorCode: .invalidRequest, name: name, topicId: topic.topicId, isInternal: TopicName.isInternal(name))
+        }
+        return MetadataResponse(topics: rows, errorCode: version >= 13 ? .invalidRequest : .none)
+    }
+
+    // MARK: The response
+
+    /// Makes the rows, which may take several ticks, and responds. A topic whose row is nil is left out.
+    private func respond<Topic>(about topics: [Topic], row: @escaping (Topic) -> Row?) {
+        context.respondInSlices(topics, row: row) { [self] rows -> MetadataResponse in
+            createMissingTopics()
+            return response(with: rows.compactMap { $0 })
+        }
+    }
+
+    private func createMissingTopics() {
+        guard !topicsToCreate.isEmpty else { return }
+        let audit = context.access.changeAuditor(.metadata, request: context.request.number)
+        context.shard.controllerChannel.create(topicsToCreate) { name in audit({ ["create topic \(name)"] }, true) }
+    }
+
+    private func response(with topics: [Row]) -> MetadataResponse {
         let lost = context.shard.environment.lostBrokers.fenced
         let brokers = lost.isEmpty ? view.brokers : context.image.brokers(on: context.listener.name, with: lost)
-        response.brokers = brokers.map(MetadataResponse.MetadataResponseBroker.init)
-        response.clusterId = context.view.clusterID
-        response.controllerId = view.controller.rawValue
-        response.topics = topics
-        if context.version >= 8, context.version <= 10, body.includeClusterAuthorizedOperations {
+        var response = MetadataResponse(
+            brokers: brokers.map(MetadataResponse.MetadataResponseBroker.init), clusterId: context.view.clusterID,
+            controllerId: view.controller.rawValue, topics: topics)
+        if (8...10).contains(context.version), request.includeClusterAuthorizedOperations {
             response.clusterAuthorizedOperations = context.access.operations(on: .cluster)
         }
         return response
     }
 
-    /// Whether each topic is named as its version demands: by a name, or since version 12 by a name or an ID.
-    private static func areNamed(_ topics: [MetadataRequest.MetadataRequestTopic], _ version: Int16) -> Bool {
-        topics.allSatisfy { topic in
-            version < 12 ? topic.name != nil && topic.topicId.isZero : topic.name != nil || !topic.topicId.isZero
-        }
+    // MARK: Rows
+
+    /// The row in a list of all topics; nil if the topic was deleted since the list was made, or the client may not see
+    /// it.
+    private func row(listing entry: TopicEntry) -> Row? {
+        guard context.topics[entry.id] != nil, context.sees(.describe, .topic(entry.name)) else { return nil }
+        return describe(entry)
     }
 
-    private static func refused(
-        _ topics: [MetadataRequest.MetadataRequestTopic], _ version: Int16
-    ) -> MetadataResponse {
-        var response = MetadataResponse()
-        if version >= 13 { response.errorCode = .invalidRequest }
-        response.topics = topics.map { topic in
-            var row = failed(.invalidRequest, name: topic.name ?? "")
-            row.topicId = topic.topicId
-            return row
-        }
-        return response
-    }
-
-    private static func respond(
-        _ named: [MetadataRequest.MetadataRequestTopic], _ body: MetadataRequest, _ context: RequestContext
-    ) {
-        let (view, operations) = (ClientsView(context), body.includeTopicAuthorizedOperations)
-        let creates = body.allowAutoTopicCreation && context.shard.controllerChannel.autoCreatesTopics
-        var seenNames: Set<Name> = []
-        var seenIDs: Set<UUID> = []
-        var missing: [String] = []
-        context.respondInSlices(named) { topic -> MetadataResponse.MetadataResponseTopic? in
-            guard topic.topicId.isZero else {
-                return seenIDs.insert(topic.topicId).inserted
-                    ? byID(topic.topicId, view, context, operations: operations) : nil
-            }
+    private func row(for topic: RequestedTopic) -> Row? {
+        if topic.topicId.isZero {
             let name = topic.name ?? ""
-            guard seenNames.insert(Name(name)).inserted else { return nil }
-            guard context.may(.describe, .topic(name)) else { return failed(.topicAuthorizationFailed, name: name) }
-            if let entry = context.topics[name] { return describe(entry, view, context, operations: operations) }
-            if creates, !context.may(.create, .topic(name), orOnCluster: .create) {
-                return failed(.topicAuthorizationFailed, name: name)
+            let isFirst = seenNames.insert(Name(name)).inserted
+            return isFirst ? row(named: name) : nil
+        }
+        let isFirst = seenIDs.insert(topic.topicId).inserted
+        return isFirst ? row(withID: topic.topicId) : nil
+    }
+
+    private func row(named name: String) -> Row {
+        guard context.may(.describe, .topic(name)) else { return Row(errorCode: .topicAuthorizationFailed, name: name) }
+        if let entry = context.topics[name] { return describe(entry) }
+        let isValid = TopicName.problem(with: name) == nil
+        if request.allowAutoTopicCreation, context.shard.controllerChannel.autoCreatesTopics {
+            guard context.may(.create, .topic(name), orOnCluster: .create) else {
+                return Row(errorCode: .topicAuthorizationFailed, name: name)
             }
-            let isValid = TopicName.problem(with: name) == nil
-            if isValid { missing.append(name) }
-            var row = failed(isValid ? .unknownTopicOrPartition : .invalidTopicException, name: name)
-            if operations { row.topicAuthorizedOperations = context.access.operations(on: .topic(name)) }
-            return row
-        } response: { rows -> MetadataResponse in
-            if creates, !missing.isEmpty {
-                let audit = context.access.changeAuditor(.metadata, request: context.request.number)
-                context.shard.controllerChannel.create(missing) { name in audit({ ["create topic \(name)"] }, true) }
-            }
-            return response(rows.compactMap { $0 }, body, view, context)
+            if isValid { topicsToCreate.append(name) }
         }
-    }
-
-    private static func byID(
-        _ id: UUID, _ view: ClientsView, _ context: RequestContext, operations: Bool
-    ) -> MetadataResponse.MetadataResponseTopic {
-        let entry = context.topics[id]
-        if let entry, context.may(.describe, .topic(entry.name)) {
-            return describe(entry, view, context, operations: operations)
-        }
-        var row = failed(entry == nil ? .unknownTopicId : .topicAuthorizationFailed, name: nil)
-        row.topicId = id
+        let error: ErrorCode = isValid ? .unknownTopicOrPartition : .invalidTopicException
+        var row = Row(errorCode: error, name: name, isInternal: TopicName.isInternal(name))
+        addOperations(on: name, to: &row)
         return row
     }
 
-    private static func failed(_ error: ErrorCode, name: String?) -> MetadataResponse.MetadataResponseTopic {
-        var row = MetadataResponse.MetadataResponseTopic()
-        row.errorCode = error
-        row.name = name
-        row.isInternal = error != .topicAuthorizationFailed && name.map(TopicName.isInternal) ?? false
+    private func row(withID id: UUID) -> Row {
+        guard let entry = context.topics[id] else { return Row(errorCode: .unknownTopicId, name: nil, topicId: id) }
+        guard context.may(.describe, .topic(entry.name)) else {
+            return Row(errorCode: .topicAuthorizationFailed, name: nil, topicId: id)
+        }
+        return describe(entry)
+    }
+
+    private func describe(_ entry: TopicEntry) -> Row {
+        let states = context.image.topics[entry.id]?.partitions ?? []
+        let partitions = states.enumerated().map { index, state in describe(state, index: index) }
+        var row = Row(name: entry.name, topicId: entry.id, isInternal: entry.isInternal, partitions: partitions)
+        addOperations(on: entry.name, to: &row)
         return row
     }
 
-    private static func describe(
-        _ entry: TopicEntry, _ view: ClientsView, _ context: RequestContext, operations: Bool
-    ) -> MetadataResponse.MetadataResponseTopic {
-        var row = MetadataResponse.MetadataResponseTopic()
-        row.name = entry.name
-        row.topicId = entry.id
-        row.isInternal = entry.isInternal
-        if operations { row.topicAuthorizedOperations = context.access.operations(on: .topic(entry.name)) }
-        row.partitions = (context.image.topics[entry.id]?.partitions ?? []).enumerated().map { index, state in
-            var partition = MetadataResponse.MetadataResponsePartition()
-            partition.partitionIndex = Int32(index)
-            partition.leaderId = view.leader(of: state).rawValue
-            partition.leaderEpoch = state.leaderEpoch.rawValue
-            partition.replicaNodes = state.replicas.map(\.rawValue)
-            partition.isrNodes = state.inSyncReplicas.map(\.rawValue)
-            partition.offlineReplicas = view.offlineReplicas(of: state)
-            partition.errorCode = view.error(of: state, knowsListeners: context.version >= 6)
-            if context.version == 0 { partition.leaveOutOfflineReplicas() }
-            return partition
-        }
-        return row
+    private func describe(_ state: PartitionState, index: Int) -> MetadataResponse.MetadataResponsePartition {
+        var partition = MetadataResponse.MetadataResponsePartition(
+            errorCode: view.error(of: state, knowsListeners: context.version >= 6), partitionIndex: Int32(index),
+            leaderId: view.leader(of: state).rawValue, leaderEpoch: state.leaderEpoch.rawValue,
+            replicaNodes: state.replicas.map(\.rawValue), isrNodes: state.inSyncReplicas.map(\.rawValue),
+            offlineReplicas: view.offlineReplicas(of: state))
+        if context.version == 0 { partition.leaveOutOfflineReplicas() }
+        return partition
+    }
+
+    private func addOperations(on topic: String, to row: inout Row) {
+        guard request.includeTopicAuthorizedOperations else { return }
+        row.topicAuthorizedOperations = context.access.operations(on: .topic(topic))
     }
 }
 

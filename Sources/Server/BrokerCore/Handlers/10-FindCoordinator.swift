@@ -12,69 +12,48 @@ import Partitions
 /// The first request for a coordinator of groups or of transactions creates the topic with their state. There are no
 /// share coordinators: a share group's state is with its group coordinator.
 enum FindCoordinatorHandler {
+    private typealias Row = FindCoordinatorResponse.Coordinator
+
     private static let groupType: Int8 = 0
     private static let transactionType: Int8 = 1
     private static let shareType: Int8 = 2
 
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(
-            FindCoordinatorRequest.self, maximumElements: context.limits.topics)
-        context.respondInSlices(context.version < 4 ? [body.key] : body.coordinatorKeys) {
-            find($0, body.keyType, context)
+        let body = try context.decode(FindCoordinatorRequest.self, maximumElements: context.limits.topics)
+        let keys = context.version < 4 ? [body.key] : body.coordinatorKeys
+        context.respondInSlices(keys) { key in
+            find(key, type: body.keyType, context: context)
         } response: { rows in
-            var response = FindCoordinatorResponse()
-            guard context.version < 4, let row = rows.first else {
-                response.coordinators = rows
-                return response
-            }
-            response.errorCode = row.errorCode
-            response.errorMessage = row.errorCode == .none ? "NONE" : row.errorMessage
-            response.nodeId = row.nodeId
-            response.host = row.host
-            response.port = row.port
-            return response
+            guard context.version < 4, let row = rows.first else { return FindCoordinatorResponse(coordinators: rows) }
+            return FindCoordinatorResponse(
+                errorCode: row.errorCode, errorMessage: row.errorCode == .none ? "NONE" : row.errorMessage,
+                nodeId: row.nodeId, host: row.host, port: row.port)
         }
     }
 
-    private static func find(
-        _ key: String, _ type: Int8, _ context: RequestContext
-    ) -> FindCoordinatorResponse.Coordinator {
+    private static func find(_ key: String, type: Int8, context: RequestContext) -> Row {
+        func failure(_ error: ErrorCode, message: String) -> Row {
+            Row(key: key, nodeId: -1, port: -1, errorCode: error, errorMessage: message)
+        }
         guard type == groupType || type == transactionType else {
             // In versions 4 and 5 Kafka sends no message about share groups, which came with version 6.
             let isLater = type == shareType && (context.version == 4 || context.version == 5)
-            return row(key, .invalidRequest, isLater ? "" : "There are no coordinators of this type.")
+            return failure(.invalidRequest, message: isLater ? "" : "There are no coordinators of this type.")
         }
         if let denial = context.denial(.describe, type == groupType ? .group(key) : .transactionalID(key)) {
-            return row(key, denial.code, denial.message ?? "")
+            return failure(denial.code, message: denial.message ?? "")
         }
         let topic = type == groupType ? CoordinatorTopic.groups : .transactions
         guard let leader = topic.locate(key, in: context.topics)?.route.leader,
             !context.shard.controllerChannel.isCreating(topic.name)
         else {
             context.shard.controllerChannel.create(topic.name)
-            return row(key, .coordinatorNotAvailable, "The topic \(topic.name) is being created.")
+            return failure(.coordinatorNotAvailable, message: "The topic \(topic.name) is being created.")
         }
-        guard let broker = context.image.brokers(on: context.listener.name).first(where: { $0.id == leader })
-        else {
-            return row(key, .coordinatorNotAvailable, "The coordinator is not available.")
+        let brokers = context.image.brokers(on: context.listener.name)
+        guard let broker = brokers.first(where: { $0.id == leader }) else {
+            return failure(.coordinatorNotAvailable, message: "The coordinator is not available.")
         }
-        var found = FindCoordinatorResponse.Coordinator()
-        found.key = key
-        found.nodeId = broker.id.rawValue
-        found.host = broker.host
-        found.port = Int32(broker.port)
-        return found
-    }
-
-    private static func row(
-        _ key: String, _ error: ErrorCode, _ message: String
-    ) -> FindCoordinatorResponse.Coordinator {
-        var row = FindCoordinatorResponse.Coordinator()
-        row.key = key
-        row.errorCode = error
-        row.errorMessage = message
-        row.nodeId = -1
-        row.port = -1
-        return row
+        return Row(key: key, nodeId: broker.id.rawValue, host: broker.host, port: Int32(broker.port))
     }
 }

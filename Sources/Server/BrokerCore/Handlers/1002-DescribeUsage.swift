@@ -1,6 +1,5 @@
 import Authorization
 import Bytes
-import Files
 import KafkaMessages
 import KafkaProtocol
 import LogStorage
@@ -10,40 +9,46 @@ import Runtime
 
 /// DescribeUsage, version 0: Martlet's own API for sizes, rates and connections.
 ///
-/// It refuses nothing, but leaves out the topics that the client may not describe. Without the right to describe the cluster it
-/// also leaves out the history, the disks and the connections of other users.
+/// It refuses nothing, but leaves out the topics that the client may not describe. Without the permission to describe
+/// the cluster it also leaves out the history, the disks and the connections of other users.
 enum DescribeUsageHandler {
     private typealias Response = DescribeUsageResponse
 
-    static func handle(_ context: RequestContext, _ monitor: UsageMonitor) throws {
+    static func handle(_ context: RequestContext, monitor: UsageMonitor) throws {
         var request = try context.decode(DescribeUsageRequest.self, maximumElements: context.limits.topics)
         let owner = context.sees(.describe, .cluster) ? nil : context.principal
         if owner != nil { request.includeBroker = false }
-        let entries = request.topics.map { Set($0).compactMap { context.topics[$0] } } ?? Array(context.topics.entries)
+        let entries =
+            if let names = request.topics {
+                Set(names).compactMap { context.topics[$0] }
+            } else {
+                Array(context.topics.entries)
+            }
         let respond: (Response) -> Void = context.respondLater()
         let described = ResultCollector<Response.TopicUsage?>(count: entries.count) { [request] rows in
             let topics = rows.compactMap(\.self)
             monitor.peers.callAll {
-                $0.report(on: topics.map(\.topicId), request, owner: owner)
+                $0.report(on: topics.map(\.topicId), request: request, owner: owner)
             } then: { reports in
-                let response = merge(reports, into: topics, context)
+                let response = merge(reports, into: topics, context: context)
                 if request.includeBroker {
-                    addDisks(to: response, reports, context, then: respond)
+                    addDisks(to: response, reports: reports, context: context, completion: respond)
                 } else {
                     respond(response)
                 }
             }
         }
-        context.forEachInSlices(entries) { place, entry in
-            described.put(context.sees(.describe, .topic(entry.name)) ? describe(entry) : nil, at: place)
+        context.forEachInSlices(entries) { index, entry in
+            let isVisible = context.sees(.describe, .topic(entry.name))
+            described.put(isVisible ? describe(entry) : nil, at: index)
         }
     }
 
     private static func describe(_ entry: TopicEntry) -> Response.TopicUsage {
-        var row = Response.TopicUsage()
-        (row.name, row.topicId, row.isInternal) = (entry.name, entry.id, entry.isInternal)
         let routes = entry.partitions
-        (row.partitionCount, row.replicationFactor) = (Int32(routes.count), routes.isEmpty ? 0 : .max)
+        var row = Response.TopicUsage(
+            name: entry.name, topicId: entry.id, isInternal: entry.isInternal, partitionCount: Int32(routes.count),
+            replicationFactor: routes.isEmpty ? 0 : .max)
         for index in routes.indices {
             let replicas = routes[index].state.replicas.count
             row.replicationFactor = min(row.replicationFactor, Int32(replicas))
@@ -54,41 +59,45 @@ enum DescribeUsageHandler {
     }
 
     private static func merge(
-        _ reports: [UsageMonitor.Report], into topics: [Response.TopicUsage], _ context: RequestContext
+        _ reports: [UsageMonitor.Report], into topics: [Response.TopicUsage], context: RequestContext
     ) -> Response {
-        var response = Response()
-        response.topics = topics
+        var response = Response(topics: topics)
         for report in reports {
-            for (place, part) in report.topics.enumerated() { response.topics[place].add(part) }
+            for (index, part) in report.topics.enumerated() { response.topics[index].add(part) }
         }
         response.history = reports.flatMap(\.history).merged
         let clients = reports.flatMap(\.clients)
-        let visible = Set(clients.flatMap { $0.writes + $0.reads }).filter(context.access.visibility(of: .topic))
-        response.clients = clients.map {
-            var client = $0
-            (client.writes, client.reads) = ($0.writes.filter(visible.contains), $0.reads.filter(visible.contains))
+        let usedTopics = Set(clients.flatMap { $0.writes + $0.reads })
+        let visible = usedTopics.filter(context.access.visibility(of: .topic))
+        response.clients = clients.map { client in
+            var client = client
+            client.writes = client.writes.filter(visible.contains)
+            client.reads = client.reads.filter(visible.contains)
             return client
         }
         return response
     }
 
     private static func addDisks(
-        to response: Response, _ reports: [UsageMonitor.Report], _ context: RequestContext,
-        then: @escaping (Response) -> Void
+        to response: Response, reports: [UsageMonitor.Report], context: RequestContext,
+        completion: @escaping (Response) -> Void
     ) {
         let host = context.shard.partitions
-        let (paths, files) = (host.environment.directories.map(\.path), host.environment.fileSystem)
-        context.shard.loop.run(patientlyOn: host.environment.pool, job: { paths.map { try? files.space($0) } }) {
-            spaces in
+        let broker = context.view.context
+        let paths = broker.directoryPaths
+        context.shard.loop.run(patientlyOn: broker.pool, job: broker.readDirectorySpaces) { spaces in
             var response = response
             response.disks = paths.indices.map { index in
-                var disk = Response.DiskUsage()
-                (disk.path, disk.isFailed) = (paths[index], host.isFailed(DirectoryIndex(index)))
-                disk.size = reports.reduce(0) { $0 + $1.directoryBytes[index] }
-                if let space = spaces[index] { (disk.totalBytes, disk.usableBytes) = space }
+                let size = reports.reduce(0) { $0 + $1.directoryBytes[index] }
+                var disk = Response.DiskUsage(
+                    path: paths[index], isFailed: host.isFailed(DirectoryIndex(index)), size: size)
+                if let space = spaces[index] {
+                    disk.totalBytes = space.total
+                    disk.usableBytes = space.usable
+                }
                 return disk
             }
-            then(response)
+            completion(response)
         }
     }
 }

@@ -6,10 +6,8 @@ import KafkaProtocol
 enum SaslHandshakeHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(SaslHandshakeRequest.self)
-        if context.authenticator()?.handshake(body.mechanism, context.reply, context.session) == true { return }
-        var response = SaslHandshakeResponse()
-        response.errorCode = .illegalSaslState
-        context.respond(response)
+        let isHandled = context.authenticator()?.handshake(body.mechanism, context.reply, context.session) ?? false
+        if !isHandled { context.respond(SaslHandshakeResponse(errorCode: .illegalSaslState)) }
     }
 }
 

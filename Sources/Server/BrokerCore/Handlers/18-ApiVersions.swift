@@ -7,59 +7,47 @@ import Metadata
 enum ApiVersionsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(ApiVersionsRequest.self)
-        var response = ApiVersionsResponse()
         if context.version >= 3,
             !isValidSoftware(body.clientSoftwareName) || !isValidSoftware(body.clientSoftwareVersion)
         {
-            response.errorCode = .invalidRequest
-            context.respond(response)
+            context.respond(ApiVersionsResponse(errorCode: .invalidRequest))
             return
         }
         context.session.usage.software =
             context.version >= 3 ? "\(body.clientSoftwareName) \(body.clientSoftwareVersion)" : nil
-        response.apiKeys = table(context.shard.dispatch, withOwnApis: body.clientSoftwareName == "martlet")
-        if context.version >= 3 { addFeatures(&response, version: context.version, context.image) }
+        let apis = table(context.shard.dispatch, withOwnApis: body.clientSoftwareName == "martlet")
+        var response = ApiVersionsResponse(apiKeys: apis)
+        if context.version >= 3 { addFeatures(of: context.image, to: &response, version: context.version) }
         context.respond(response)
     }
 
     /// Responds to a request of a version that is not served. The response has version 0, which every client can read,
     /// and names the versions that are served.
-    static func refuse(_ head: RequestHead, _ session: ClientSession, _ dispatch: DispatchTable) {
-        var response = ApiVersionsResponse()
-        response.errorCode = .unsupportedVersion
-        response.apiKeys = table(dispatch, withOwnApis: false).filter { $0.apiKey == ApiKey.apiVersions.rawValue }
+    static func refuse(_ head: RequestHead, session: ClientSession, dispatch: DispatchTable) {
+        let apis = table(dispatch, withOwnApis: false).filter { $0.apiKey == ApiKey.apiVersions.rawValue }
+        let response = ApiVersionsResponse(errorCode: .unsupportedVersion, apiKeys: apis)
         session.respond(Reply(key: .apiVersions, version: 0, correlationID: head.correlationID), response)
     }
 
     private static func table(_ dispatch: DispatchTable, withOwnApis: Bool) -> [ApiVersionsResponse.ApiVersion] {
         dispatch.apis.filter { withOwnApis || !$0.key.isOwn }.map { api in
-            var row = ApiVersionsResponse.ApiVersion()
-            row.apiKey = api.key.rawValue
-            row.minVersion = api.advertised.lowerBound
-            row.maxVersion = api.advertised.upperBound
-            return row
+            ApiVersionsResponse.ApiVersion(
+                apiKey: api.key.rawValue, minVersion: api.advertised.lowerBound, maxVersion: api.advertised.upperBound)
         }
     }
 
-    private static func addFeatures(_ response: inout ApiVersionsResponse, version: Int16, _ image: ClusterImage) {
+    private static func addFeatures(of image: ClusterImage, to response: inout ApiVersionsResponse, version: Int16) {
         for feature in FinalizedFeatures.supported where version >= 4 || feature.minimum > 0 {
-            var row = ApiVersionsResponse.SupportedFeatureKey()
-            row.name = feature.name
-            row.minVersion = feature.minimum
-            row.maxVersion = feature.maximum
-            response.supportedFeatures.append(row)
+            response.supportedFeatures.append(
+                .init(name: feature.name, minVersion: feature.minimum, maxVersion: feature.maximum))
         }
         response.finalizedFeaturesEpoch = image.position.offset
         for (name, level) in image.features.sorted(by: { $0.key < $1.key }) where level > 0 {
-            var row = ApiVersionsResponse.FinalizedFeatureKey()
-            row.name = name
-            row.minVersionLevel = level
-            row.maxVersionLevel = level
-            response.finalizedFeatures.append(row)
+            response.finalizedFeatures.append(.init(name: name, maxVersionLevel: level, minVersionLevel: level))
         }
     }
 
-    /// `[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?` (KIP-511).
+    /// Whether a name or version matches `[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?` (KIP-511).
     private static func isValidSoftware(_ text: String) -> Bool {
         let bytes = Array(text.utf8)
         func isAlphanumeric(_ byte: UInt8) -> Bool {

@@ -10,61 +10,43 @@ enum DeleteRecordsHandler {
     typealias Row = DeleteRecordsResponse.DeleteRecordsPartitionResult
 
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(
-            DeleteRecordsRequest.self, maximumElements: context.limits.partitions)
+        let body = try context.decode(DeleteRecordsRequest.self, maximumElements: context.limits.partitions)
         try context.limits.check(body.topics) { ($0.name, $0.partitions.count) }
         let timeout = Interval.milliseconds(Int64(max(body.timeoutMs, 0)))
         var topics = body.topics.merged
-        for place in topics.indices { topics[place].partitions = topics[place].partitions.lastOfEach(\.partitionIndex) }
-        context.gather(topics) { topic, gathering in
+        for index in topics.indices { topics[index].partitions = topics[index].partitions.lastOfEach(\.partitionIndex) }
+        context.gather(topics) { topic, collector in
             guard context.may(.delete, .topic(topic.name)) else {
-                return gathering.add(all: topic.partitions.map { failed($0.partitionIndex, .topicAuthorizationFailed) })
+                collector.add(all: topic.partitions.map { failed($0.partitionIndex, with: .topicAuthorizationFailed) })
+                return
             }
-            delete(topic, timeout, gathering)
+            delete(topic, timeout: timeout, collector: collector)
         } response: { topics in
-            var response = DeleteRecordsResponse()
-            response.topics = topics.map { topic, rows in
-                var row = DeleteRecordsResponse.DeleteRecordsTopicResult()
-                row.name = topic.name
-                row.partitions = rows
-                return row
-            }
-            return response
+            DeleteRecordsResponse(topics: topics.map { topic, rows in .init(name: topic.name, partitions: rows) })
         }
     }
 
     private static func delete(
-        _ topic: DeleteRecordsRequest.DeleteRecordsTopic, _ timeout: Interval, _ gathering: ResponseCollector<Row>
+        _ topic: DeleteRecordsRequest.DeleteRecordsTopic, timeout: Interval, collector: ResponseCollector<Row>
     ) {
         for partition in topic.partitions {
             let index = partition.partitionIndex
             guard !TopicName.isInternal(topic.name) else {
-                gathering.add(failed(index, .invalidTopicException))
+                collector.add(failed(index, with: .invalidTopicException))
                 continue
             }
-            gathering.call(topic.name, index, failed: { failed(index, $0) }) { local, reply in
+            collector.call(topic.name, index, failed: { failed(index, with: $0) }) { local, reply in
                 local.retention.deleteRecords(before: partition.offset, timeout: timeout) { result in
                     switch result {
-                    case .success(let start): reply(deleted(index, start))
-                    case .failure(let refusal): reply(failed(index, refusal.error))
+                    case .success(let start): reply(Row(partitionIndex: index, lowWatermark: start))
+                    case .failure(let refusal): reply(failed(index, with: refusal.error))
                     }
                 }
             }
         }
     }
 
-    private static func deleted(_ index: Int32, _ logStartOffset: Int64) -> Row {
-        var row = Row()
-        row.partitionIndex = index
-        row.lowWatermark = logStartOffset
-        return row
-    }
-
-    private static func failed(_ index: Int32, _ error: ErrorCode) -> Row {
-        var row = Row()
-        row.partitionIndex = index
-        row.lowWatermark = -1
-        row.errorCode = error
-        return row
+    private static func failed(_ index: Int32, with error: ErrorCode) -> Row {
+        Row(partitionIndex: index, lowWatermark: -1, errorCode: error)
     }
 }

@@ -13,50 +13,40 @@ enum OffsetForLeaderEpochHandler {
     typealias Row = OffsetForLeaderEpochResponse.EpochEndOffset
 
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(
-            OffsetForLeaderEpochRequest.self, maximumElements: context.limits.partitions)
-        context.gather(body.topics) { topic, gathering in
+        let body = try context.decode(OffsetForLeaderEpochRequest.self, maximumElements: context.limits.partitions)
+        context.gather(body.topics) { topic, collector in
             guard context.may(.describe, .topic(topic.topic), orOnCluster: .clusterAction) else {
-                return gathering.add(all: topic.partitions.map { failed($0.partition, .topicAuthorizationFailed) })
+                collector.add(all: topic.partitions.map { failed($0.partition, with: .topicAuthorizationFailed) })
+                return
             }
-            find(topic, gathering)
+            addRows(of: topic, to: collector)
         } response: { topics in
-            var response = OffsetForLeaderEpochResponse()
-            response.topics = topics.map { topic, rows in
-                var row = OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult()
-                row.topic = topic.topic
-                row.partitions = rows
-                return row
-            }
-            return response
+            OffsetForLeaderEpochResponse(
+                topics: topics.map { topic, rows in .init(topic: topic.topic, partitions: rows) })
         }
     }
 
-    private static func find(
-        _ topic: OffsetForLeaderEpochRequest.OffsetForLeaderTopic, _ gathering: ResponseCollector<Row>
+    private static func addRows(
+        of topic: OffsetForLeaderEpochRequest.OffsetForLeaderTopic, to collector: ResponseCollector<Row>
     ) {
         for wanted in topic.partitions {
             let index = wanted.partition
-            gathering.call(topic.topic, index, mustLead: false, failed: { failed(index, $0) }) { local, reply in
+            collector.call(topic.topic, index, mustLead: false, failed: { failed(index, with: $0) }) { local, reply in
                 let epoch = LeaderEpoch(wanted.currentLeaderEpoch)
                 if let error = PartitionReader.refusal(by: local, epoch: epoch, mustLead: true) {
-                    return reply(failed(index, error))
+                    reply(failed(index, with: error))
+                    return
                 }
-                var row = Row()
-                row.partition = index
                 if let end = local.end(ofLeaderEpoch: LeaderEpoch(wanted.leaderEpoch)) {
-                    row.leaderEpoch = end.epoch.rawValue
-                    row.endOffset = end.endOffset
+                    reply(Row(partition: index, leaderEpoch: end.epoch.rawValue, endOffset: end.endOffset))
+                } else {
+                    reply(Row(partition: index))
                 }
-                reply(row)
             }
         }
     }
 
-    private static func failed(_ index: Int32, _ error: ErrorCode) -> Row {
-        var row = Row()
-        row.partition = index
-        row.errorCode = error
-        return row
+    private static func failed(_ index: Int32, with error: ErrorCode) -> Row {
+        Row(errorCode: error, partition: index)
     }
 }

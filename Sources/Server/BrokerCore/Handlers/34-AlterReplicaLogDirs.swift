@@ -9,8 +9,8 @@ import Partitions
 /// AlterReplicaLogDirs, versions 1 and 2. Version 2 added flexible encoding. The response is sent when the moves have
 /// begun; DescribeLogDirs shows their progress.
 ///
-/// Any replica can be moved. For one that this broker does not have yet, the directory is remembered and the response is
-/// REPLICA_NOT_AVAILABLE, after which `kafka-reassign-partitions.sh` asks again (KIP-113).
+/// Any replica can be moved. For one that this broker does not have yet, the directory is remembered and the response
+/// is REPLICA_NOT_AVAILABLE, after which `kafka-reassign-partitions.sh` asks again (KIP-113).
 enum AlterReplicaLogDirsHandler {
     typealias Row = AlterReplicaLogDirsResponse.AlterReplicaLogDirPartitionResult
 
@@ -20,8 +20,7 @@ enum AlterReplicaLogDirsHandler {
     }
 
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(
-            AlterReplicaLogDirsRequest.self, maximumElements: context.limits.partitions)
+        let body = try context.decode(AlterReplicaLogDirsRequest.self, maximumElements: context.limits.partitions)
         let moves = body.dirs.flatMap { directory in
             directory.topics.flatMap { topic in
                 topic.partitions.map {
@@ -31,42 +30,33 @@ enum AlterReplicaLogDirsHandler {
         }
         let topics = Dictionary(grouping: moves) { Name($0.id.topic) }.sorted { $0.key < $1.key }
         let denial = context.denial(.alter, .cluster)
-        context.gather(topics) { topic, gathering in
+        context.gather(topics) { topic, collector in
             for move in topic.value.lastOfEach(\.id.partition) {
                 if let denial {
-                    gathering.add(row(move.id.partition, denial.code))
+                    collector.add(Row(partitionIndex: move.id.partition, errorCode: denial.code))
                 } else {
-                    begin(move, gathering, context)
+                    begin(move, on: context.shard.partitions, collector: collector)
                 }
             }
         } response: { topics in
-            var response = AlterReplicaLogDirsResponse()
-            response.results = topics.map { topic, rows in
-                var result = AlterReplicaLogDirsResponse.AlterReplicaLogDirTopicResult()
-                result.topicName = topic.key.text
-                result.partitions = rows
-                return result
-            }
-            return response
+            AlterReplicaLogDirsResponse(
+                results: topics.map { topic, rows in .init(topicName: topic.key.text, partitions: rows) })
         }
     }
 
-    private static func begin(_ move: Move, _ gathering: ResponseCollector<Row>, _ context: RequestContext) {
-        let (host, index, path) = (context.shard.partitions, move.id.partition, move.path)
-        guard let place = host.environment.directories.firstIndex(where: { $0.path == path }) else {
-            return gathering.add(row(index, .logDirNotFound))
+    private static func begin(_ move: Move, on host: PartitionHost, collector: ResponseCollector<Row>) {
+        let index = move.id.partition
+        guard let directory = host.environment.directories.firstIndex(where: { $0.path == move.path }) else {
+            collector.add(Row(partitionIndex: index, errorCode: .logDirNotFound))
+            return
         }
-        PreferredDirectory.set(DirectoryIndex(place), for: move.id, on: host)
-        gathering.call(
-            move.id.topic, index, mustLead: false,
-            failed: { row(index, $0 == .notLeaderOrFollower ? .replicaNotAvailable : $0) },
-            { hosted, reply in reply(row(index, hosted.move(to: path))) })
-    }
-
-    private static func row(_ index: Int32, _ error: ErrorCode) -> Row {
-        var row = Row()
-        row.partitionIndex = index
-        row.errorCode = error
-        return row
+        PreferredDirectory.set(DirectoryIndex(directory), for: move.id, on: host)
+        let failed = { @Sendable (error: ErrorCode) in
+            Row(partitionIndex: index, errorCode: error == .notLeaderOrFollower ? .replicaNotAvailable : error)
+        }
+        collector.call(move.id.topic, index, mustLead: false, failed: failed) { hosted, reply in
+            let error = hosted.move(to: move.path)
+            reply(Row(partitionIndex: index, errorCode: error))
+        }
     }
 }

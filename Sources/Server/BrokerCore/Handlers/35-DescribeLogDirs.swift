@@ -1,7 +1,6 @@
 import Authorization
 import Bytes
 import Controller
-import Files
 import KafkaMessages
 import KafkaProtocol
 import Metadata
@@ -14,74 +13,71 @@ import Runtime
 /// Martlet has tagged fields that Kafka does not have. They name damaged offsets, and partitions that cannot be
 /// compacted.
 enum DescribeLogDirsHandler {
-    typealias Result = DescribeLogDirsResponse.DescribeLogDirsResult
+    private typealias Response = DescribeLogDirsResponse
 
     static func handle(_ context: RequestContext) throws {
-        let body = try context.decode(
-            DescribeLogDirsRequest.self, maximumElements: context.limits.partitions)
+        let body = try context.decode(DescribeLogDirsRequest.self, maximumElements: context.limits.partitions)
         if let denial = context.denial(.describe, .cluster) {
-            var response = DescribeLogDirsResponse()
-            response.errorCode = denial.code
-            return context.respond(response)
+            context.respond(Response(errorCode: denial.code))
+            return
         }
         try context.limits.check(body.topics ?? []) { ($0.topic, $0.partitions.count) }
-        let wanted = body.topics.map { topics in
-            Set(
-                topics.flatMap { topic in
-                    topic.partitions.map { TopicPartition(topic: topic.topic, partition: $0) }
-                })
+        let wanted = requestedPartitions(body)
+        let respond: (Response) -> Void = context.respondLater()
+        let host = context.shard.partitions
+        let loop = context.shard.loop
+        let broker = context.view.context
+        host.peers.callAll {
+            $0.storedPartitions(wanted)
+        } then: { partitionsByShard in
+            loop.run(patientlyOn: broker.pool, job: broker.readDirectorySpaces) { spaces in
+                respond(response(partitionsByShard, spaces: spaces, host: host))
+            }
         }
-        let respond: (DescribeLogDirsResponse) -> Void = context.respondLater()
-        let (host, loop) = (context.shard.partitions, context.shard.loop)
-        host.peers.callAll(
-            { $0.storedPartitions(wanted) },
-            then: { partitions in
-                let (directories, fileSystem) = (host.environment.directories, host.environment.fileSystem)
-                loop.run(
-                    patientlyOn: host.environment.pool, job: { directories.map { try? fileSystem.space($0.path) } },
-                    then: { spaces in respond(describe(partitions, spaces, host)) })
-            })
     }
 
-    private static func describe(
-        _ partitions: [[StoredPartition]], _ spaces: [(total: Int64, usable: Int64)?], _ host: PartitionHost
-    ) -> DescribeLogDirsResponse {
-        var response = DescribeLogDirsResponse()
-        response.results = host.environment.directories.indices.map { index in
+    /// The partitions that the request names; nil if it is for all.
+    private static func requestedPartitions(_ request: DescribeLogDirsRequest) -> Set<TopicPartition>? {
+        guard let topics = request.topics else { return nil }
+        let partitions = topics.flatMap { topic in
+            topic.partitions.map { TopicPartition(topic: topic.topic, partition: $0) }
+        }
+        return Set(partitions)
+    }
+
+    private static func response(
+        _ partitionsByShard: [[StoredPartition]], spaces: [DirectorySpaces.Space?], host: PartitionHost
+    ) -> Response {
+        let results = host.environment.directories.indices.map { index in
             let directory = DirectoryIndex(index)
-            var result = Result(partitions.lazy.joined().filter { $0.directory == directory })
-            result.logDir = host.environment.directories[index].path
-            if host.isFailed(directory) { result.errorCode = ErrorCode.kafkaStorageError }
-            if let space = spaces[index] { (result.totalBytes, result.usableBytes) = space }
-            result.isCordoned = host.isCordoned(directory)
+            let partitions = partitionsByShard.lazy.joined().filter { $0.directory == directory }
+            var result = Response.DescribeLogDirsResult(
+                errorCode: host.isFailed(directory) ? .kafkaStorageError : .none,
+                logDir: host.environment.directories[index].path, topics: topics(of: partitions),
+                isCordoned: host.isCordoned(directory))
+            if let space = spaces[index] {
+                result.totalBytes = space.total
+                result.usableBytes = space.usable
+            }
             return result
         }
-        return response
+        return Response(results: results)
     }
-}
 
-extension DescribeLogDirsResponse.DescribeLogDirsResult {
-    fileprivate init(_ partitions: some Sequence<StoredPartition>) {
-        self.init()
-        topics = Dictionary(grouping: partitions, by: { $0.id.topic }).sorted { $0.key < $1.key }.map {
-            name, partitions in
-            var topic = DescribeLogDirsResponse.DescribeLogDirsTopic()
-            topic.name = name
-            topic.partitions = partitions.sorted { $0.id.partition < $1.id.partition }.map { partition in
-                var row = DescribeLogDirsResponse.DescribeLogDirsPartition()
-                row.partitionIndex = partition.id.partition
-                row.partitionSize = partition.size
-                row.offsetLag = partition.lag ?? 0
-                row.isFutureKey = partition.lag != nil
-                row.isUncleanable = partition.isUncleanable
-                row.corruptOffsets = partition.corruptOffsets.map { offsets in
-                    var range = DescribeLogDirsResponse.OffsetRange()
-                    (range.first, range.last) = (offsets.lowerBound, offsets.upperBound - 1)
-                    return range
-                }
-                return row
-            }
-            return topic
+    private static func topics(of partitions: some Sequence<StoredPartition>) -> [Response.DescribeLogDirsTopic] {
+        let byTopic = Dictionary(grouping: partitions, by: \.id.topic).sorted { $0.key < $1.key }
+        return byTopic.map { name, partitions in
+            let sorted = partitions.sorted { $0.id.partition < $1.id.partition }
+            return Response.DescribeLogDirsTopic(name: name, partitions: sorted.map(describe))
         }
+    }
+
+    private static func describe(_ partition: StoredPartition) -> Response.DescribeLogDirsPartition {
+        let corrupt = partition.corruptOffsets.map {
+            Response.OffsetRange(first: $0.lowerBound, last: $0.upperBound - 1)
+        }
+        return Response.DescribeLogDirsPartition(
+            partitionIndex: partition.id.partition, partitionSize: partition.size, offsetLag: partition.lag ?? 0,
+            isFutureKey: partition.lag != nil, corruptOffsets: corrupt, isUncleanable: partition.isUncleanable)
     }
 }

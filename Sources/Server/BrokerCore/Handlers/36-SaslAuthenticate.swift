@@ -5,10 +5,9 @@ import KafkaProtocol
 enum SaslAuthenticateHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(SaslAuthenticateRequest.self)
-        if context.authenticator()?.authenticate(body.authBytes, context.reply, context.session) == true { return }
-        var response = SaslAuthenticateResponse()
-        response.errorCode = .illegalSaslState
-        response.errorMessage = "SaslAuthenticate request received after successful authentication"
-        context.respond(response)
+        let isHandled = context.authenticator()?.authenticate(body.authBytes, context.reply, context.session) ?? false
+        guard !isHandled else { return }
+        let message = "SaslAuthenticate request received after successful authentication"
+        context.respond(SaslAuthenticateResponse(errorCode: .illegalSaslState, errorMessage: message))
     }
 }

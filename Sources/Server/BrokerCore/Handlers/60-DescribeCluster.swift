@@ -12,41 +12,40 @@ enum DescribeClusterHandler {
 
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(DescribeClusterRequest.self)
-        var response = DescribeClusterResponse()
         switch body.endpointType {
-        case brokers: break
+        case brokers: context.respond(describeBrokers(body, context: context))
         case controllers:
-            response.errorCode = .mismatchedEndpointType
-            response.errorMessage = "this endpoint belongs to a broker, not to a controller"
-            return context.respond(response)
+            let message = "this endpoint belongs to a broker, not to a controller"
+            context.respond(DescribeClusterResponse(errorCode: .mismatchedEndpointType, errorMessage: message))
         default:
-            response.errorCode = .unsupportedEndpointType
-            response.errorMessage = "there is no endpoint type \(body.endpointType)"
-            return context.respond(response)
+            let message = "there is no endpoint type \(body.endpointType)"
+            context.respond(DescribeClusterResponse(errorCode: .unsupportedEndpointType, errorMessage: message))
         }
-        response.clusterId = context.view.clusterID
-        response.hasMirrors = body.asksForMirrors
-        if body.asksForMirrors { response.registryOrigins = context.image.mirrors.registryOrigins.text }
+    }
+
+    private static func describeBrokers(
+        _ body: DescribeClusterRequest, context: RequestContext
+    ) -> DescribeClusterResponse {
         let view = ClientsView(context)
-        response.controllerId = view.controller.rawValue
-        response.brokers = view.brokers.map(DescribeClusterResponse.DescribeClusterBroker.init)
+        var response = DescribeClusterResponse(
+            clusterId: context.view.clusterID, controllerId: view.controller.rawValue,
+            brokers: view.brokers.map(DescribeClusterResponse.DescribeClusterBroker.init),
+            hasMirrors: body.asksForMirrors)
+        if body.asksForMirrors { response.registryOrigins = context.image.mirrors.registryOrigins.text }
         if body.includeFencedBrokers { response.brokers += fenced(context) }
         if body.includeClusterAuthorizedOperations {
             response.clusterAuthorizedOperations = context.access.operations(on: .cluster)
         }
-        context.respond(response)
+        return response
     }
 
     private static func fenced(_ context: RequestContext) -> [DescribeClusterResponse.DescribeClusterBroker] {
-        context.image.brokers.values.filter(\.isFenced).sorted { $0.id < $1.id }.compactMap { broker in
+        let fenced = context.image.brokers.values.filter(\.isFenced).sorted { $0.id < $1.id }
+        return fenced.compactMap { broker in
             guard let endpoint = broker.endpoint(context.listener.name) else { return nil }
-            var row = DescribeClusterResponse.DescribeClusterBroker()
-            row.brokerId = broker.id.rawValue
-            row.host = endpoint.host
-            row.port = Int32(endpoint.port)
-            row.rack = broker.registration.rack
-            row.isFenced = true
-            return row
+            return DescribeClusterResponse.DescribeClusterBroker(
+                brokerId: broker.id.rawValue, host: endpoint.host, port: Int32(endpoint.port),
+                rack: broker.registration.rack, isFenced: true)
         }
     }
 }

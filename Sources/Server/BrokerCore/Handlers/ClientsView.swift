@@ -13,7 +13,7 @@ package struct ClientsView {
         self.init(context.image, listener: context.listener.name, nodeID: context.view.nodeID)
     }
 
-    /// - Parameter nodeID: this broker.
+    /// Creates the view that broker `nodeID` gives to the clients of a listener.
     init(_ image: ClusterImage, listener: String, nodeID: NodeID) {
         self.image = image
         self.nodeID = nodeID
@@ -21,10 +21,11 @@ package struct ClientsView {
         reachable = Set(brokers.map(\.id))
     }
 
-    /// Every broker can make the changes that clients ask a controller for. In a cluster all brokers name the same one.
+    /// The broker that clients are told is the controller. Any broker could serve as one; in a cluster all name the
+    /// same.
     package var controller: NodeID { image.isShared ? image.controllerID : nodeID }
 
-    /// `none` if the partition has no leader, or the clients cannot reach it.
+    /// The partition's leader; `none` if it has none, or the clients cannot reach it.
     func leader(of state: PartitionState) -> NodeID { reachable.contains(state.leader) ? state.leader : .none }
 
     /// The error for a partition whose leader the clients do not see.

@@ -6,7 +6,8 @@ import Runtime
 import SASL
 import TextFormats
 
-/// Checks and audits the passwords and OAuth tokens of HTTP requests. Each request has them, so it remembers the last ones.
+/// Checks and audits the passwords and OAuth tokens of HTTP requests. Each request has them, so it remembers the last
+/// ones.
 package final class HTTPAuthenticator {
     package enum Outcome {
         case accepted(Accepted)
@@ -17,53 +18,63 @@ package final class HTTPAuthenticator {
 
     package struct Accepted: Sendable {
         package let login: Login
-        /// Milliseconds since 1970.
+        /// When the token expires, in milliseconds since 1970; nil if the credentials do not expire.
         package let expiryMs: Int64?
         /// `LoginManager.passwordFingerprint` at the time of the check; nil for a token.
         package let fingerprint: [UInt8]?
 
         package init(_ login: Login, expiryMs: Int64? = nil, fingerprint: [UInt8]? = nil) {
-            (self.login, self.expiryMs, self.fingerprint) = (login, expiryMs, fingerprint)
+            self.login = login
+            self.expiryMs = expiryMs
+            self.fingerprint = fingerprint
         }
     }
 
-    private static let memory = Interval.seconds(10)
+    private static let rememberedFor = Interval.seconds(10)
     private static let maximumRemembered = 4_096
 
     package let logins: LoginManager
     private let loop: EventLoop
     private let audit: AuditLogger
     private let listener: String
-    /// By the digest of the credentials.
+    /// The accepted logins, by the digest of their credentials.
     private var remembered: [[UInt8]: (accepted: Accepted, until: MonotonicTime)] = [:]
 
-    /// - Parameter listener: its name in the audit.
+    /// Creates the authenticator of a server that the audit calls `listener`.
     package init(_ loop: EventLoop, _ logins: LoginManager, _ audit: AuditLogger, listener: String) {
-        (self.loop, self.logins, self.audit, self.listener) = (loop, logins, audit, listener)
+        self.loop = loop
+        self.logins = logins
+        self.audit = audit
+        self.listener = listener
     }
 
-    /// `then` may run at once. A refusal is delayed by `connection.failed.authentication.delay.ms`.
-    package func check(_ credentials: SaslCredentials, from peer: SocketAddress, then: @escaping (Outcome) -> Void) {
+    /// Checks credentials. `completion` may run at once. A refusal is delayed by
+    /// `connection.failed.authentication.delay.ms`.
+    package func check(
+        _ credentials: SaslCredentials, from peer: SocketAddress, then completion: @escaping (Outcome) -> Void
+    ) {
         let key = HashFunction.sha256.digest(of: Array(credentials.httpAuthorization.utf8))
+        // The fingerprint changes with the password, so a remembered login does not outlive it.
         let fingerprint = credentials.claimedUser.map(logins.passwordFingerprint)
         if let known = remembered[key], loop.now < known.until, known.accepted.fingerprint == fingerprint {
-            return then(.accepted(known.accepted))
+            completion(.accepted(known.accepted))
+            return
         }
         logins.check(credentials, from: peer.hostText) { [self] outcome in
             switch outcome {
-            case nil: then(.unavailable)
+            case nil: completion(.unavailable)
             case .failure(let error):
                 auditFailure(of: credentials, from: peer, "\(error)")
-                loop.schedule(after: .milliseconds(logins.settings.refusalDelayMs)) { then(.refused) }
+                loop.schedule(after: .milliseconds(logins.settings.refusalDelayMs)) { completion(.refused) }
             case .success(let identity):
                 let accepted = Accepted(
                     Login(identity, credentials.mechanism), expiryMs: identity.expiryMs, fingerprint: fingerprint)
-                let leftMs = min((identity.expiryMs ?? .max) - loop.wallClockMs, Self.memory.milliseconds)
+                let leftMs = min((identity.expiryMs ?? .max) - loop.wallClockMs, Self.rememberedFor.milliseconds)
                 if remembered.count >= Self.maximumRemembered { remembered = [:] }
                 remembered[key] = (accepted, loop.now + .milliseconds(leftMs))
                 audit.count(
                     .loggedIn(mechanism: credentials.mechanism.rawValue), by: client(accepted.login.principal, peer))
-                then(.accepted(accepted))
+                completion(.accepted(accepted))
             }
         }
     }
@@ -97,5 +108,8 @@ extension SaslCredentials {
             password: String(decoding: bytes[(colon + 1)...], as: UTF8.self))
     }
 
-    fileprivate var claimedUser: String? { if case .plain(let user, _) = self { user } else { nil } }
+    fileprivate var claimedUser: String? {
+        guard case .plain(let user, _) = self else { return nil }
+        return user
+    }
 }

@@ -43,18 +43,17 @@ struct LoginAuthority: SaslAuthority, Sendable {
         return SaslIdentity(user: token.owner.name.text, expiryMs: token.expiryMs, isByDelegationToken: true)
     }
 
-    /// Any password of the user will do. A refusal takes the same steps whether the user exists or not.
+    /// Checks a password against all that the user has. A refusal takes the same steps whether the user exists or not.
     func identity(user: String, password: String) throws(SaslError) -> SaslIdentity {
         let configured = realm.passwordDigests[Array(user.utf8)]
-        let isRight =
-            SaslSettings.Realm.digest(password).equalsInConstantTime(configured ?? [])
-            || ScramMechanism.allCases.contains {
-                accounts.credentialOrDecoy(of: Name(user), $0).matches(password: password)
-            }
-        guard isRight else {
-            throw configured == nil && accounts.users[Name(user)] == nil ? .unknownUser : .wrongPassword
+        let digest = SaslSettings.Realm.digest(password)
+        if digest.equalsInConstantTime(configured ?? []) { return SaslIdentity(user: user) }
+        for mechanism in ScramMechanism.allCases {
+            let credential = accounts.credentialOrDecoy(of: Name(user), mechanism)
+            if credential.matches(password: password) { return SaslIdentity(user: user) }
         }
-        return SaslIdentity(user: user)
+        let isKnown = configured != nil || accounts.users[Name(user)] != nil
+        throw isKnown ? .wrongPassword : .unknownUser
     }
 
     func identity(bearerToken: String) throws(SaslError) -> SaslIdentity {

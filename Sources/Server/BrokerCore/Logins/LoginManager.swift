@@ -10,26 +10,32 @@ package final class LoginManager {
     /// How many checks of one address may wait, so that one machine cannot fill the queue of the pool.
     private static let maximumWaitingPerAddress = 64
 
-    /// The exchange after a message, and its next step. Nil if the message cannot be checked now: too many wait, or the keys of
-    /// the OAuth provider have never been read. That is no refusal, and the client should try again.
+    /// The exchange after a message, and its next step. Nil if the message cannot be checked now: too many wait, or the
+    /// keys of the OAuth provider have never been read. That is no refusal, and the client should try again.
     typealias Progress = (exchange: SaslServer, step: SaslServer.Step)?
 
     private let loop: EventLoop
     private let view: ClusterView
     private let peers: Peers<LoginManager>
-    /// Only the first shard has them.
+    /// The signing keys of the OAuth providers. Only the first shard has them.
     private var providers: [SaslSettings.KeySource: ProviderKeys] = [:]
+    /// How many costly checks are under way, by the client's address.
     private var waiting: [String: Int] = [:]
 
     init(_ loop: EventLoop, _ view: ClusterView, _ peers: Peers<LoginManager>) {
-        (self.loop, self.view, self.peers) = (loop, view, peers)
+        self.loop = loop
+        self.view = view
+        self.peers = peers
         guard peers.index == 0 else { return }
-        for source in settings.keySources { providers[source] = ProviderKeys(source, loop, view.context) }
+        for source in settings.keySources {
+            providers[source] = ProviderKeys(source, loop: loop, context: view.context)
+        }
     }
 
-    package var settings: SaslSettings { view.context.configuration.sasl }
+    package var settings: SaslSettings { view.configurationAtStart.sasl }
 
-    /// Bytes that change with any of the passwords that `check` accepts for a user. They allow for guessing those.
+    /// Bytes that change with any of the passwords that `check` accepts for a user. Keep them secret: guesses of the
+    /// passwords can be tested against them.
     package func passwordFingerprint(of user: String) -> [UInt8] {
         let stored = ScramMechanism.allCases.compactMap { view.image.accounts.users[Name(user)]?[$0]?.storedKey }
         return (settings.commonRealm.passwordDigests[Array(user.utf8)] ?? []) + stored.joined()
@@ -37,39 +43,54 @@ package final class LoginManager {
 
     /// Checks a password (`.plain`) or an OAuth token (`.bearer`) that has not come by one of Kafka's listeners.
     ///
-    /// - Parameter then: gets nil as for `Progress`.
+    /// - Parameter completion: gets nil as for `Progress`.
     package func check(
-        _ credentials: SaslCredentials, from address: String, then: @escaping (Result<SaslIdentity, SaslError>?) -> Void
+        _ credentials: SaslCredentials, from address: String,
+        then completion: @escaping (Result<SaslIdentity, SaslError>?) -> Void
     ) {
         let message = SaslClient(credentials, nonce: []).firstMessage
-        advance(SaslServer(credentials.mechanism, nonce: []), by: message, in: settings.commonRealm, from: address) {
-            switch $0?.step {
-            case .accepted(let identity, _): then(.success(identity))
-            case .refused(let error), .refusing(let error, _): then(.failure(error))
-            case .challenge, nil: then(nil)
+        let exchange = SaslServer(credentials.mechanism, nonce: [])
+        advance(exchange, by: message, in: settings.commonRealm, from: address) { progress in
+            switch progress?.step {
+            case .accepted(let identity, _): completion(.success(identity))
+            case .refused(let error), .refusing(let error, _): completion(.failure(error))
+            case .challenge, nil: completion(nil)
             }
         }
     }
 
-    /// Gives an exchange the client's next message. `then` may be called at once.
+    /// Gives an exchange the client's next message. `completion` may be called at once.
     func advance(
         _ exchange: SaslServer, by message: [UInt8], in realm: SaslSettings.Realm, from address: String,
-        then: @escaping (Progress) -> Void
+        then completion: @escaping (Progress) -> Void
     ) {
         let job = Job(exchange: exchange, message: message, realm: realm)
-        guard exchange.isNextStepCostly else { return then(job.run(authority(realm, JSONWebKeySet()))) }
-        guard waiting[address, default: 0] < Self.maximumWaitingPerAddress else { return then(nil) }
+        guard exchange.isNextStepCostly else {
+            let progress = job.run(authority(realm, keys: JSONWebKeySet()))
+            completion(progress)
+            return
+        }
+        guard waiting[address, default: 0] < Self.maximumWaitingPerAddress else {
+            completion(nil)
+            return
+        }
         waiting[address, default: 0] += 1
         let finish = { [self] (progress: Progress) in
-            waiting[address] = waiting[address].flatMap { $0 > 1 ? $0 - 1 : nil }
-            then(progress)
+            waiting[address, default: 1] -= 1
+            if waiting[address] == 0 { waiting[address] = nil }
+            completion(progress)
         }
         guard exchange.mechanism == .oauthBearer, let source = realm.provider?.keys else {
-            return run(job, with: JSONWebKeySet(), then: finish)
+            run(job, with: JSONWebKeySet(), completion: finish)
+            return
         }
         run(job, withKeysOf: source, readAnew: false) { [self] progress in
-            guard case .refusing(.unknownKey, _) = progress?.step else { return finish(progress) }
-            run(job, withKeysOf: source, readAnew: true, then: finish)
+            guard case .refusing(.unknownKey, _) = progress?.step else {
+                finish(progress)
+                return
+            }
+            // The provider may have added the key since its keys were read.
+            run(job, withKeysOf: source, readAnew: true, completion: finish)
         }
     }
 
@@ -86,28 +107,27 @@ package final class LoginManager {
     }
 
     private func run(
-        _ job: Job, withKeysOf source: SaslSettings.KeySource, readAnew: Bool, then: @escaping (Progress) -> Void
+        _ job: Job, withKeysOf source: SaslSettings.KeySource, readAnew: Bool, completion: @escaping (Progress) -> Void
     ) {
         peers.call(0) { manager, reply in
-            manager.providers[source]?.get(readAnew: readAnew, then: reply)
+            manager.providers[source]?.get(readAnew: readAnew, completion: reply)
         } then: { [self] (keys: JSONWebKeySet?) in
-            if let keys { run(job, with: keys, then: then) } else { then(nil) }
+            if let keys { run(job, with: keys, completion: completion) } else { completion(nil) }
         }
     }
 
-    private func run(_ job: Job, with keys: JSONWebKeySet, then: @escaping (Progress) -> Void) {
-        let authority = authority(job.realm, keys)
+    private func run(_ job: Job, with keys: JSONWebKeySet, completion: @escaping (Progress) -> Void) {
+        let authority = authority(job.realm, keys: keys)
         do {
-            try loop.run(on: view.context.logins, job: { job.run(authority) }, then: then)
+            try loop.run(on: view.context.logins, job: { job.run(authority) }, then: completion)
         } catch {
-            then(nil)
+            completion(nil)
         }
     }
 
-    private func authority(_ realm: SaslSettings.Realm, _ keys: JSONWebKeySet) -> LoginAuthority {
+    private func authority(_ realm: SaslSettings.Realm, keys: JSONWebKeySet) -> LoginAuthority {
         LoginAuthority(
             accounts: view.image.accounts, realm: realm, tokenKey: settings.delegationTokens.secretKey,
-            signingKeys: keys,
-            nowMs: loop.wallClockMs)
+            signingKeys: keys, nowMs: loop.wallClockMs)
     }
 }

@@ -19,24 +19,36 @@ final class ProviderKeys {
     private var client: HTTPClient?
     private var keys: JSONWebKeySet?
     private var waiting: [(JSONWebKeySet?) -> Void] = []
-    /// Nil while the keys are being read.
+    /// When the keys are read next; nil while they are being read.
     private var nextRead: (at: MonotonicTime, timer: DeadlineToken)?
     private var lastRead: MonotonicTime
     /// The pause after the last read, if that has failed.
     private var backoff: Interval?
 
-    init(_ source: SaslSettings.KeySource, _ loop: EventLoop, _ context: BrokerContext) {
-        (self.source, self.loop, self.context, lastRead) = (source, loop, context, loop.now)
+    init(_ source: SaslSettings.KeySource, loop: EventLoop, context: BrokerContext) {
+        self.source = source
+        self.loop = loop
+        self.context = context
+        lastRead = loop.now
         read(by: loop.now)
     }
 
+    /// Passes the keys to `completion`. If there are none yet, it waits for the next read.
+    ///
     /// - Parameters:
-    ///   - readAnew: waits for the next read, and brings it forward. Anybody can cause that, so the longest backoff is kept between reads.
-    ///   - then: gets nil if there are no keys, or too many wait.
-    func get(readAnew: Bool, then: @escaping (JSONWebKeySet?) -> Void) {
-        guard readAnew || keys == nil else { return then(keys) }
-        guard waiting.count < Self.maximumWaiting else { return then(nil) }
-        waiting.append(then)
+    ///   - readAnew: waits for the next read, and brings it forward. Anybody can cause that, so the longest backoff is
+    ///     kept between reads.
+    ///   - completion: gets nil if there are no keys, or too many wait.
+    func get(readAnew: Bool, completion: @escaping (JSONWebKeySet?) -> Void) {
+        guard readAnew || keys == nil else {
+            completion(keys)
+            return
+        }
+        guard waiting.count < Self.maximumWaiting else {
+            completion(nil)
+            return
+        }
+        waiting.append(completion)
         if nextRead != nil { read(by: lastRead + .milliseconds(source.maximumBackoffMs)) }
     }
 
@@ -66,9 +78,10 @@ final class ProviderKeys {
         request.largestBody = JSONWebKeySet.maximumBytes
         request.tls.authorities = source.authoritiesFile
         do {
-            client = try client ?? HTTPClient(on: loop)
+            if client == nil { client = try HTTPClient(on: loop) }
         } catch {
-            return finish(.failure(error))
+            finish(.failure(error))
+            return
         }
         send(request, redirectsLeft: Self.maximumRedirects)
     }
@@ -76,11 +89,16 @@ final class ProviderKeys {
     private func send(_ request: HTTPClientRequest, redirectsLeft: Int) {
         client?.send(request) { [unowned self] outcome in
             if case .success(let response) = outcome, let target = response.redirect {
-                guard redirectsLeft > 0 else { return finish(.failure(SaslError("there are too many redirects"))) }
+                guard redirectsLeft > 0 else {
+                    finish(.failure(SaslError("there are too many redirects")))
+                    return
+                }
                 do {
-                    return send(try request.redirected(to: target), redirectsLeft: redirectsLeft - 1)
+                    send(try request.redirected(to: target), redirectsLeft: redirectsLeft - 1)
+                    return
                 } catch {
-                    return finish(.failure(error))
+                    finish(.failure(error))
+                    return
                 }
             }
             parse {
@@ -101,18 +119,19 @@ final class ProviderKeys {
             if new != keys || backoff != nil {
                 log.info("read the keys of the OAuth provider", metadata: ["keys": .init(new.count)])
             }
-            (keys, backoff) = (new, nil)
+            keys = new
+            backoff = nil
         case .failure(let error):
             if backoff == nil {
                 log.warning("sasl.oauthbearer.jwks.endpoint.url cannot be read", metadata: ["error": "\(error)"])
             }
-            backoff = min(
-                backoff.map { $0 + $0 } ?? .milliseconds(source.backoffMs), .milliseconds(source.maximumBackoffMs))
+            let doubled = if let backoff { backoff + backoff } else { Interval.milliseconds(source.backoffMs) }
+            backoff = min(doubled, .milliseconds(source.maximumBackoffMs))
         }
         lastRead = loop.now
         read(by: loop.now + (backoff ?? .milliseconds(source.refreshMs)))
         let waited = waiting
         waiting = []
-        for then in waited { then(keys) }
+        for completion in waited { completion(keys) }
     }
 }

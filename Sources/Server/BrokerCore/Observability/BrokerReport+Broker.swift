@@ -65,17 +65,15 @@ extension BrokerReport {
                 writer.sample(count, [Dimension("listener", listener), Dimension("networkProcessor", String(index))])
             }
         }
-        let counters: [(String, String, KeyPath<EventLoopStatistics, Int>)] = [
-            ("connection_creation", "Connections accepted.", \.connectionsOpened),
-            ("connection_close", "Connections closed.", \.connectionsClosed),
-            ("incoming_byte", "Bytes received.", \.bytesReceived),
-            ("outgoing_byte", "Bytes sent.", \.bytesSent),
-            ("request", "Requests received.", \.framesReceived),
-        ]
-        for (suffix, help, count) in counters {
+        func counter(_ suffix: String, help: String, count: (ShardReport) -> Int) {
             writer.begin("\(name)\(suffix)_total", .counter, help)
-            writer.sample(sum { $0.loop[keyPath: count] })
+            writer.sample(sum(count))
         }
+        counter("connection_creation", help: "Connections accepted.", count: \.loop.connectionsOpened)
+        counter("connection_close", help: "Connections closed.", count: \.loop.connectionsClosed)
+        counter("incoming_byte", help: "Bytes received.", count: \.loop.bytesReceived)
+        counter("outgoing_byte", help: "Bytes sent.", count: \.loop.bytesSent)
+        counter("request", help: "Requests received.", count: \.loop.framesReceived)
     }
 
     private func writeLogs(to writer: inout ExpositionWriter) {
@@ -86,7 +84,7 @@ extension BrokerReport {
         writer.sample(failed.count)
         writer.begin(
             "kafka_log_logflushstats_logflushrateandtimems", .summary, "Milliseconds of each sync of logs to the disk.")
-        BrokerReport.writeSummary(syncTimes, recent: recent.syncs, [], to: &writer)
+        BrokerReport.writeSummary(syncTimes, recent: recent.syncs, dimensions: [], to: &writer)
     }
 
     var syncTimes: LatencyHistogram {

@@ -8,45 +8,37 @@ extension BrokerReport {
     func writeCompaction(to writer: inout ExpositionWriter) {
         writePasses(to: &writer)
         writeUncleanable(to: &writer)
-        let counters: [(String, String, (CompactionReport) -> Int64)] = [
-            ("passes", "Finished compactions of a log.", { Int64($0.finished) }),
-            ("read_bytes", "Bytes of segments before their compaction.", \.bytesRead),
-            ("written_bytes", "Bytes of segments after their compaction.", \.bytesWritten),
-        ]
-        for (suffix, help, count) in counters {
+        func counter(_ suffix: String, help: String, count: (CompactionReport) -> Int64) {
             writer.begin("martlet_compaction_\(suffix)_total", .counter, help)
             writer.sample(shards.reduce(0) { $0 + count($1.compaction) })
         }
+        counter("passes", help: "Finished compactions of a log.") { Int64($0.finished) }
+        counter("read_bytes", help: "Bytes of segments before their compaction.") { $0.bytesRead }
+        counter("written_bytes", help: "Bytes of segments after their compaction.") { $0.bytesWritten }
     }
 
     private func writePasses(to writer: inout ExpositionWriter) {
         let passes = shards.flatMap(\.compaction.passes.values)
-        let gauges: [(String, String, Int)] = [
-            (
-                "logcleaner_max_clean_time_secs",
-                "Seconds that the last compaction took, in the slowest log directory.",
-                passes.map { Int($0.duration.milliseconds / 1_000) }.max() ?? 0
-            ),
-            (
-                "logcleaner_max_buffer_utilization_percent",
-                "Percent of the table of keys that the last compaction used.",
-                passes.map { percent($0.tableUse) }.max() ?? 0
-            ),
-            (
-                "logcleaner_cleaner_recopy_percent", "Percent of the bytes that the last compaction kept.",
-                passes.map { percent($0.recopied) }.max() ?? 0
-            ),
-            ("logcleaner_deadthreadcount", "Always 0: threads for compaction do not die.", 0),
-            (
-                "logcleanermanager_max_dirty_percent",
-                "Percent of uncompacted bytes, in the log with the highest share.",
-                shards.flatMap(\.compaction.dirtyRatios.values).map(percent).max() ?? 0
-            ),
-        ]
-        for (suffix, help, value) in gauges {
+        func gauge(_ suffix: String, help: String, largestOf values: [Int]) {
             writer.begin("kafka_log_\(suffix)", .gauge, help)
-            writer.sample(value)
+            writer.sample(values.max() ?? 0)
         }
+        gauge(
+            "logcleaner_max_clean_time_secs",
+            help: "Seconds that the last compaction took, in the slowest log directory.",
+            largestOf: passes.map { Int($0.duration.milliseconds / 1_000) })
+        gauge(
+            "logcleaner_max_buffer_utilization_percent",
+            help: "Percent of the table of keys that the last compaction used.",
+            largestOf: passes.map { percent($0.tableUse) })
+        gauge(
+            "logcleaner_cleaner_recopy_percent", help: "Percent of the bytes that the last compaction kept.",
+            largestOf: passes.map { percent($0.recopied) })
+        gauge("logcleaner_deadthreadcount", help: "Always 0: threads for compaction do not die.", largestOf: [0])
+        gauge(
+            "logcleanermanager_max_dirty_percent",
+            help: "Percent of uncompacted bytes, in the log with the highest share.",
+            largestOf: shards.flatMap(\.compaction.dirtyRatios.values).map(percent))
         if let last = shards.compactMap(\.compaction.lastLook).min() {
             writer.begin(
                 "kafka_log_logcleanermanager_time_since_last_run_ms", .gauge,
@@ -61,14 +53,14 @@ extension BrokerReport {
             sums[index.rawValue].partitions += found.partitions
             sums[index.rawValue].bytes += found.bytes
         }
-        let gauges: [(String, String, (CompactionReport.Uncleanable) -> Int64)] = [
-            ("partitions_count", "Partitions that cannot be compacted because of damage.", { Int64($0.partitions) }),
-            ("bytes", "Bytes of partitions that cannot be compacted.", \.bytes),
-        ]
-        for (suffix, help, value) in gauges {
+        func gauge(_ suffix: String, help: String, value: (CompactionReport.Uncleanable) -> Int64) {
             writer.begin("kafka_log_logcleanermanager_uncleanable_\(suffix)", .gauge, help)
             for (path, sum) in zip(directories, sums) { writer.sample(value(sum), [Dimension("logDirectory", path)]) }
         }
+        gauge("partitions_count", help: "Partitions that cannot be compacted because of damage.") {
+            Int64($0.partitions)
+        }
+        gauge("bytes", help: "Bytes of partitions that cannot be compacted.") { $0.bytes }
     }
 
     private func percent(_ share: Double) -> Int { Int(min(max(share, 0), 1) * 100) }

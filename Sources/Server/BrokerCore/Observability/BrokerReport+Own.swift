@@ -23,7 +23,7 @@ extension BrokerReport {
             "Writes that were synced in their segments, because the write-ahead log had no space.")
         writer.sample(sum { $0.disk.refusedWrites })
         writer.begin("martlet_disk_sync_duration_seconds", .histogram, "Duration of each sync of logs to the disk.")
-        BrokerReport.writeBuckets(syncTimes, [], to: &writer)
+        BrokerReport.writeBuckets(syncTimes, dimensions: [], to: &writer)
         writeLoops(to: &writer)
         writeTickTimes(to: &writer)
         writeMemory(to: &writer)
@@ -48,26 +48,22 @@ extension BrokerReport {
     }
 
     private func writeLoops(to writer: inout ExpositionWriter) {
-        let counters: [(String, String, (EventLoopStatistics) -> Double)] = [
-            ("ticks", "Iterations of a shard's event loop.", { Double($0.ticks) }),
-            ("busy_seconds", "Time that a shard was not waiting.", { Double($0.busyNanoseconds) / 1e9 }),
-            ("socket_reads", "Calls to receive.", { Double($0.reads) }),
-            ("socket_writes", "Calls to send.", { Double($0.writes) }),
-            ("socket_file_writes", "Calls to send from a file.", { Double($0.fileWrites) }),
-            (
-                "accept_pauses", "Pauses in accepting connections, because no file descriptor was left.",
-                { Double($0.acceptPauses) }
-            ),
-            (
-                "starvations", "Times that a connection was not read, because the memory budget was used up.",
-                { Double($0.starvations) }
-            ),
-        ]
-        for (name, help, count) in counters {
+        func counter(_ name: String, help: String, count: (EventLoopStatistics) -> Double) {
             writer.begin("martlet_shard_\(name)_total", .counter, help)
             for (index, shard) in shards.enumerated() {
                 writer.sample(count(shard.loop), [Dimension("shard", String(index))])
             }
+        }
+        counter("ticks", help: "Iterations of a shard's event loop.") { Double($0.ticks) }
+        counter("busy_seconds", help: "Time that a shard was not waiting.") { Double($0.busyNanoseconds) / 1e9 }
+        counter("socket_reads", help: "Calls to receive.") { Double($0.reads) }
+        counter("socket_writes", help: "Calls to send.") { Double($0.writes) }
+        counter("socket_file_writes", help: "Calls to send from a file.") { Double($0.fileWrites) }
+        counter("accept_pauses", help: "Pauses in accepting connections, because no file descriptor was left.") {
+            Double($0.acceptPauses)
+        }
+        counter("starvations", help: "Times that a connection was not read, because the memory budget was used up.") {
+            Double($0.starvations)
         }
     }
 
@@ -77,9 +73,9 @@ extension BrokerReport {
             "CPU time of each iteration of the shards' event loops. Other clients of the shard wait meanwhile.")
         let ticks = sum { $0.loop.ticks }
         for (index, bound) in TickTimes.bounds.enumerated() {
-            writer.sample(
-                ticks - sum { $0.loop.tickTimes.longer[index] }, suffix: "_bucket",
-                [Dimension("le", String(Double(bound.milliseconds) / 1_000))])
+            let longerTicks = sum { $0.loop.tickTimes.longer[index] }
+            let seconds = Double(bound.milliseconds) / 1_000
+            writer.sample(ticks - longerTicks, suffix: "_bucket", [Dimension("le", String(seconds))])
         }
         writer.sample(ticks, suffix: "_bucket", [Dimension("le", "+Inf")])
         writer.sample(Double(sum { Int($0.loop.tickTimes.total.nanoseconds) }) / 1e9, suffix: "_sum")
@@ -102,25 +98,21 @@ extension BrokerReport {
     func write(_ process: ProcessStatistics, to writer: inout ExpositionWriter) {
         writer.begin("process_cpu_seconds_total", .counter, "User and system time.")
         writer.sample(process.cpuSeconds)
-        let gauges: [(String, String, Double)] = [
-            ("process_resident_memory_bytes", "Memory in use.", Double(process.residentBytes)),
-            ("process_virtual_memory_bytes", "Address space.", Double(process.virtualBytes)),
-            ("process_open_fds", "Open descriptors.", Double(process.openDescriptors)),
-            ("process_max_fds", "Descriptors that may be open.", Double(process.maximumDescriptors)),
-            ("process_start_time_seconds", "Start of the process, since 1970.", process.startTime),
-            ("martlet_process_threads", "Threads.", Double(process.threads)),
-            (
-                "kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes that the process read from disks.",
-                Double(process.diskReadBytes)
-            ),
-            (
-                "kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes that the process wrote to disks.",
-                Double(process.diskWriteBytes)
-            ),
-        ]
-        for (name, help, value) in gauges {
+        func gauge(_ name: String, help: String, value: Double) {
             writer.begin(name, .gauge, help)
             writer.sample(value)
         }
+        gauge("process_resident_memory_bytes", help: "Memory in use.", value: Double(process.residentBytes))
+        gauge("process_virtual_memory_bytes", help: "Address space.", value: Double(process.virtualBytes))
+        gauge("process_open_fds", help: "Open descriptors.", value: Double(process.openDescriptors))
+        gauge("process_max_fds", help: "Descriptors that may be open.", value: Double(process.maximumDescriptors))
+        gauge("process_start_time_seconds", help: "Start of the process, since 1970.", value: process.startTime)
+        gauge("martlet_process_threads", help: "Threads.", value: Double(process.threads))
+        gauge(
+            "kafka_server_kafkaserver_linux_disk_read_bytes", help: "Bytes that the process read from disks.",
+            value: Double(process.diskReadBytes))
+        gauge(
+            "kafka_server_kafkaserver_linux_disk_write_bytes", help: "Bytes that the process wrote to disks.",
+            value: Double(process.diskWriteBytes))
     }
 }

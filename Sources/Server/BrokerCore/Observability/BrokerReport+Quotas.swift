@@ -32,8 +32,8 @@ extension BrokerReport {
             "martlet_quota_measures", .gauge, "Users, client ids and pairs of both whose use of a quota is measured.")
         for kind in QuotaKind.allCases { writer.sample(uses[kind]?.count ?? 0, [Dimension("quota", kind.quotaName)]) }
         for kind in QuotaKind.allCases {
-            let rows = (uses[kind] ?? [:]).sorted { $0.key.sortKey < $1.key.sortKey }
-                .prefix(BrokerReport.maximumQuotaSeries)
+            let sorted = uses[kind, default: [:]].sorted { $0.key.sortKey < $1.key.sortKey }
+            let rows = sorted.prefix(BrokerReport.maximumQuotaSeries)
             guard !rows.isEmpty else { continue }
             let family = "kafka_server_\(kind.metricName)"
             if let (suffix, help) = kind.rate {

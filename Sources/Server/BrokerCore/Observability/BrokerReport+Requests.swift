@@ -4,25 +4,6 @@ import MartletMetrics
 extension BrokerReport {
     private static let quantiles = [0.5, 0.75, 0.95, 0.98, 0.99, 0.999]
 
-    private typealias DurationFamily = (
-        name: String, help: String, durations: @Sendable (RequestDurations) -> LatencyHistogram
-    )
-
-    private static let durationFamilies: [DurationFamily] = [
-        ("totaltimems", "Milliseconds from a request's arrival to its response.", { $0.total }),
-        (
-            "requestqueuetimems", "Milliseconds that a request waited for earlier requests of its connection.",
-            { $0.queue }
-        ),
-        ("localtimems", "Milliseconds of work on a request, its disk writes included.", { $0.local }),
-        (
-            "throttletimems",
-            "Milliseconds that a client had to pause after the response, because it exceeded a quota.",
-            { $0.throttleOfAll }
-        ),
-        ("remotetimems", "Milliseconds that a request waited for syncs, records or other threads.", { $0.remote }),
-    ]
-
     /// Writes requests, errors and times by API. The quantiles cover the last minutes only.
     func writeRequests(to writer: inout ExpositionWriter) {
         let apis = apis
@@ -45,27 +26,38 @@ extension BrokerReport {
                 }
             }
         }
-        for family in BrokerReport.durationFamilies {
-            writer.begin("kafka_network_requestmetrics_\(family.name)", .summary, family.help)
+        func summary(_ suffix: String, of part: (RequestDurations) -> LatencyHistogram, help: String) {
+            writer.begin("kafka_network_requestmetrics_\(suffix)", .summary, help)
             for (key, counts) in apis {
-                let recent = recent.durations[key].map(family.durations) ?? LatencyHistogram()
+                let recent = recent.durations[key].map(part) ?? LatencyHistogram()
                 for name in key.metricNames {
-                    let request = Dimension("request", name)
                     BrokerReport.writeSummary(
-                        family.durations(counts.durations), recent: recent, [request], to: &writer)
+                        part(counts.durations), recent: recent, dimensions: [Dimension("request", name)], to: &writer)
                 }
             }
         }
+        summary("totaltimems", of: \.total, help: "Milliseconds from a request's arrival to its response.")
+        summary(
+            "requestqueuetimems", of: \.queue,
+            help: "Milliseconds that a request waited for earlier requests of its connection.")
+        summary("localtimems", of: \.local, help: "Milliseconds of work on a request, its disk writes included.")
+        summary(
+            "throttletimems", of: \.throttleOfAll,
+            help: "Milliseconds that a client had to pause after the response, because it exceeded a quota.")
+        summary(
+            "remotetimems", of: \.remote,
+            help: "Milliseconds that a request waited for syncs, records or other threads.")
         writer.begin(
             "martlet_request_duration_seconds", .histogram, "Time from a request's arrival to its response.")
         for (key, counts) in apis {
-            BrokerReport.writeBuckets(counts.durations.total, [Dimension("request", key.metricName)], to: &writer)
+            BrokerReport.writeBuckets(
+                counts.durations.total, dimensions: [Dimension("request", key.metricName)], to: &writer)
         }
     }
 
     /// Writes a summary in milliseconds. Quantiles cover the last minutes, count and sum the whole run.
     static func writeSummary(
-        _ whole: LatencyHistogram, recent: LatencyHistogram, _ dimensions: [Dimension],
+        _ whole: LatencyHistogram, recent: LatencyHistogram, dimensions: [Dimension],
         to writer: inout ExpositionWriter
     ) {
         for share in quantiles {
@@ -77,7 +69,7 @@ extension BrokerReport {
     }
 
     static func writeBuckets(
-        _ histogram: LatencyHistogram, _ dimensions: [Dimension], to writer: inout ExpositionWriter
+        _ histogram: LatencyHistogram, dimensions: [Dimension], to writer: inout ExpositionWriter
     ) {
         for (bound, count) in histogram.octaves {
             writer.sample(count, suffix: "_bucket", dimensions + [Dimension("le", String(bound))])

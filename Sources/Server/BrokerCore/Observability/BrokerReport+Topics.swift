@@ -5,23 +5,6 @@ extension BrokerReport {
     /// Stands in place of a topic's name for all topics without series of their own. It is not a valid topic name.
     static let others = "(other)"
 
-    private static let topicFamilies: [(name: String, help: String, count: @Sendable (TopicCounts) -> Int64)] = [
-        ("messagesin", "Records appended.", { $0.messagesIn }),
-        ("bytesin", "Bytes of record batches appended.", { $0.bytesIn }),
-        ("bytesout", "Bytes of record batches sent to consumers.", { $0.bytesOut }),
-        ("bytesrejected", "Bytes of record batches that were too large.", { $0.bytesRejected }),
-        ("totalproducerequests", "Partitions named in produce requests.", { $0.produceRequests }),
-        (
-            "failedproducerequests", "Partitions in produce requests that failed, without errors of normal operation.",
-            { $0.failedProduceRequests }
-        ),
-        ("totalfetchrequests", "Partitions in the responses to fetch requests.", { $0.fetchRequests }),
-        (
-            "failedfetchrequests", "Partitions in fetch requests that failed, without errors of normal operation.",
-            { $0.failedFetchRequests }
-        ),
-    ]
-
     /// Writes the counts of each topic, and the sums of all topics without the label `topic`, as Kafka does.
     func writeTopics(to writer: inout ExpositionWriter) {
         var byName: [String: TopicCounts] = [:]
@@ -36,22 +19,30 @@ extension BrokerReport {
         all.add(others)
         var topics = byName.sorted { $0.key < $1.key }.map { (dimension: Dimension("topic", $0.key), counts: $0.value) }
         topics.append((Dimension("topic", BrokerReport.others), others))
-        for family in BrokerReport.topicFamilies {
-            writer.begin("kafka_server_brokertopicmetrics_\(family.name)_total", .counter, family.help)
-            writer.sample(family.count(all))
-            for topic in topics { writer.sample(family.count(topic.counts), [topic.dimension]) }
+        func counter(_ name: String, of count: (TopicCounts) -> Int64, help: String) {
+            writer.begin("kafka_server_brokertopicmetrics_\(name)_total", .counter, help)
+            writer.sample(count(all))
+            for topic in topics { writer.sample(count(topic.counts), [topic.dimension]) }
         }
+        counter("messagesin", of: \.messagesIn, help: "Records appended.")
+        counter("bytesin", of: \.bytesIn, help: "Bytes of record batches appended.")
+        counter("bytesout", of: \.bytesOut, help: "Bytes of record batches sent to consumers.")
+        counter("bytesrejected", of: \.bytesRejected, help: "Bytes of record batches that were too large.")
+        counter("totalproducerequests", of: \.produceRequests, help: "Partitions named in produce requests.")
+        counter(
+            "failedproducerequests", of: \.failedProduceRequests,
+            help: "Partitions in produce requests that failed, without errors of normal operation.")
+        counter("totalfetchrequests", of: \.fetchRequests, help: "Partitions in the responses to fetch requests.")
+        counter(
+            "failedfetchrequests", of: \.failedFetchRequests,
+            help: "Partitions in fetch requests that failed, without errors of normal operation.")
     }
 
     /// Writes the sizes and offsets of partitions.
     func writePartitions(to writer: inout ExpositionWriter) {
         let partitions = shards.flatMap(\.partitions).sorted { ($0.topic, $0.partition) < ($1.topic, $1.partition) }
-        let rows = partitions.map { partition in
-            (
-                partition,
-                [Dimension("topic", partition.topic), Dimension("partition", String(partition.partition))]
-            )
-        }
+        let labels = partitions.map { [Dimension("topic", $0.topic), Dimension("partition", String($0.partition))] }
+        let rows = zip(partitions, labels)
         let others = [Dimension("topic", BrokerReport.others), Dimension("partition", "")]
         writer.begin("kafka_log_log_size", .gauge, "Bytes of a partition's log.")
         for (partition, dimensions) in rows { writer.sample(partition.sizeBytes, dimensions) }

@@ -28,14 +28,11 @@ final class DirectorySpaces {
 
     /// Starts the repeated reading.
     func start() {
-        let (paths, fileSystem) = (context.directories.map(\.path), context.partitions.fileSystem)
         do {
-            try loop.run(
-                on: context.pool, job: { paths.map { try? fileSystem.space($0) } },
-                then: { [unowned self] spaces in
-                    last = (loop.now, spaces)
-                    startLater()
-                })
+            try loop.run(on: context.pool, job: context.readDirectorySpaces) { [unowned self] spaces in
+                last = (loop.now, spaces)
+                startLater()
+            }
         } catch {
             // The pool's queue is full.
             startLater()
@@ -43,4 +40,11 @@ final class DirectorySpaces {
     }
 
     private func startLater() { loop.schedule(after: DirectorySpaces.interval) { [unowned self] in start() } }
+}
+
+extension BrokerContext {
+    /// Reads the space of each log directory's file system; nil where that fails. Blocks, so it belongs on the pool.
+    func readDirectorySpaces() -> [DirectorySpaces.Space?] {
+        directoryPaths.map { try? partitions.fileSystem.space($0) }
+    }
 }

@@ -8,12 +8,17 @@ extension EventLoop {
         var hasJumped = false
         self.repeat(every: .seconds(1)) { [unowned self] in
             let jump = clockJumpMs
-            guard hasJumped != (jump != 0) else { return }
-            hasJumped.toggle()
-            guard hasJumped else { return log.info("the clock is believed again") }
+            let isOff = jump != 0
+            guard isOff != hasJumped else { return }
+            hasJumped = isOff
+            guard hasJumped else {
+                log.info("the clock is believed again")
+                return
+            }
             log.warning(
                 jump > 0
-                    ? "the clock has jumped forward: nothing expires sooner for it, until a day has passed or the broker restarts"
+                    ? "the clock has jumped forward: nothing expires sooner for it, "
+                        + "until a day has passed or the broker restarts"
                     : "the clock has jumped back: records may be refused for timestamps that seem to lie in the future",
                 metadata: ["seconds": .init(jump / 1_000)])
         }

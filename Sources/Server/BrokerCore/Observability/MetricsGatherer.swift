@@ -3,8 +3,9 @@ import MartletMetrics
 import Partitions
 import Runtime
 
-/// Gathers the metrics, on the control plane's thread: a report from each shard, and a section from each service. Then it has the text
-/// written on the blocking pool. Only one round runs at a time; requests that arrive meanwhile get the same response.
+/// Gathers the metrics, on the control plane's thread: a report from each shard, and a section from each service. Then
+/// it has the text written on the blocking pool. Only one round runs at a time; requests that arrive meanwhile get the
+/// same response.
 package final class MetricsGatherer {
     package typealias Reply = @Sendable (Result<[UInt8], MetricsUnavailable>) -> Void
 
@@ -44,6 +45,7 @@ package final class MetricsGatherer {
         self.loop = loop
         self.context = context
         spaces = DirectorySpaces(loop: loop, context: context)
+        // The mailbox's handler cannot capture `self` before `arrivals` is initialized.
         var arrived: ((Arrival) -> Void)?
         arrivals = loop.makeMailbox(of: Arrival.self) { arrived?($0) }
         arrived = { [unowned self] in self.arrived($0) }
@@ -58,7 +60,10 @@ package final class MetricsGatherer {
     ///
     /// - Parameter describe: returns the state of the cluster. Called when the shards have responded.
     package func gather(_ describe: @escaping () -> MetricsSection, _ reply: @escaping Reply) {
-        guard !shards.isEmpty else { return reply(.failure(MetricsUnavailable(reason: "The broker is starting."))) }
+        guard !shards.isEmpty else {
+            reply(.failure(MetricsUnavailable(reason: "The broker is starting.")))
+            return
+        }
         waiting.append(reply)
         guard round == nil else { return }
         number += 1
@@ -66,12 +71,15 @@ package final class MetricsGatherer {
             fail("A shard did not respond.")
         }
         round = Round(number: number, reports: shards.map { _ in nil }, deadline: deadline, describe: describe)
-        let (arrivals, number) = (arrivals, number)
+        let arrivals = arrivals
+        let number = number
         for (index, shard) in shards.enumerated() {
             shard.post(.call { arrivals.post(Arrival(round: number, content: .report($0.report(), shard: index))) })
         }
         shards[0].post(
-            .call { $0.collectServiceMetrics { arrivals.post(Arrival(round: number, content: .services($0))) } })
+            .call { shard in
+                shard.collectServiceMetrics { arrivals.post(Arrival(round: number, content: .services($0))) }
+            })
     }
 
     private func arrived(_ arrival: Arrival) {
@@ -79,26 +87,29 @@ package final class MetricsGatherer {
         switch arrival.content {
         case .report(let report, let shard): round.reports[shard] = report
         case .services(.success(let sections)): round.services = sections
-        case .services(.failure(let error)): return fail(error.reason)
+        case .services(.failure(let error)):
+            fail(error.reason)
+            return
         }
         self.round = round
         let reports = round.reports.compactMap { $0 }
-        if reports.count == shards.count, let services = round.services { write(round, reports, services) }
+        guard reports.count == shards.count, let services = round.services else { return }
+        finish(round, reports: reports, services: services)
     }
 
     // MARK: The end of a round
 
-    private func write(_ round: Round, _ reports: [ShardReport], _ services: [MetricsSection]) {
+    private func finish(_ round: Round, reports: [ShardReport], services: [MetricsSection]) {
         loop.cancel(round.deadline)
         self.round = nil
-        let replies = removeWaiting()
+        let replies = exchange(&waiting, with: [])
         let recent = history.add(reports, now: loop.now)
-        let (context, status) = (context, context.status)
+        let status = context.status
         let report = BrokerReport(
             shards: reports, cluster: round.describe(), services: services, recent: recent, phase: status.phase,
             troubles: status.troubles, logs: status.progress.logs,
             startSeconds: Double(status.startDuration.nanoseconds) / 1e9,
-            build: context.build, directories: context.directories.map(\.path), spaces: spaces.current)
+            build: context.build, directories: context.directoryPaths, spaces: spaces.current)
         do {
             try loop.run(
                 on: context.pool,
@@ -114,11 +125,7 @@ package final class MetricsGatherer {
     private func fail(_ reason: String) {
         if let round { loop.cancel(round.deadline) }
         round = nil
-        for reply in removeWaiting() { reply(.failure(MetricsUnavailable(reason: reason))) }
-    }
-
-    private func removeWaiting() -> [Reply] {
-        defer { waiting.removeAll() }
-        return waiting
+        let replies = exchange(&waiting, with: [])
+        for reply in replies { reply(.failure(MetricsUnavailable(reason: reason))) }
     }
 }

@@ -22,13 +22,14 @@ struct MetricsHistory {
     /// Adds a sample of these reports. Returns the difference to the oldest sample within `reach`.
     mutating func add(_ reports: [ShardReport], now: MonotonicTime) -> RecentMetrics {
         samples.removeAll { now - $0.time > MetricsHistory.reach }
-        let sample = MetricsHistory.sample(reports, now)
+        let sample = MetricsHistory.sample(reports, at: now)
         let recent = compare(sample, shards: reports.count)
-        if samples.last.map({ now - $0.time >= MetricsHistory.spacing }) ?? true { samples.append(sample) }
+        if let last = samples.last, now - last.time < MetricsHistory.spacing { return recent }
+        samples.append(sample)
         return recent
     }
 
-    private static func sample(_ reports: [ShardReport], _ now: MonotonicTime) -> Sample {
+    private static func sample(_ reports: [ShardReport], at now: MonotonicTime) -> Sample {
         var durations: [ApiKey: RequestDurations] = [:]
         var syncs = LatencyHistogram()
         var busy: Int64 = 0

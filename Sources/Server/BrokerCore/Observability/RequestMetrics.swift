@@ -111,7 +111,7 @@ final class RequestMetrics {
 
     /// Counts a request whose handler is about to run.
     func began(_ key: ApiKey, version: Int16, _ times: RequestTimes) {
-        RequestMetrics.add(key, version, times, to: &beganRuns)
+        RequestMetrics.add(key, version: version, times: times, to: &beganRuns)
     }
 
     /// Undoes the last call of `began`, for a request that will begin again.
@@ -122,9 +122,11 @@ final class RequestMetrics {
     }
 
     /// Counts a request whose response was written.
-    func completed(_ key: ApiKey, _ times: RequestTimes) { RequestMetrics.add(key, 0, times, to: &completedRuns) }
+    func completed(_ key: ApiKey, _ times: RequestTimes) {
+        RequestMetrics.add(key, version: 0, times: times, to: &completedRuns)
+    }
 
-    private static func add(_ key: ApiKey, _ version: Int16, _ times: RequestTimes, to runs: inout [Run]) {
+    private static func add(_ key: ApiKey, version: Int16, times: RequestTimes, to runs: inout [Run]) {
         let last = runs.count - 1
         if last >= 0, runs[last].key == key, runs[last].version == version, runs[last].times == times {
             runs[last].count &+= 1
@@ -148,7 +150,7 @@ final class RequestMetrics {
         }
     }
 
-    /// Called when the work of the tick that began at `beginning` is done.
+    /// Adds the runs to the counts, when the work of the tick that began at `beginning` is done.
     func endOfTick(beginning: MonotonicTime) {
         guard !beganRuns.isEmpty || !completedRuns.isEmpty || !errorRuns.isEmpty else { return }
         let now = MonotonicTime.current()

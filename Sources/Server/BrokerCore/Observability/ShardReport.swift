@@ -49,7 +49,6 @@ struct PartitionReport: Sendable {
     let logEndOffset: Int64
     let highWatermark: Int64
     let lastStableOffset: Int64
-
 }
 
 /// The sums of partitions without series of their own.

@@ -25,24 +25,32 @@ package final class UsageMonitor: ShardService {
     private var lastSample: MonotonicTime
 
     package init(_ shard: ShardContext, _: Void, _ peers: Peers<UsageMonitor>) {
-        (self.shard, self.peers, lastSample) = (shard, peers, shard.loop.now)
+        self.shard = shard
+        self.peers = peers
+        lastSample = shard.loop.now
         shard.loop.repeat(every: .seconds(5)) { [unowned self] in sample() }
     }
 
     package var apis: [ServedApi] { [ServedApi(.describeUsage, self, DescribeUsageHandler.handle)] }
 
-    private var sessions: [ClientSession] { shard.connections.map { Array($0.sessions.all) } ?? [] }
+    private var sessions: [ClientSession] {
+        guard let connections = shard.connections else { return [] }
+        return Array(connections.sessions.all)
+    }
 
     private func sample() {
         let loop = shard.loop
-        let seconds = Double((loop.now - exchange(&lastSample, with: loop.now)).nanoseconds) / 1e9
+        let seconds = Double((loop.now - lastSample).nanoseconds) / 1e9
+        lastSample = loop.now
         traffic.sample(
             shard.topics.entries.lazy.map { ($0.id, $0.metrics.counts) }, after: seconds, nowMs: loop.wallClockMs)
         for session in sessions { session.usage.activity.sample(after: seconds) }
     }
 
+    /// Reports what this shard has measured, as far as the request wants it.
+    ///
     /// - Parameter owner: whose connections are reported; nil for everybody's.
-    func report(on topics: [UUID], _ request: DescribeUsageRequest, owner: Principal?) -> Report {
+    func report(on topics: [UUID], request: DescribeUsageRequest, owner: Principal?) -> Report {
         var report = Report(topics: topics.map { usage(of: $0, withPartitions: request.includePartitions) })
         if request.includeClients {
             report.clients = sessions.filter { owner == nil || $0.identity.principal == owner }.map(describe)
@@ -55,17 +63,17 @@ package final class UsageMonitor: ShardService {
     }
 
     private func usage(of id: UUID, withPartitions: Bool) -> DescribeUsageResponse.TopicUsage {
-        var topic = DescribeUsageResponse.TopicUsage()
-        topic.rates = traffic.rates(of: id)
+        var topic = DescribeUsageResponse.TopicUsage(rates: traffic.rates(of: id))
         let routes = shard.topics[id]?.partitions ?? []
         for index in routes.indices {
             guard let hosted = routes[index].hosted else { continue }
-            var row = DescribeUsageResponse.PartitionUsage()
-            (row.partitionIndex, row.size) = (Int32(index), hosted.log.size)
+            let size = hosted.log.size
             topic.replicaCount += 1
-            topic.replicaBytes += row.size
+            topic.replicaBytes += size
             guard hosted.replica.isLeader else { continue }
-            (row.startOffset, row.endOffset) = (hosted.log.logStartOffset, hosted.replica.highWatermark)
+            let row = DescribeUsageResponse.PartitionUsage(
+                partitionIndex: Int32(index), size: size, startOffset: hosted.log.logStartOffset,
+                endOffset: hosted.replica.highWatermark)
             topic.leaderCount += 1
             topic.leaderBytes += row.size
             topic.leaderRecords &+= max(row.endOffset - row.startOffset, 0)
@@ -75,14 +83,14 @@ package final class UsageMonitor: ShardService {
     }
 
     private func describe(_ session: ClientSession) -> DescribeUsageResponse.ConnectedClient {
-        let (access, activity) = (session.identity.access, session.usage.activity)
-        var row = DescribeUsageResponse.ConnectedClient()
-        (row.clientId, row.software) = (activity.clientID, session.usage.software?.clippedForAudit)
-        (row.principal, row.listener) = (access.login.principal.description.clippedForAudit, access.listener)
-        (row.host, row.port) = (access.host, access.peer.port)
-        (row.connectedMs, row.requests, row.rates) = (activity.connectedMs, activity.requests, activity.rates)
-        (row.bytesIn, row.bytesOut) = activity.bytes
-        (row.writes, row.reads) = (activity.writes.names.sorted(), activity.reads.names.sorted())
-        return row
+        let access = session.identity.access
+        let activity = session.usage.activity
+        let (bytesIn, bytesOut) = activity.bytes
+        return DescribeUsageResponse.ConnectedClient(
+            clientId: activity.clientID, software: session.usage.software?.clippedForAudit,
+            principal: access.login.principal.description.clippedForAudit, host: access.host, port: access.peer.port,
+            listener: access.listener, connectedMs: activity.connectedMs, requests: activity.requests,
+            bytesIn: bytesIn, bytesOut: bytesOut, rates: activity.rates, writes: activity.writes.names.sorted(),
+            reads: activity.reads.names.sorted())
     }
 }

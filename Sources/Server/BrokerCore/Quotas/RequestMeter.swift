@@ -11,7 +11,7 @@ final class ClientLimits {
     let fetch: ClientQuota?
     let request: ClientQuota?
 
-    init(_ clientID: Name, user: Name, _ table: QuotaTable, version: UInt64) {
+    init(_ clientID: Name, user: Name, table: QuotaTable, version: UInt64) {
         func quota(_ kind: QuotaKind) -> ClientQuota? {
             table.quota(kind, user: user, clientID: clientID)
         }
@@ -42,12 +42,12 @@ struct RequestMeter {
         run()
     }
 
-    /// The shard works on the request again. Without a quota of time the clock is not read.
+    /// Resumes the measuring, as the shard works on the request again. Without a quota of time the clock is not read.
     mutating func run() {
         if limits.request != nil, runningSince == nil { runningSince = .current() }
     }
 
-    /// The request waits for something, or is done.
+    /// Suspends the measuring, as the request waits for something, or is done.
     mutating func rest() {
         guard let start = runningSince else { return }
         spent = spent + (.current() - start)
@@ -69,6 +69,7 @@ package struct Throttle: Sendable {
 
     package init() {}
 
+    /// Takes the pause that a quota demands, if it is the longest so far.
     package mutating func consider(_ key: QuotaKey, ms: Int64) {
         guard ms > self.ms else { return }
         self.key = key

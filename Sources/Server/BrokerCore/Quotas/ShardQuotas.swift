@@ -35,7 +35,7 @@ package final class ShardQuotas {
     }
 
     func limits(of clientID: Name, user: Name) -> ClientLimits {
-        ClientLimits(clientID, user: user, table, version: version)
+        ClientLimits(clientID, user: user, table: table, version: version)
     }
 
     // MARK: Counting
@@ -44,8 +44,9 @@ package final class ShardQuotas {
 
     /// Counts what a client used. Returns the milliseconds for which it has to pause.
     func record(_ amount: Double, of quota: ClientQuota) -> Int64 {
-        defer { reportSoon() }
-        return usage.record(amount, of: quota.key, limit: quota.limit, now: now)
+        let pauseMs = usage.record(amount, of: quota.key, limit: quota.limit, now: now)
+        reportSoon()
+        return pauseMs
     }
 
     /// Counts time in which the shard worked for the client; a second is 100. The pause is at most as long as one

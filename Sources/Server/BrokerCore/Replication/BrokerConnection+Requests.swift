@@ -9,58 +9,65 @@ package enum OffsetSpec: Int64 {
     case end = -1
     case start = -2
 
-    /// - Parameter replica: `none` to ask as a consumer.
-    package func request(for id: TopicPartition, in epoch: LeaderEpoch, asReplica replica: NodeID) -> ListOffsetsRequest
-    {
-        var partition = ListOffsetsRequest.ListOffsetsPartition()
-        partition.partitionIndex = id.partition
-        partition.currentLeaderEpoch = epoch.rawValue
-        partition.timestamp = rawValue
-        var topic = ListOffsetsRequest.ListOffsetsTopic()
-        topic.name = id.topic
-        topic.partitions = [partition]
-        var request = ListOffsetsRequest()
-        request.replicaId = replica.rawValue
-        request.topics = [topic]
-        return request
+    /// Makes the request for this position in one partition.
+    ///
+    /// - Parameter replica: `none` to send it as a consumer.
+    package func request(
+        for id: TopicPartition, in epoch: LeaderEpoch, asReplica replica: NodeID
+    ) -> ListOffsetsRequest {
+        let partition = ListOffsetsRequest.ListOffsetsPartition(
+            partitionIndex: id.partition, currentLeaderEpoch: epoch.rawValue, timestamp: rawValue)
+        return ListOffsetsRequest(replicaId: replica.rawValue, topics: [.init(name: id.topic, partitions: [partition])])
     }
 }
 
 extension BrokerConnection {
     /// Sends a request once, and decodes its response.
     package func send<Request: KafkaRequest>(
-        _ request: Request, deadline: MonotonicTime, then: @escaping (Result<Request.Response, RequestError>) -> Void
+        _ request: Request, deadline: MonotonicTime,
+        then completion: @escaping (Result<Request.Response, RequestError>) -> Void
     ) {
         let decode = { (received: ReceivedResponse) -> Result<Request.Response, RequestError> in
             var cursor = ByteCursor(received.body)
-            return (try? Request.Response(from: &cursor, version: received.version)).map(Result.success)
-                ?? .failure(RequestError(.disconnected, "the response cannot be read", isInDoubt: true))
+            guard let response = try? Request.Response(from: &cursor, version: received.version) else {
+                return .failure(RequestError(.disconnected, "the response cannot be read", isInDoubt: true))
+            }
+            return .success(response)
         }
         send(
             OutgoingRequest(
                 apiKey: Request.apiKey, versions: Request.versions, deadline: deadline,
-                encode: { (writer, version) throws(EncodeError) in try request.encode(into: &writer, version: version)
+                encode: { (writer, version) throws(EncodeError) in
+                    try request.encode(into: &writer, version: version)
                 },
-                complete: { then($0.flatMap(decode)) }))
+                complete: { completion($0.flatMap(decode)) }))
     }
 
     /// Fetches what one partition has now, as a consumer. Without a response the header has NETWORK_EXCEPTION.
     package func fetch(
         _ key: PartitionKey, _ wanted: FetchPartition, deadline: MonotonicTime,
-        then: @escaping (FetchResponsePartition, _ batches: [UInt8]) -> Void
+        then completion: @escaping (FetchResponsePartition, _ batches: [UInt8]) -> Void
     ) {
-        var query = FetchQuery()
-        query.partitions = [(key, wanted)]
-        send(
-            query.request(deadline: deadline) { result in
-                if let received = try? result.get(),
-                    let response = try? FetchResponseView(received.body, version: received.version)
-                {
-                    for topic in response.topics {
-                        for row in topic.partitions { return then(row.header, row.records.map(Array.init) ?? []) }
-                    }
-                }
-                then(FetchResponsePartition(index: key.partition, errorCode: .networkException), [])
-            })
+        let query = FetchQuery(partitions: [(key, wanted)])
+        let request = query.request(deadline: deadline) { result in
+            guard let row = BrokerConnection.firstPartition(in: result) else {
+                completion(FetchResponsePartition(index: key.partition, errorCode: .networkException), [])
+                return
+            }
+            completion(row.header, row.records.map(Array.init) ?? [])
+        }
+        send(request)
+    }
+
+    private static func firstPartition(in result: Result<ReceivedResponse, RequestError>) -> FetchResponseView
+        .Partition?
+    {
+        guard case .success(let received) = result,
+            let response = try? FetchResponseView(received.body, version: received.version)
+        else { return nil }
+        for topic in response.topics {
+            for row in topic.partitions { return row }
+        }
+        return nil
     }
 }

@@ -5,14 +5,14 @@ import Runtime
 
 /// Decides a follower's requests to one leader, and interprets the responses. It does no I/O, and is given the time.
 ///
-/// States of a partition: *fetching* → *storing* (its records are not durable yet) → *fetching*; *fetching* → *aligning* (its log is
-/// cut, or compared with the leader's) → *fetching*; each of them → *waiting*, after an error or because of a throttle, →
-/// *fetching*. The leader compares the epochs of both logs with each request, so nothing has to be agreed before the first one.
+/// Each partition has a `State`, and returns to *fetching* from all others. The leader compares the epochs of both logs
+/// with each request, so nothing has to be agreed before the first one, and the plan needs nothing stored after a
+/// crash.
 ///
-/// The offset in a request says what the follower has durably. So the next request waits until the records of the last
-/// response are durable, for all partitions together: they usually share a disk and a sync. After `maximumStoreWait` it
-/// is sent without those that are still being stored, so that a slow disk does not hold up the others. When they are
-/// ready, the request that is in flight may wait at the leader for records: it is cut short.
+/// The offset in a request says what the follower has durably: it is the acknowledgement for which producers with
+/// `acks=all` wait. So the next request waits until the records of the last response are durable, for all partitions
+/// together: they usually share a disk and a sync. After `maximumStoreWait` it is sent without those that are still
+/// being stored, so that a slow disk does not hold up the others.
 struct FetchPlan {
     struct Settings: Sendable {
         var maximumWait = Interval.milliseconds(500)
@@ -25,7 +25,11 @@ struct FetchPlan {
 
     enum Step: Equatable {
         case fetch(FetchQuery)
-        /// The leader should complete the request in flight now, although it may have no records.
+        /// The leader should complete the request in flight now, although it may have no records. Otherwise:
+        ///
+        /// 1. Partition A is slow to store, so the next request is sent for B alone.
+        /// 2. B has no new records, and the leader parks the request for `maximumWait`.
+        /// 3. A becomes durable, but no request can report that. Its producers wait as long.
         case hurry
         /// There is nothing to do before this time, unless something happens.
         case wait(until: MonotonicTime)
@@ -38,25 +42,41 @@ struct FetchPlan {
         case append(fetchOffset: Int64)
         /// Apply the leader's offsets.
         case advance
+        /// Remove the records from this offset on.
         case truncate(to: Int64)
+        /// Remove all records, and let the log begin at this offset.
         case restart(at: Int64)
-        /// Request the leader's start and end offsets, and call `compared`.
+        /// Request the leader's start and end offsets, and call `handleOffsets`.
         case compareOffsets
-        /// - Parameter failures: how often in a row.
+        /// The partition has failed so many times in a row, and is fetched again after a backoff.
         case wait(failures: Int)
     }
 
     enum State: Equatable {
+        /// The partition is in the request in flight, or will be in the next one.
         case fetching
-        /// - Parameter since: the number of the request whose response had the records.
+        /// The records from the response to request number `since` are not durable yet.
         case storing(since: Int)
+        /// The log is being truncated or compared with the leader's, or finishes a change that began before `add`.
         case aligning
+        /// The partition is left out for a while, after an error or because of a throttle.
         case waiting
+    }
+
+    private enum RequestState {
+        case idle
+        case inFlight
+        /// In flight, and the leader was told to complete it.
+        case hurried
     }
 
     private struct Followed {
         var state: State
-        /// The first request that includes the partition in its current state. Responses to earlier ones are ignored.
+        /// The first request that includes the partition in its current state. Responses to earlier ones are ignored:
+        ///
+        /// 1. Request 7 names the partition in leader epoch 3.
+        /// 2. The partition is added again, in epoch 5. Its log may have been truncated for the leader of epoch 4.
+        /// 3. The response to request 7 arrives. Its records continue the log as it was in step 1.
         var firstRequest: Int
         var failures = 0
         /// The offset in the last request that named the partition. The leader's session keeps it for later requests.
@@ -73,15 +93,17 @@ struct FetchPlan {
     private var session = FetchSession()
 
     /// The number of the newest request.
-    private var request = 0
-    private var isInFlight = false
-    private var isHurried = false
+    private var newestRequest = 0
+    private var requestState = RequestState.idle
     private var respondedAt = MonotonicTime(nanoseconds: 0)
 
-    private var fetching = 0
-    /// How many partitions store records of the newest response.
-    private var storing = 0
+    /// How many partitions are in the state `fetching`.
+    private var fetchingCount = 0
+    /// How many partitions store records of the newest response. Those of earlier responses hold up no further request.
+    private var storingCount = 0
+    /// When each waiting partition is fetched again.
     private var retries: [PartitionKey: MonotonicTime] = [:]
+    /// No time in `retries` is earlier than this.
     private var nextRetry = MonotonicTime.distantFuture
     /// Failures of whole requests in a row.
     private var failures = 0
@@ -100,13 +122,13 @@ struct FetchPlan {
     /// - Parameter isChanging: whether the log still stores or drops records. `logChanged` must follow then.
     mutating func add(_ key: PartitionKey, isChanging: Bool) {
         remove(key)
-        partitions[key] = Followed(state: .aligning, firstRequest: request + 1)
-        if !isChanging { enter(.fetching, key) }
+        partitions[key] = Followed(state: .aligning, firstRequest: newestRequest + 1)
+        if !isChanging { move(key, to: .fetching) }
     }
 
     mutating func remove(_ key: PartitionKey) {
         guard let partition = partitions.removeValue(forKey: key) else { return }
-        left(partition.state, key)
+        forget(partition.state, of: key)
         changed.insert(key)
     }
 
@@ -115,23 +137,24 @@ struct FetchPlan {
         if partitions[key]?.state == .fetching { changed.insert(key) }
     }
 
-    private mutating func enter(_ state: State, _ key: PartitionKey) {
-        guard let place = partitions.index(forKey: key) else { return }
-        let old = partitions.values[place]
-        left(old.state, key)
-        partitions.values[place] = Followed(state: state, firstRequest: request + 1, failures: old.failures)
+    private mutating func move(_ key: PartitionKey, to state: State) {
+        guard let index = partitions.index(forKey: key) else { return }
+        let old = partitions.values[index]
+        forget(old.state, of: key)
+        partitions.values[index] = Followed(state: state, firstRequest: newestRequest + 1, failures: old.failures)
         changed.insert(key)
         switch state {
-        case .fetching: fetching += 1
-        case .storing: storing += 1
+        case .fetching: fetchingCount += 1
+        case .storing: storingCount += 1
         case .aligning, .waiting: break
         }
     }
 
-    private mutating func left(_ state: State, _ key: PartitionKey) {
+    /// Takes a state that the partition leaves out of the counts and the retries.
+    private mutating func forget(_ state: State, of key: PartitionKey) {
         switch state {
-        case .fetching: fetching -= 1
-        case .storing(let since): if since == request { storing -= 1 }
+        case .fetching: fetchingCount -= 1
+        case .storing(let since): if since == newestRequest { storingCount -= 1 }
         case .aligning: break
         case .waiting: retries[key] = nil
         }
@@ -148,18 +171,19 @@ struct FetchPlan {
     /// The partition is not fetched before this time.
     mutating func pause(_ key: PartitionKey, until: MonotonicTime) {
         guard partitions[key] != nil else { return }
-        enter(.waiting, key)
+        move(key, to: .waiting)
         retries[key] = until
         nextRetry = min(nextRetry, until)
     }
 
     private func backoff(after failures: Int) -> Interval {
-        min(.nanoseconds(FetchPlan.firstBackoff.nanoseconds << Int64(min(failures, 16))), settings.maximumBackoff)
+        let doublings = Int64(min(failures, 16))
+        return min(.nanoseconds(FetchPlan.firstBackoff.nanoseconds << doublings), settings.maximumBackoff)
     }
 
     private mutating func retry(at now: MonotonicTime) {
         guard now >= nextRetry else { return }
-        for (key, until) in retries where until <= now { enter(.fetching, key) }
+        for (key, until) in retries where until <= now { move(key, to: .fetching) }
         nextRetry = retries.values.min() ?? .distantFuture
     }
 }
@@ -172,21 +196,26 @@ extension FetchPlan {
     /// - Parameter position: where the log of a partition stands.
     mutating func next(at now: MonotonicTime, position: (PartitionKey) -> FollowPosition) -> Step {
         retry(at: now)
-        if isInFlight {
-            guard !isHurried, changed.contains(where: { partitions[$0]?.state == .fetching }) else {
-                return .wait(until: nextRetry)
-            }
-            isHurried = true
+        switch requestState {
+        case .idle:
+            guard fetchingCount > 0 else { return .wait(until: nextRetry) }
+            var due = pausedUntil
+            if storingCount > 0 { due = max(due, respondedAt + FetchPlan.maximumStoreWait) }
+            guard now >= due else { return .wait(until: min(due, nextRetry)) }
+            return .fetch(beginRequest(position: position))
+        case .inFlight:
+            let hasChangeToReport = changed.contains { partitions[$0]?.state == .fetching }
+            guard hasChangeToReport else { return .wait(until: nextRetry) }
+            requestState = .hurried
             return .hurry
+        case .hurried: return .wait(until: nextRetry)
         }
-        guard fetching > 0 else { return .wait(until: nextRetry) }
-        let due = storing > 0 ? max(pausedUntil, respondedAt + FetchPlan.maximumStoreWait) : pausedUntil
-        return now < due ? .wait(until: min(due, nextRetry)) : .fetch(makeQuery(position))
     }
 
-    private mutating func makeQuery(_ position: (PartitionKey) -> FollowPosition) -> FetchQuery {
-        request += 1
-        (isInFlight, isHurried, storing) = (true, false, 0)
+    private mutating func beginRequest(position: (PartitionKey) -> FollowPosition) -> FetchQuery {
+        newestRequest += 1
+        requestState = .inFlight
+        storingCount = 0
         var query = FetchQuery()
         query.parameters.maxWaitMs = Int32(clamping: settings.maximumWait.milliseconds)
         query.parameters.minBytes = settings.minimumBytes
@@ -200,17 +229,19 @@ extension FetchPlan {
         for key in named {
             if partitions[key]?.state == .fetching {
                 session.members.insert(key)
-                let requested = wanted(key, position(key))
+                let requested = row(for: key, at: position(key))
                 partitions[key]?.fetchOffset = requested.fetchOffset
                 query.partitions.append((key, requested))
-            } else if session.members.remove(key) != nil {
+            } else if session.members.contains(key) {
+                // If it stayed in the session, the leader would read it again from its old offset.
+                session.members.remove(key)
                 query.forgotten.append(key)
             }
         }
         return query
     }
 
-    private func wanted(_ key: PartitionKey, _ position: FollowPosition) -> FetchPartition {
+    private func row(for key: PartitionKey, at position: FollowPosition) -> FetchPartition {
         var wanted = FetchPartition(
             index: key.partition, fetchOffset: position.offset, partitionMaxBytes: settings.partitionMaximumBytes)
         wanted.currentLeaderEpoch = position.leaderEpoch.rawValue
@@ -219,18 +250,18 @@ extension FetchPlan {
         return wanted
     }
 
-    /// The request in flight has no response, or an unusable one. The leader may still have processed it, so the next one
-    /// opens another session.
+    /// The request in flight has no response, or an unusable one. The leader may still have processed it, so the next
+    /// one opens another session.
     mutating func requestFailed(at now: MonotonicTime) {
-        isInFlight = false
+        requestState = .idle
         session.reset()
         pausedUntil = now + backoff(after: failures)
         failures += 1
     }
 
-    /// Handles a response without a top-level error. Call `judge` next for each of its partitions.
+    /// Handles a response without a top-level error. Call `handlePartition` next for each of its partitions.
     mutating func handleResponse(sessionID: Int32, at now: MonotonicTime) {
-        isInFlight = false
+        requestState = .idle
         respondedAt = now
         failures = 0
         session.handleResponse(id: sessionID)
@@ -244,76 +275,84 @@ extension FetchPlan {
     ///
     /// - Parameters:
     ///   - position: where the log stands.
-    ///   - end: finds the largest epoch of the log that is not above another one, and its end.
-    mutating func judge(
-        _ response: FetchResponsePartition, _ key: PartitionKey, hasRecords: Bool, _ position: FollowPosition,
-        at now: MonotonicTime, end: (LeaderEpoch) -> (epoch: LeaderEpoch, endOffset: Int64)?
+    ///   - endOfEpoch: finds the largest epoch of the log that is not above another one, and its end.
+    mutating func handlePartition(
+        _ response: FetchResponsePartition, key: PartitionKey, hasRecords: Bool, position: FollowPosition,
+        at now: MonotonicTime, endOfEpoch: (LeaderEpoch) -> (epoch: LeaderEpoch, endOffset: Int64)?
     ) -> Instruction {
-        guard let partition = partitions[key], partition.state == .fetching, partition.firstRequest <= request else {
-            return .nothing
-        }
+        guard let partition = partitions[key], partition.state == .fetching else { return .nothing }
+        guard partition.firstRequest <= newestRequest else { return .nothing }
         switch response.errorCode {
         case .none: break
         case .offsetOutOfRange:
-            enter(.aligning, key)
+            move(key, to: .aligning)
             return .compareOffsets
         default: return failed(key, at: now)
         }
         if let diverging = response.divergingEpoch {
-            let common = FetchPlan.commonEnd(diverging, end(LeaderEpoch(diverging.epoch)), position)
-            return cut(key, to: common, position, at: now)
+            let own = endOfEpoch(LeaderEpoch(diverging.epoch))
+            let commonEnd = FetchPlan.commonEnd(leader: diverging, own: own, position: position)
+            return truncate(key, to: commonEnd, position: position, at: now)
         }
         if hasRecords {
-            enter(.storing(since: request), key)
+            move(key, to: .storing(since: newestRequest))
             return .append(fetchOffset: partition.fetchOffset)
         }
         if partition.failures > 0 { partitions[key]?.failures = 0 }
         return .advance
     }
 
-    /// The offset up to which both logs may be equal.
+    /// The offset up to which both logs may be equal (KIP-101, KIP-279).
+    ///
+    /// Records of one epoch come from one leader, so two logs are equal as far as both have that epoch. Finding such an
+    /// epoch may take several requests:
+    ///
+    /// 1. The follower has the epochs 1 (up to offset 20) and 3. The leader has 1 (up to offset 10) and 2.
+    /// 2. The follower names epoch 3, and the leader responds with 2. The follower has no epoch 2, and truncates to 20.
+    /// 3. The follower names epoch 1, which the leader says ends at 10. The follower truncates to 10.
     ///
     /// - Parameters:
-    ///   - leaders: the largest epoch of the leader's log that is not above the follower's last one.
-    ///   - own: the largest epoch of the follower's log that is not above that.
+    ///   - leader: the largest epoch of the leader's log that is not above the follower's last one.
+    ///   - own: the largest epoch of the follower's log that is not above that; nil if it has none.
     private static func commonEnd(
-        _ leaders: FetchResponsePartition.EpochEndOffset, _ own: (epoch: LeaderEpoch, endOffset: Int64)?,
-        _ position: FollowPosition
+        leader: FetchResponsePartition.EpochEndOffset, own: (epoch: LeaderEpoch, endOffset: Int64)?,
+        position: FollowPosition
     ) -> Int64 {
-        guard let own else { return min(leaders.endOffset, position.logStartOffset) }
-        // Where the leader's epoch is unknown here, the next request compares the one before.
-        return own.epoch.rawValue == leaders.epoch ? min(own.endOffset, leaders.endOffset) : own.endOffset
+        guard let own else { return min(leader.endOffset, position.logStartOffset) }
+        guard own.epoch.rawValue == leader.epoch else { return own.endOffset }
+        return min(own.endOffset, leader.endOffset)
     }
 
-    private mutating func cut(
-        _ key: PartitionKey, to offset: Int64, _ position: FollowPosition, at now: MonotonicTime
+    private mutating func truncate(
+        _ key: PartitionKey, to offset: Int64, position: FollowPosition, at now: MonotonicTime
     ) -> Instruction {
-        // To cut nothing would bring the same response again.
+        // A truncation that removes nothing would bring the same response again, without any pause.
         guard offset >= 0, offset < position.offset else { return failed(key, at: now) }
-        enter(.aligning, key)
+        move(key, to: .aligning)
         return offset < position.logStartOffset ? .restart(at: offset) : .truncate(to: offset)
     }
 
-    /// The leader's log has records from `start` to `end`, and none where the follower wanted to go on.
-    mutating func compared(
-        _ key: PartitionKey, start: Int64, end: Int64, _ position: FollowPosition, at now: MonotonicTime
+    /// Decides how to continue after OFFSET_OUT_OF_RANGE, given that the leader's log reaches from `start` to `end`.
+    mutating func handleOffsets(
+        _ key: PartitionKey, start: Int64, end: Int64, position: FollowPosition, at now: MonotonicTime
     ) -> Instruction {
         guard partitions[key]?.state == .aligning else { return .nothing }
+        // The leader has deleted the records that the follower needs next.
         if start > position.offset { return .restart(at: start) }
-        return cut(key, to: end, position, at: now)
+        return truncate(key, to: end, position: position, at: now)
     }
 
-    /// The log has stored what `judge` had appended, or has been cut.
-    mutating func logChanged(_ key: PartitionKey, _ hasSucceeded: Bool, at now: MonotonicTime) -> Instruction {
+    /// Resumes a partition whose log has stored its records or has been truncated; after a backoff if that failed.
+    mutating func logChanged(_ key: PartitionKey, hasSucceeded: Bool, at now: MonotonicTime) -> Instruction {
         guard hasSucceeded else { return failed(key, at: now) }
         if partitions[key]?.failures != 0 { partitions[key]?.failures = 0 }
-        enter(.fetching, key)
+        move(key, to: .fetching)
         return .nothing
     }
 }
 
 extension PartitionKey {
-    /// By topic, then by number.
+    /// Orders partitions by topic ID, then by number.
     static func areInOrder(_ left: PartitionKey, _ right: PartitionKey) -> Bool {
         (left.topicID.high, left.topicID.low, left.partition) < (right.topicID.high, right.topicID.low, right.partition)
     }

@@ -20,16 +20,16 @@ package struct FetchQuery: Equatable {
             && left.partitions.elementsEqual(right.partitions) { $0.key == $1.key && $0.wanted == $1.wanted }
     }
 
-    /// Outside of any session and without partitions, so that the leader responds at once.
+    /// A query without a session and without partitions, to which the leader responds at once.
     static var empty: FetchQuery { FetchQuery() }
 
     func request(
-        deadline: MonotonicTime, complete: @escaping (Result<ReceivedResponse, RequestError>) -> Void
+        deadline: MonotonicTime, completion: @escaping (Result<ReceivedResponse, RequestError>) -> Void
     ) -> OutgoingRequest {
         OutgoingRequest(
             apiKey: .fetch, versions: FetchQuery.versions, deadline: deadline,
             encode: { (writer, version) throws(EncodeError) in try encode(into: &writer, version: version) },
-            complete: complete)
+            complete: completion)
     }
 
     func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -55,8 +55,9 @@ package struct FetchQuery: Equatable {
     private static func runs<Element>(_ elements: [Element], by topic: (Element) -> UUID) -> [ArraySlice<Element>] {
         var runs: [ArraySlice<Element>] = []
         var start = 0
-        for index in elements.indices
-        where index + 1 == elements.count || topic(elements[index]) != topic(elements[index + 1]) {
+        for index in elements.indices {
+            let endsRun = index + 1 == elements.count || topic(elements[index]) != topic(elements[index + 1])
+            guard endsRun else { continue }
             runs.append(elements[start...index])
             start = index + 1
         }

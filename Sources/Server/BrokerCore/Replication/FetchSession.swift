@@ -1,11 +1,12 @@
 import Bytes
 import Partitions
 
-/// The follower's side of a fetch session (KIP-227): the leader remembers the partitions, and requests name only what changed.
+/// The follower's side of a fetch session (KIP-227): the leader remembers the partitions, and requests name only what
+/// changed.
 struct FetchSession {
-    /// 0 if the leader has given none.
+    /// The session's ID; 0 if the leader has given none.
     private(set) var id: Int32 = 0
-    /// 0 has the leader open a session, in place of the one with `id`.
+    /// The epoch of the next request. With 0, the leader closes the session with `id` and opens another.
     private(set) var epoch: Int32 = 0
     /// The partitions that the leader has in the session.
     var members: Set<PartitionKey> = []

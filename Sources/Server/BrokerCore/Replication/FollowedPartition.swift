@@ -14,19 +14,19 @@ protocol FollowedPartition {
     var followPosition: FollowPosition { get }
     /// The largest leader epoch not above `epoch` that has records here, and the offset at which it ended.
     func end(ofLeaderEpoch epoch: LeaderEpoch) -> (epoch: LeaderEpoch, endOffset: Int64)?
-    /// Appends whole batches as the leader has them. The bytes stay valid until the end of the tick. `then` is called once, unless
-    /// this throws: with true when all that the log has is durable, with false if the batches could not be stored.
-    /// It throws if the log ends before `fetchOffset`, the offset that the leader was asked for.
+    /// Appends whole batches as the leader has them. The bytes stay valid until the end of the tick. `completion` is
+    /// called once, unless this throws: with true when all that the log has is durable, with false if the batches could
+    /// not be stored. It throws if the log ends before `fetchOffset`, the offset that the leader was asked for.
     func follow(
-        records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, then: @escaping (Bool) -> Void
+        records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, then completion: @escaping (Bool) -> Void
     ) throws(FollowRefusal)
     /// How long a throttle delays the follower's next fetch.
     var followerPause: Interval { get }
     func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64)
-    /// Cuts the log so that it ends at `offset`. `then` is called with false if that failed.
-    func truncate(to offset: Int64, then: @escaping (Bool) -> Void)
+    /// Truncates the log so that it ends at `offset`. `completion` is called with false if that failed.
+    func truncate(to offset: Int64, then completion: @escaping (Bool) -> Void)
     /// Drops all records; the log begins at `offset` then.
-    func restart(at offset: Int64, then: @escaping (Bool) -> Void)
+    func restart(at offset: Int64, then completion: @escaping (Bool) -> Void)
 }
 
 extension FollowedPartition {
@@ -34,11 +34,17 @@ extension FollowedPartition {
     var key: PartitionKey { PartitionKey(topicID: topicID, partition: id.partition) }
 }
 
-/// A followed partition, and whether its log is being changed on behalf of a leader. That may go on when another broker leads.
+/// A followed partition, and whether its log is being changed on behalf of a leader.
+///
+/// It outlives a change of the leader, so that a log is changed for one leader at a time. Otherwise:
+///
+/// 1. Leader A makes the follower truncate from offset 20 to 10. The disk is slow.
+/// 2. B becomes leader, and its fetcher reports a log that ends at 20.
+/// 3. The truncation ends. B counts on records that the follower does not have.
 final class FollowedReplica {
     let partition: any FollowedPartition
     let key: PartitionKey
-    /// Whether records are being stored, or the log is being cut.
+    /// Whether records are being stored, or the log is being truncated.
     private(set) var isChanging = false
     /// The fetcher of the present leader.
     weak var fetcher: ReplicaFetcher?
@@ -59,15 +65,17 @@ final class FollowedReplica {
         }
     }
 
-    /// Before the next fetch, the log stores what it accepted in an earlier role. Otherwise the fetch offset would not
-    /// cover these records, which may differ from the leader's.
-    func settle() {
+    /// Makes the log store what it accepted in an earlier role, before the next fetch. Otherwise the fetch offset would
+    /// not cover these records, which may differ from the leader's.
+    func storePendingRecords() {
         guard !isChanging else { return }
         let position = partition.followPosition
         if PlantedBug.truncatedToHighWatermark.isOn, position.highWatermark < position.offset {
-            return truncate(to: position.highWatermark)
+            truncate(to: position.highWatermark)
+            return
         }
-        // A log that cannot store anything is fetched for anyway, so that its failure is reported.
+        // An append of no records completes when all that the log has is durable. If the log refuses it, the partition
+        // is fetched anyway, so that its failure is reported.
         try? follow(UnsafeMutableRawBufferPointer(start: nil, count: 0), fetchOffset: position.offset)
     }
 
@@ -83,6 +91,6 @@ final class FollowedReplica {
 
     private func changed(_ hasSucceeded: Bool) {
         isChanging = false
-        fetcher?.logChanged(self, hasSucceeded)
+        fetcher?.logChanged(self, hasSucceeded: hasSucceeded)
     }
 }

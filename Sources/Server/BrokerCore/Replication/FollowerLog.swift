@@ -6,8 +6,8 @@ import Runtime
 
 /// Logs what keeps this broker from replicating from one leader.
 struct FollowerLog {
-    /// How often a partition may fail in a row before that is logged. For some milliseconds after an election leader and follower
-    /// may know different metadata.
+    /// How often a partition may fail in a row before that is logged. For some milliseconds after an election leader
+    /// and follower may know different metadata.
     enum Tolerance: Int {
         case none = 1
         case elections = 8
@@ -19,25 +19,26 @@ struct FollowerLog {
 
     init(leader: NodeID) { self.leader = leader }
 
+    /// Logs a partition's failure, once in a series of failures: when their number reaches the tolerance.
     mutating func failed(
-        _ replica: FollowedReplica, _ instruction: FetchPlan.Instruction, _ reason: String, _ tolerance: Tolerance,
+        _ replica: FollowedReplica, instruction: FetchPlan.Instruction, reason: String, tolerance: Tolerance,
         at now: MonotonicTime
     ) {
-        guard case .wait(tolerance.rawValue) = instruction else { return }
+        guard case .wait(let failures) = instruction, failures == tolerance.rawValue else { return }
         log.warning(
             "cannot replicate a partition from its leader, trying again", at: now.nanoseconds / 1_000_000,
-            metadata: replica.metadata(leader, ["reason": "\(reason)"]))
+            metadata: replica.metadata(leader: leader, adding: ["reason": "\(reason)"]))
     }
 
-    /// Records that the leader does not have are dropped.
-    mutating func cut(_ replica: FollowedReplica, to offset: Int64, at now: MonotonicTime) {
+    /// Logs that records which the leader does not have are removed.
+    mutating func truncating(_ replica: FollowedReplica, to offset: Int64, at now: MonotonicTime) {
         let position = replica.partition.followPosition
         log.info(
             "cutting a partition back to what its leader has", at: now.nanoseconds / 1_000_000,
-            metadata: replica.metadata(leader, ["from": .init(position.offset), "to": .init(offset)]))
+            metadata: replica.metadata(leader: leader, adding: ["from": .init(position.offset), "to": .init(offset)]))
     }
 
-    /// The leader refuses whole requests.
+    /// Logs that the leader has refused a whole request.
     mutating func refused(_ reason: String, at now: MonotonicTime) {
         log.warning(
             "a leader does not respond to fetches, trying again", at: now.nanoseconds / 1_000_000,
@@ -50,7 +51,7 @@ struct FollowerLog {
         log.info("reached a leader again", at: now.nanoseconds / 1_000_000, metadata: ["leader": "\(leader)"])
     }
 
-    mutating func disconnected(_ address: BrokerAddress, _ reason: String, at now: MonotonicTime) {
+    mutating func disconnected(from address: BrokerAddress, reason: String, at now: MonotonicTime) {
         guard !isDisconnected else { return }
         isDisconnected = true
         log.warning(
@@ -60,7 +61,7 @@ struct FollowerLog {
 }
 
 extension FollowedReplica {
-    fileprivate func metadata(_ leader: NodeID, _ rest: LogMetadata) -> LogMetadata {
+    fileprivate func metadata(leader: NodeID, adding rest: LogMetadata) -> LogMetadata {
         let partition: LogMetadata = [
             "topic": "\(partition.id.topic)", "partition": .init(key.partition), "leader": "\(leader)",
         ]

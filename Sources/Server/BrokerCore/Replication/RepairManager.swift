@@ -16,8 +16,9 @@ import Runtime
 /// committed records. A *round* tries each other replica once.
 final class RepairManager {
     /// After this many failed rounds, readers get an error for the corrupt records. The rounds continue, less often.
-    private static let hopefulRounds = 10
-    private static let pauses = (hopeful: Interval.seconds(1), later: Interval.seconds(10))
+    private static let quickRounds = 10
+    private static let quickBackoff = Interval.seconds(1)
+    private static let slowBackoff = Interval.seconds(10)
     private static let timeout = Interval.seconds(5)
     private static var fetchBytes: Int32 { Threshold.repairFetch.isSmall ? 256 : 1 << 20 }
 
@@ -32,8 +33,10 @@ final class RepairManager {
     private var connection: BrokerConnection?
     private var hasEnded = false
 
-    init(_ loop: any ClientLoop, node: NodeID, _ listeners: InterBrokerListeners) {
-        (self.loop, self.node, self.listeners) = (loop, node, listeners)
+    init(_ loop: any ClientLoop, node: NodeID, listeners: InterBrokerListeners) {
+        self.loop = loop
+        self.node = node
+        self.listeners = listeners
     }
 
     /// Repairs all known damage of a partition, if it has other replicas.
@@ -44,15 +47,16 @@ final class RepairManager {
         schedule(partition, after: .zero)
     }
 
-    /// The broker stops.
+    /// Ends all repairs, because the broker stops.
     func end() {
         hasEnded = true
         connection?.shut()
     }
 
     private func others(of partition: HostedPartition) -> [NodeID] {
-        let states = image.topics[partition.topicID]?.partitions.dropFirst(Int(partition.id.partition))
-        return states?.first?.replicas.filter { $0 != node } ?? []
+        let index = Int(partition.id.partition)
+        guard let states = image.topics[partition.topicID]?.partitions, index < states.count else { return [] }
+        return states[index].replicas.filter { $0 != node }
     }
 
     // MARK: Rounds
@@ -68,7 +72,8 @@ final class RepairManager {
     private func beginRound() {
         guard let partition = due.first else { return }
         let brokers = others(of: partition).compactMap { image.brokers[$0] }.filter { !$0.isFenced }
-        requestRepair(brokers.compactMap(listeners.address)[...], for: partition) { [self] isRepaired in
+        let addresses = brokers.compactMap(listeners.address)
+        requestRepair(addresses[...], for: partition) { [self] isRepaired in
             endRound(of: partition, isRepaired: isRepaired)
             _ = due.popFirst()
             beginRound()
@@ -79,48 +84,62 @@ final class RepairManager {
         let key = ObjectIdentifier(partition)
         guard !partition.replica.isClosed, !partition.log.corruptOffsets.isEmpty else {
             failedRounds[key] = nil
-            return partition.repair.setExpected(false)
+            partition.repair.setExpected(false)
+            return
         }
         let failed = isRepaired ? 0 : failedRounds[key, default: 0] + 1
         failedRounds[key] = failed
-        let isHopeful = failed < RepairManager.hopefulRounds
-        partition.repair.setExpected(isHopeful)
-        if failed == RepairManager.hopefulRounds {
+        // While a repair is expected, readers of the corrupt records get an error that they retry.
+        let isExpected = failed < RepairManager.quickRounds
+        partition.repair.setExpected(isExpected)
+        if failed == RepairManager.quickRounds {
             Logger(label: "replication").error(
                 "corrupt records cannot be repaired yet: no other reachable replica has them, or the disk has no space",
                 metadata: ["topic": "\(partition.id.topic)", "partition": .init(partition.id.partition)])
         }
-        schedule(
-            partition, after: isRepaired ? .zero : isHopeful ? RepairManager.pauses.hopeful : RepairManager.pauses.later
-        )
+        let backoff = isExpected ? RepairManager.quickBackoff : RepairManager.slowBackoff
+        // A round repairs one range. The next one follows at once.
+        schedule(partition, after: isRepaired ? .zero : backoff)
     }
 
-    // MARK: Copying
+    // MARK: Fetching
 
     /// Tries one broker after the other for the first corrupt range, until the log has it.
     private func requestRepair(
-        _ brokers: ArraySlice<BrokerAddress>, for partition: HostedPartition, then: @escaping (Bool) -> Void
+        _ brokers: ArraySlice<BrokerAddress>, for partition: HostedPartition, completion: @escaping (Bool) -> Void
     ) {
         guard !partition.replica.isClosed, !hasEnded, let broker = brokers.first,
             let repair = SegmentRepair(partition.log)
-        else { return then(false) }
+        else {
+            completion(false)
+            return
+        }
         connection = BrokerConnection(
             endpoint: broker, loop: loop, configuration: .init(clientId: "broker-\(node)-repair"), seed: 0)
         fetchRecords(repair, of: partition) { [self] isRepaired in
             connection.take()?.shut()
-            if isRepaired { then(true) } else { requestRepair(brokers.dropFirst(), for: partition, then: then) }
+            if isRepaired {
+                completion(true)
+            } else {
+                requestRepair(brokers.dropFirst(), for: partition, completion: completion)
+            }
         }
     }
 
-    private func fetchRecords(_ repair: SegmentRepair, of partition: HostedPartition, then: @escaping (Bool) -> Void) {
+    private func fetchRecords(
+        _ repair: SegmentRepair, of partition: HostedPartition, completion: @escaping (Bool) -> Void
+    ) {
         let wanted = FetchPartition(
             index: partition.id.partition, fetchOffset: repair.nextOffset, partitionMaxBytes: RepairManager.fetchBytes)
-        connection?.fetch(partition.follower.key, wanted, deadline: loop.now + RepairManager.timeout) {
-            [self] _, records in
+        let deadline = loop.now + RepairManager.timeout
+        connection?.fetch(partition.follower.key, wanted, deadline: deadline) { [self] _, records in
             guard !hasEnded else { return }
-            partition.repair.append(records, into: repair) { [self] next in
-                guard let next, !next.isComplete else { return then(next != nil) }
-                fetchRecords(next, of: partition, then: then)
+            partition.repair.append(records, into: repair) { [self] progress in
+                switch progress {
+                case nil: completion(false)
+                case let progress? where progress.isComplete: completion(true)
+                case let progress?: fetchRecords(progress, of: partition, completion: completion)
+                }
             }
         }
     }

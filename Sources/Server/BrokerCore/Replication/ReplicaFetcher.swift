@@ -8,11 +8,13 @@ import Runtime
 /// Replicates all partitions of one shard that another broker leads. `FetchPlan` decides; this sends the requests and
 /// hands the responses to the logs.
 final class ReplicaFetcher {
-    /// The leader's address. If either broker has registered again, an earlier connection may be dead unnoticed.
+    /// What a connection to the leader was made for. It is replaced when any of this changes: if either broker has
+    /// registered again, the earlier connection may be dead unnoticed.
     struct Destination: Equatable {
         var address: BrokerAddress
+        /// The epoch of the leader's registration.
         var epoch: BrokerEpoch
-        /// Of this broker's registration. The leader takes a follower into the in-sync replicas only with the current one.
+        /// The epoch of this broker's registration. Only with the current one can it join the in-sync replicas.
         var ownEpoch: BrokerEpoch
     }
 
@@ -35,7 +37,7 @@ final class ReplicaFetcher {
     private var isStepDue = false
     var log: FollowerLog
 
-    init(_ leader: NodeID, _ environment: Environment) {
+    init(leader: NodeID, environment: Environment) {
         self.leader = leader
         self.environment = environment
         plan = FetchPlan(environment.plan)
@@ -52,7 +54,7 @@ final class ReplicaFetcher {
     func add(_ replica: FollowedReplica) {
         replica.fetcher = self
         replicas[replica.key] = replica
-        replica.settle()
+        replica.storePendingRecords()
         plan.add(replica.key, isChanging: replica.isChanging)
         scheduleStep()
     }
@@ -64,10 +66,10 @@ final class ReplicaFetcher {
         scheduleStep()
     }
 
-    /// The replica has stored records, or its log was cut.
-    func logChanged(_ replica: FollowedReplica, _ hasSucceeded: Bool) {
-        let instruction = plan.logChanged(replica.key, hasSucceeded, at: now)
-        log.failed(replica, instruction, "the disk takes no writes", .none, at: now)
+    /// Resumes a replica that has stored records, or whose log was truncated.
+    func logChanged(_ replica: FollowedReplica, hasSucceeded: Bool) {
+        let instruction = plan.logChanged(replica.key, hasSucceeded: hasSucceeded, at: now)
+        log.failed(replica, instruction: instruction, reason: "the disk takes no writes", tolerance: .none, at: now)
         let pause = replica.partition.followerPause
         if hasSucceeded, pause > .zero { plan.pause(replica.key, until: now + pause) }
         scheduleStep()
@@ -97,7 +99,7 @@ final class ReplicaFetcher {
         }
         connection.onDisconnect = { [weak self] reason in
             guard let self else { return }
-            log.disconnected(destination.address, reason, at: now)
+            log.disconnected(from: destination.address, reason: reason, at: now)
         }
         self.connection = connection
         connection.open()
@@ -111,7 +113,7 @@ final class ReplicaFetcher {
 
     // MARK: Requests
 
-    /// The changes of one tick are collected into one request.
+    /// Consults the plan at the end of this tick, so that all changes of the tick go into one request.
     func scheduleStep() {
         guard !isStepDue else { return }
         isStepDue = true
@@ -128,7 +130,9 @@ final class ReplicaFetcher {
             switch step {
             case .fetch(let query): send(query, to: connection)
             case .hurry: hurry(connection)
-            case .wait(let until): return setAlarm(at: until)
+            case .wait(let until):
+                setAlarm(at: until)
+                return
             }
         }
     }
@@ -151,7 +155,8 @@ final class ReplicaFetcher {
         var query = query
         query.parameters.replicaId = environment.node.rawValue
         query.parameters.replicaEpoch = destination?.ownEpoch.rawValue ?? BrokerEpoch.unknown.rawValue
-        connection.send(query.request(deadline: fetchDeadline) { [weak self] in self?.handleResponse($0) })
+        let request = query.request(deadline: fetchDeadline) { [weak self] in self?.handleResponse($0) }
+        connection.send(request)
     }
 
     private var fetchDeadline: MonotonicTime { now + environment.plan.maximumWait + environment.requestTimeout }
@@ -162,46 +167,54 @@ final class ReplicaFetcher {
     }
 
     /// Sends the leader a request other than a fetch; nil if there is no response.
-    func send<Request: KafkaRequest>(_ request: Request, then: @escaping (Request.Response?) -> Void) {
-        guard let connection else { return then(nil) }
-        connection.send(request, deadline: now + environment.requestTimeout) { then(try? $0.get()) }
+    func send<Request: KafkaRequest>(_ request: Request, completion: @escaping (Request.Response?) -> Void) {
+        guard let connection else {
+            completion(nil)
+            return
+        }
+        connection.send(request, deadline: now + environment.requestTimeout) { completion(try? $0.get()) }
     }
 
     // MARK: Responses
 
     private func handleResponse(_ result: Result<ReceivedResponse, RequestError>) {
         defer { scheduleStep() }
-        guard case .success(let received) = result else { return plan.requestFailed(at: now) }
+        guard case .success(let received) = result else {
+            plan.requestFailed(at: now)
+            return
+        }
         guard let response = try? FetchResponseView(received.body, version: received.version) else {
             log.refused("its response cannot be read", at: now)
-            return plan.requestFailed(at: now)
+            plan.requestFailed(at: now)
+            return
         }
         guard response.errorCode == .none else {
             // A leader forgets sessions when it has too many.
             if !response.errorCode.isOfFetchSession { log.refused("\(response.errorCode)", at: now) }
-            return plan.requestFailed(at: now)
+            plan.requestFailed(at: now)
+            return
         }
         plan.handleResponse(sessionID: response.sessionId, at: now)
         for topic in response.topics {
             for partition in topic.partitions {
                 let key = PartitionKey(topicID: topic.topicId, partition: partition.header.index)
-                if let replica = replicas[key] { handle(partition, replica) }
+                if let replica = replicas[key] { handle(partition, of: replica) }
             }
         }
     }
 
-    private func handle(_ row: FetchResponseView.Partition, _ replica: FollowedReplica) {
-        let (partition, header) = (replica.partition, row.header)
-        let records = row.records.flatMap { $0.isEmpty ? nil : $0 }
-        let instruction = plan.judge(
-            header, replica.key, hasRecords: records != nil, partition.followPosition, at: now,
-            end: { partition.end(ofLeaderEpoch: $0) })
+    private func handle(_ row: FetchResponseView.Partition, of replica: FollowedReplica) {
+        let partition = replica.partition
+        let header = row.header
+        let records = row.records ?? UnsafeRawBufferPointer(start: nil, count: 0)
+        let instruction = plan.handlePartition(
+            header, key: replica.key, hasRecords: !records.isEmpty, position: partition.followPosition, at: now,
+            endOfEpoch: { partition.end(ofLeaderEpoch: $0) })
         switch instruction {
         case .append(let fetchOffset):
-            guard let records else { return }
             append(.init(mutating: records), fetchOffset: fetchOffset, header: header, to: replica)
-        case .advance: advance(partition, header)
-        default: carryOut(instruction, replica, because: "\(header.errorCode)")
+        case .advance: advance(partition, to: header)
+        default: carryOut(instruction, on: replica, because: "\(header.errorCode)")
         }
     }
 
@@ -211,29 +224,30 @@ final class ReplicaFetcher {
     ) {
         do throws(FollowRefusal) {
             try replica.follow(records, fetchOffset: fetchOffset)
-            advance(replica.partition, header)
+            advance(replica.partition, to: header)
         } catch {
             let reason =
                 error == .corrupt ? "its records are damaged, or do not fit the log" : "the disk takes no writes"
-            log.failed(replica, plan.failed(replica.key, at: now), reason, .none, at: now)
+            let instruction = plan.failed(replica.key, at: now)
+            log.failed(replica, instruction: instruction, reason: reason, tolerance: .none, at: now)
         }
     }
 
-    private func advance(_ partition: any FollowedPartition, _ header: FetchResponsePartition) {
+    private func advance(_ partition: any FollowedPartition, to header: FetchResponsePartition) {
         partition.leaderAdvanced(highWatermark: header.highWatermark, logStartOffset: header.logStartOffset)
     }
 
     /// Changes the log as the plan demands.
-    func carryOut(_ instruction: FetchPlan.Instruction, _ replica: FollowedReplica, because reason: String) {
+    func carryOut(_ instruction: FetchPlan.Instruction, on replica: FollowedReplica, because reason: String) {
         switch instruction {
         case .truncate(let offset):
-            log.cut(replica, to: offset, at: now)
+            log.truncating(replica, to: offset, at: now)
             replica.truncate(to: offset)
         case .restart(let offset):
-            log.cut(replica, to: offset, at: now)
+            log.truncating(replica, to: offset, at: now)
             replica.restart(at: offset)
         case .compareOffsets: compareOffsets(replica)
-        case .wait: log.failed(replica, instruction, reason, .elections, at: now)
+        case .wait: log.failed(replica, instruction: instruction, reason: reason, tolerance: .elections, at: now)
         case .nothing, .append, .advance: break
         }
     }

@@ -16,13 +16,13 @@ final class ReplicaFetcherManager {
     private var hasEnded = false
     let repairs: RepairManager
 
-    init(_ environment: ReplicaFetcher.Environment, _ listeners: InterBrokerListeners) {
+    init(_ environment: ReplicaFetcher.Environment, listeners: InterBrokerListeners) {
         self.environment = environment
         self.listeners = listeners
-        repairs = RepairManager(environment.loop, node: environment.node, listeners)
+        repairs = RepairManager(environment.loop, node: environment.node, listeners: listeners)
     }
 
-    /// For a broker's shard.
+    /// Creates the manager of a shard, with the broker's settings.
     convenience init(loop: EventLoop, context: BrokerContext) {
         let settings = context.configuration.replication
         var plan = FetchPlan.Settings()
@@ -31,56 +31,67 @@ final class ReplicaFetcherManager {
         plan.partitionMaximumBytes = Int32(clamping: settings.fetchMaximumBytes)
         plan.responseMaximumBytes = Int32(clamping: settings.fetchResponseMaximumBytes)
         plan.maximumBackoff = max(.milliseconds(settings.fetchBackoff), FetchPlan.firstBackoff)
-        self.init(
-            ReplicaFetcher.Environment(
-                loop: SocketClientLoop(loop, context), node: context.nodeID, plan: plan,
-                requestTimeout: .milliseconds(settings.requestTimeout)),
-            InterBrokerListeners(context.configuration))
+        let environment = ReplicaFetcher.Environment(
+            loop: SocketClientLoop(loop, context), node: context.nodeID, plan: plan,
+            requestTimeout: .milliseconds(settings.requestTimeout))
+        self.init(environment, listeners: InterBrokerListeners(context.configuration))
     }
 
     // MARK: Partitions
 
-    /// Another broker leads the partition from now on, or goes on to lead it in a newer epoch. `NodeID.none` where there is no leader.
+    /// Hands a partition to the fetcher of its leader, which may be the same one in a newer epoch.
+    ///
+    /// - Parameter leader: `NodeID.none` if there is no leader.
     func becameFollower(_ partition: any FollowedPartition, of leader: NodeID) {
-        guard leader != .none else { return leave(partition) }
-        let replica = replica(of: partition)
-        let fetcher = fetchers[leader] ?? begin(leader)
+        guard leader != .none else {
+            stopFetching(partition)
+            return
+        }
+        // A known replica is kept, as its log may still be changing on behalf of an earlier leader.
+        let replica = knownReplica(of: partition) ?? addReplica(of: partition)
+        let fetcher = fetchers[leader] ?? addFetcher(for: leader)
         if let former = replica.fetcher, former !== fetcher { remove(replica, from: former) }
         fetcher.add(replica)
     }
 
-    func becameLeader(_ partition: any FollowedPartition) { leave(partition) }
+    func becameLeader(_ partition: any FollowedPartition) { stopFetching(partition) }
 
-    /// The leader has to know where the logs of its followers start, because it sends consumers to them.
+    /// Has the next request report the log's new start. The leader sends consumers only to followers that have their
+    /// offset.
     func logStartMoved(_ partition: any FollowedPartition) {
-        guard let replica = replicas[partition.key], replica.partition.identity == partition.identity else { return }
+        guard let replica = knownReplica(of: partition) else { return }
         replica.fetcher?.plan.logStartMoved(replica.key)
     }
 
     func closed(_ partition: any FollowedPartition) {
-        leave(partition)
-        if replicas[partition.key]?.partition.identity == partition.identity { replicas[partition.key] = nil }
+        stopFetching(partition)
+        if knownReplica(of: partition) != nil { replicas[partition.key] = nil }
     }
 
-    private func leave(_ partition: any FollowedPartition) {
-        guard let replica = replicas[partition.key], replica.partition.identity == partition.identity else { return }
-        if let fetcher = replica.fetcher { remove(replica, from: fetcher) }
+    private func stopFetching(_ partition: any FollowedPartition) {
+        guard let replica = knownReplica(of: partition), let fetcher = replica.fetcher else { return }
+        remove(replica, from: fetcher)
     }
 
-    /// The same replica as before, as its log may still be changing on behalf of an earlier leader.
-    private func replica(of partition: any FollowedPartition) -> FollowedReplica {
-        if let known = replicas[partition.key], known.partition.identity == partition.identity { return known }
-        let replica = FollowedReplica(partition)
-        if let other = replicas.updateValue(replica, forKey: replica.key), let fetcher = other.fetcher {
-            remove(other, from: fetcher)
+    /// The replica of this very object. A partition that was closed and opened again has the same key, but is another.
+    private func knownReplica(of partition: any FollowedPartition) -> FollowedReplica? {
+        guard let replica = replicas[partition.key], replica.partition.identity == partition.identity else {
+            return nil
         }
+        return replica
+    }
+
+    private func addReplica(of partition: any FollowedPartition) -> FollowedReplica {
+        let replica = FollowedReplica(partition)
+        let replaced = replicas.updateValue(replica, forKey: replica.key)
+        if let replaced, let fetcher = replaced.fetcher { remove(replaced, from: fetcher) }
         return replica
     }
 
     // MARK: Fetchers
 
-    private func begin(_ leader: NodeID) -> ReplicaFetcher {
-        let fetcher = ReplicaFetcher(leader, environment)
+    private func addFetcher(for leader: NodeID) -> ReplicaFetcher {
+        let fetcher = ReplicaFetcher(leader: leader, environment: environment)
         fetchers[leader] = fetcher
         connect(fetcher)
         return fetcher
@@ -108,10 +119,15 @@ final class ReplicaFetcherManager {
 
     private func connect(_ fetcher: ReplicaFetcher) {
         guard !hasEnded else { return }
+        fetcher.connect(to: destination(of: fetcher.leader))
+    }
+
+    /// Where a leader is reached; nil if it is fenced, or has no listener for this broker.
+    private func destination(of leader: NodeID) -> ReplicaFetcher.Destination? {
+        guard let broker = image.brokers[leader], !broker.isFenced else { return nil }
+        guard let address = listeners.address(of: broker) else { return nil }
         let ownEpoch = image.brokers[environment.node]?.epoch ?? .unknown
-        guard let broker = image.brokers[fetcher.leader], !broker.isFenced, let address = listeners.address(of: broker)
-        else { return fetcher.connect(to: nil) }
-        fetcher.connect(to: .init(address: address, epoch: broker.epoch, ownEpoch: ownEpoch))
+        return ReplicaFetcher.Destination(address: address, epoch: broker.epoch, ownEpoch: ownEpoch)
     }
 }
 

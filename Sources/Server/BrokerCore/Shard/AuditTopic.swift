@@ -13,37 +13,43 @@ final class AuditTopic: AuditSink {
     private unowned let shard: BrokerShard
     private let topics: TopicTable
     private lazy var links = SocketClientLoop(shard.loop, shard.view.context)
-    /// To the partition's leader, if that is another broker.
+    /// The connection to the partition's leader, if that is another broker.
     private var connection: BrokerConnection?
 
-    init(_ name: String, _ shard: BrokerShard) {
-        (self.name, self.shard, topics) = (name, shard, shard.partitions.topics)
+    init(_ name: String, shard: BrokerShard) {
+        self.name = name
+        self.shard = shard
+        topics = shard.partitions.topics
     }
 
-    func store(_ lines: [[UInt8]], then: @escaping (String?) -> Void) {
-        let done = { [name] (error: ErrorCode) in then(error == .none ? nil : "topic \(name): \(error)") }
-        let index = topics.nodeID.rawValue % Int32(max(topics[name]?.partitions.count ?? 1, 1))
+    func store(_ lines: [[UInt8]], completion: @escaping (String?) -> Void) {
+        let done = { [name] (error: ErrorCode) in completion(error == .none ? nil : "topic \(name): \(error)") }
+        let partitionCount = max(topics[name]?.partitions.count ?? 1, 1)
+        let index = topics.nodeID.rawValue % Int32(partitionCount)
         guard let entry = topics[name], let route = entry.route(index) else {
             shard.controllerChannel.create(name)
-            return done(.unknownTopicOrPartition)
+            done(.unknownTopicOrPartition)
+            return
         }
         let key = Array("\(topics.nodeID)".utf8)
-        guard let batch = BatchBuilder.batch(of: lines.map { (key, $0.dropLast()) }, timestamp: shard.loop.wallClockMs)
-        else {
+        // A record has its line without the newline.
+        let batch = BatchBuilder.batch(of: lines.map { (key, $0.dropLast()) }, timestamp: shard.loop.wallClockMs)
+        guard let batch else {
             preconditionFailure("the queue keeps its batches small")
         }
         let partition = PartitionKey(topicID: entry.id, partition: index)
         if route.leader == topics.nodeID {
-            append(batch, to: partition, on: route.shard, then: done)
+            append(batch, to: partition, on: route.shard, completion: done)
         } else {
-            send(batch, to: partition, on: route.leader, then: done)
+            send(batch, to: partition, on: route.leader, completion: done)
         }
     }
 
     private func append(
-        _ batch: Buffer, to partition: PartitionKey, on owner: ShardIndex, then: @escaping (ErrorCode) -> Void
+        _ batch: Buffer, to partition: PartitionKey, on owner: ShardIndex, completion: @escaping (ErrorCode) -> Void
     ) {
-        shard.mesh.peers { $0 }.call(
+        let shards = shard.mesh.peers { $0 }
+        shards.call(
             owner,
             { shard, reply in
                 shard.writer.beforeWrites {
@@ -52,13 +58,16 @@ final class AuditTopic: AuditSink {
                     case .failure(let refused): reply(refused.error)
                     }
                 }
-            }, then: then)
+            }, then: completion)
     }
 
     private func send(
-        _ batch: Buffer, to partition: PartitionKey, on leader: NodeID, then: @escaping (ErrorCode) -> Void
+        _ batch: Buffer, to partition: PartitionKey, on leader: NodeID, completion: @escaping (ErrorCode) -> Void
     ) {
-        guard let connection = connection(to: leader) else { return then(.leaderNotAvailable) }
+        guard let connection = connection(to: leader) else {
+            completion(.leaderNotAvailable)
+            return
+        }
         let request = OutgoingRequest(
             apiKey: .produce, versions: 13...13, deadline: shard.loop.now + .seconds(10),
             encode: { (output, version) throws(EncodeError) in
@@ -69,11 +78,17 @@ final class AuditTopic: AuditSink {
                 writer.endTopic(into: &output)
                 writer.end(into: &output)
             },
-            complete: { result in
-                let response = (try? result.get()).flatMap { try? ProduceResponseView($0.body, version: $0.version) }
-                then(response?.topics.flatMap { $0.partitions.map(\.errorCode) }.first ?? .networkException)
-            })
+            complete: { completion(AuditTopic.errorCode(in: $0)) })
         connection.send(request)
+    }
+
+    /// The error of the one partition in a response to Produce; NETWORK_EXCEPTION without a readable response.
+    private static func errorCode(in result: Result<ReceivedResponse, RequestError>) -> ErrorCode {
+        guard case .success(let received) = result,
+            let response = try? ProduceResponseView(received.body, version: received.version)
+        else { return .networkException }
+        let errors = response.topics.flatMap { $0.partitions.map(\.errorCode) }
+        return errors.first ?? .networkException
     }
 
     private func connection(to broker: NodeID) -> BrokerConnection? {

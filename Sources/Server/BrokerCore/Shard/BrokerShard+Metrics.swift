@@ -25,7 +25,7 @@ extension BrokerShard {
         report.quotas = environment.quotas.measures()
         report.compaction = partitions.compaction
         report.audit = environment.access.audit.counts
-        for listener in view.context.configuration.listeners { report.connections[listener.name] = 0 }
+        for listener in view.configurationAtStart.listeners { report.connections[listener.name] = 0 }
         for session in connections.sessions.all {
             report.connections[session.identity.listener.name, default: 0] += 1
             report.pendingProduces += session.produces.count
@@ -35,15 +35,21 @@ extension BrokerShard {
     }
 
     /// Collects the metrics of all services. Only for shard 0.
-    func collectServiceMetrics(then: @escaping (Result<[MetricsSection], MetricsUnavailable>) -> Void) {
+    func collectServiceMetrics(completion: @escaping (Result<[MetricsSection], MetricsUnavailable>) -> Void) {
         let services = context.services
         let results = ResultCollector<Result<MetricsSection, MetricsUnavailable>>(count: services.count) { results in
-            then(
-                Result { () throws(MetricsUnavailable) in
-                    try results.map { result throws(MetricsUnavailable) in try result.get() }
-                })
+            var sections: [MetricsSection] = []
+            for result in results {
+                switch result {
+                case .success(let section): sections.append(section)
+                case .failure(let error):
+                    completion(.failure(error))
+                    return
+                }
+            }
+            completion(.success(sections))
         }
-        for (place, service) in services.enumerated() { service.collectMetrics { results.put($0, at: place) } }
+        for (index, service) in services.enumerated() { service.collectMetrics { results.put($0, at: index) } }
     }
 }
 
@@ -56,7 +62,8 @@ extension ShardReport {
         }
         for (index, route) in entry.partitions.enumerated() {
             guard let hosted = route.hosted else { continue }
-            let (replica, log) = (hosted.replica, hosted.log)
+            let replica = hosted.replica
+            let log = hosted.log
             partitionCount += 1
             producerIDs += log.producerCount
             if replica.failure != nil { failedPartitions += 1 }

@@ -38,22 +38,21 @@ package final class BrokerShard {
                 loop: loop, window: QuotaWindow(configuration.quotas.clients),
                 peers: mesh.peers { $0.environment.quotas },
                 shardCount: context.shardCount),
-            access: AccessManager(view, loop, mesh.peers { $0.environment.access }),
+            access: AccessManager(view: view, loop: loop, peers: mesh.peers { $0.environment.access }),
             memory: MemoryReleaser(loop: loop, pool: context.pool))
         partitions = PartitionHost(
             loop: loop, environment: context.partitions, configuration: view.configuration,
             directoryManagers: directoryManagers,
             peers: mesh.peers { $0.partitions }, series: TopicSeries(configuration.observability))
         writer = PartitionWriter(loop: loop, pool: context.pool, shard: index)
-        fetches = FetchManager(
-            loop: loop, host: partitions, relays: PartitionRelays(partitions, mesh.peers { $0.fetches.relays }),
-            settings: configuration.network)
+        let relays = PartitionRelays(host: partitions, peers: mesh.peers { $0.fetches.relays })
+        fetches = FetchManager(loop: loop, host: partitions, relays: relays, settings: configuration.network)
         followers = ReplicaFetcherManager(loop: loop, context: context)
         controllerChannel = ControllerChannel(loop: loop, autoCreatesTopics: configuration.topics.autoCreates)
         self.context = ShardContext(
             view: view, partitions: partitions, fetches: fetches, writer: writer, controllerChannel: controllerChannel,
             environment: environment)
-        self.context.createServices(services, mesh)
+        self.context.createServices(services, mesh: mesh)
         let dispatcher = RequestDispatcher(self.context)
         connections = ConnectionManager(view, environment, dispatcher, mesh.peers { $0.connections })
         self.context.connections = connections
@@ -68,29 +67,31 @@ package final class BrokerShard {
 
     /// Receives the mailboxes of the other threads. This is the first message that a shard gets.
     package func attach(peers: [Mailbox<ShardMessage>], control: Mailbox<ControlMessage>) {
-        mesh.connect(self, peers.map { mailbox in { mailbox.post(.call($0)) } })
+        mesh.connect(self, peers.map { mailbox in { call in mailbox.post(.call(call)) } })
         controllerChannel.control = control
         partitions.startMaintenance()
         if mesh.index == 0 {
             loop.logClockJumps()
-            environment.access.audit.queues = auditSinks.map { AuditQueue($0, loop) }
+            environment.access.audit.queues = auditSinks.map { AuditQueue($0, loop: loop) }
         }
         loop.repeat(every: .seconds(600)) { [unowned self] in environment.quotas.expire() }
         environment.memory.start(trimsAllHeaps: mesh.index == 0)
     }
 
-    /// Called on shard 0, before the listeners open.
+    /// Notifies the services that the broker has started. Called on shard 0, before the listeners open.
     package func startServices() {
         for service in context.services { service.brokerStarted(logins: connections.logins) }
     }
 
     private var auditSinks: [any AuditSink] {
-        let (context, settings) = (view.context, view.context.configuration.settings)
-        let file = settings.auditFile.map {
-            AuditFile(path: $0, fileSystem: context.partitions.fileSystem, loop: loop, pool: context.pool)
+        let settings = view.configurationAtStart.settings
+        var sinks: [any AuditSink] = []
+        if let path = settings.auditFile {
+            sinks.append(
+                AuditFile(path: path, fileSystem: partitions.environment.fileSystem, loop: loop, pool: view.pool))
         }
-        let topic = settings.auditTopic.map { AuditTopic($0, self) }
-        return ([file, topic] as [(any AuditSink)?]).compactMap { $0 }
+        if let name = settings.auditTopic { sinks.append(AuditTopic(name, shard: self)) }
+        return sinks
     }
 
     /// Handles the messages of other threads from now on. The inbox owns the shard.
@@ -103,6 +104,8 @@ package final class BrokerShard {
         }
     }
 
+    /// Ends a tick. Coordinators stage their batches first, so that they are written with those of producers. Woken
+    /// fetches read after the writes, and so find the new records. The memory of staged batches is freed last.
     private func finishTick() {
         writer.appendDecisions()
         partitions.finishTick()
@@ -117,15 +120,16 @@ package final class BrokerShard {
     private func apply(_ update: MetadataUpdate) {
         let delta = update.delta
         environment.lostBrokers.update(from: view.image, to: delta.image, changed: delta.changedBrokers)
-        if view.update(delta) { connections.reconfigure() }
+        let haveSettingsChanged = view.update(delta)
+        if haveSettingsChanged { connections.reconfigure() }
         environment.access.update(delta)
         if delta.clientQuotasChanged {
             environment.quotas.update(delta.image)
             connections.reconfigure()
         }
         if !delta.changedBrokers.isEmpty { followers.update(delta.image) }
-        let own = delta.image.brokers[view.context.nodeID]?.registration
-        controllerChannel.reservesProducerIDs = delta.image.isShared && own?.incarnationId == view.context.incarnationID
+        let isRegistered = delta.image.brokers[view.nodeID]?.registration.incarnationId == view.incarnationID
+        controllerChannel.reservesProducerIDs = delta.image.isShared && isRegistered
         followers.repairs.image = delta.image
         partitions.apply(delta) { [unowned self] in
             controllerChannel.control?.post(.applied(update: update.number))
@@ -137,13 +141,13 @@ package final class BrokerShard {
 
     // MARK: The end
 
-    /// Ends this shard's connections. `then` is called when none is left.
-    package func endConnections(within timeout: Interval, then: @escaping @Sendable () -> Void) {
+    /// Ends this shard's connections. `completion` is called when none is left.
+    package func endConnections(within timeout: Interval, completion: @escaping @Sendable () -> Void) {
         // First, so that no request that a service releases waits for a worker thread.
         context.batches.end()
         for service in context.services.reversed() { service.stop() }
         followers.end()
-        loop.drain(deadline: loop.now + timeout, then: then)
+        loop.drain(deadline: loop.now + timeout, then: completion)
     }
 }
 
@@ -181,6 +185,10 @@ extension BrokerShard: PartitionEvents {
     }
 
     package func acknowledged(_ acknowledgement: Acknowledgement) {
-        if !writer.handle(acknowledgement) { connections.acknowledged(acknowledgement) }
+        if PartitionWriter.owns(acknowledgement.token) {
+            writer.acknowledged(acknowledgement)
+        } else {
+            connections.acknowledged(acknowledgement)
+        }
     }
 }

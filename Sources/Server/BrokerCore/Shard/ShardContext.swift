@@ -36,7 +36,7 @@ package final class ShardContext {
 
     package var loop: EventLoop { environment.loop }
 
-    func createServices(_ started: [StartedService], _ mesh: ShardMesh<BrokerShard>) {
+    func createServices(_ started: [StartedService], mesh: ShardMesh<BrokerShard>) {
         for service in started { services.append(service.makeInstance(self, mesh)) }
         dispatch = DispatchTable(CoreApis.all() + services.flatMap { $0.apis })
     }

@@ -1,33 +1,41 @@
 import HTTPServer
+import MartletConfiguration
 import Metadata
 import Partitions
 import Runtime
 
-/// A feature of the broker, such as groups or mirrors. Each shard has one instance, which is used only on that shard's thread.
+/// A feature of the broker, such as groups or mirrors. Each shard has one instance, which is used only on that shard's
+/// thread.
 ///
-/// Services are created and notified in the order of the broker's list, and stopped in the reverse order. No service is called
-/// in every tick: one that has to append in a tick uses `PartitionWriter.beforeWrites`.
+/// Services are created and notified in the order of the broker's list, and stopped in the reverse order. No service is
+/// called in every tick: one that has to append in a tick uses `PartitionWriter.beforeWrites`.
 package protocol ShardService: AnyObject, SendableMetatype {
     /// State shared by the instances of all shards, such as worker threads.
     associatedtype Shared: Sendable = Void
 
-    /// Called once, before the shards start.
+    /// Makes the shared state. Called once, before the shards start.
     ///
     /// - Throws: if the broker cannot start with this service.
     static func makeShared(_ context: BrokerContext) throws -> Shared
 
-    /// Starts a server with the service's HTTP routes, if it has any. Called once, before the shards start.
+    /// Makes the routes that the service adds to the HTTP server of health and metrics; nil if it has none. That server
+    /// starts first, so this is called before `makeShared`.
+    static func makeRoutes(_ configuration: BrokerConfiguration, limits: HTTPLimits) -> (any ServiceRoutes)?
+
+    /// Starts the service's own HTTP server, if it has one. Called once, before the shards start.
     ///
     /// - Throws: if the server cannot listen.
     static func startHTTP(_ shared: Shared, _ context: BrokerContext, _ security: HTTPSecurity, _ limits: HTTPLimits)
         throws(StartupError) -> HTTPServer?
 
+    /// Creates the instance of one shard.
+    ///
     /// - Parameters:
     ///   - shard: owns the service, which must keep only its parts.
     ///   - peers: the instances on all shards. They cannot be reached before this returns.
     init(_ shard: ShardContext, _ shared: Shared, _ peers: Peers<Self>)
 
-    /// Read once, when the shard's dispatch table is built.
+    /// The APIs that the service serves. Read once, when the shard's dispatch table is built.
     var apis: [ServedApi] { get }
 
     /// The logs are recovered, and the listeners are about to open. Called only on shard 0.
@@ -47,11 +55,26 @@ package protocol ShardService: AnyObject, SendableMetatype {
     /// The broker stops. Requests that wait for the service have to get their responses.
     func stop()
 
-    /// Collects the metrics of all shards. Called only on shard 0; `then` has to run there within `MetricsGatherer.timeout`.
-    func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void)
+    /// Collects the metrics of all shards. Called only on shard 0; `completion` has to run there within
+    /// `MetricsGatherer.timeout`.
+    func collectMetrics(then completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void)
+}
+
+/// A service's part of the HTTP server of health and metrics.
+package protocol ServiceRoutes: Sendable {
+    /// What the routes serve, for the log.
+    var name: String { get }
+
+    /// Adds the routes, and raises the limits that they need raised.
+    func add(to routes: inout HTTPRoutes, _ limits: inout HTTPLimits)
+
+    /// Connects the routes with their service. Called on shard 0, after `brokerStarted` of all services.
+    func connect(to shard: ShardContext)
 }
 
 extension ShardService {
+    package static func makeRoutes(_: BrokerConfiguration, limits: HTTPLimits) -> (any ServiceRoutes)? { nil }
+
     package static func startHTTP(_: Shared, _: BrokerContext, _: HTTPSecurity, _: HTTPLimits) throws(StartupError)
         -> HTTPServer?
     { nil }
@@ -63,8 +86,8 @@ extension ShardService {
     package func becameLeader(_ partition: HostedPartition) {}
     package func resigned(_ partition: HostedPartition) {}
     package func stop() {}
-    package func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
-        then(.success(MetricsSection { _ in }))
+    package func collectMetrics(then completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
+        completion(.success(MetricsSection { _ in }))
     }
 }
 
@@ -76,14 +99,16 @@ extension ShardService {
     /// Starts what the shards share of this service.
     ///
     /// - Throws: as `makeShared` and `startHTTP`.
-    package static func start(_ context: BrokerContext, _ security: HTTPSecurity, _ limits: HTTPLimits) throws
-        -> StartedService
-    {
+    package static func start(
+        _ context: BrokerContext, security: HTTPSecurity, limits: HTTPLimits
+    ) throws -> StartedService {
         let shared = try makeShared(context)
-        return StartedService(type: Self.self, http: try startHTTP(shared, context, security, limits)) { shard, mesh in
+        let http = try startHTTP(shared, context, security, limits)
+        return StartedService(type: Self.self, http: http) { shard, mesh in
             // Every shard has the same services in the same order.
             let index = shard.services.count
-            return Self(shard, shared, mesh.peers { unsafeDowncast($0.context.services[index], to: Self.self) })
+            let peers = mesh.peers { unsafeDowncast($0.context.services[index], to: Self.self) }
+            return Self(shard, shared, peers)
         }
     }
 }

@@ -12,11 +12,12 @@ package struct HTTPSecurity: Sendable {
 
     private var certificate: Renewable<HTTPCertificate>?
 
-    /// Reads files.
+    /// Reads the certificate's files, if any address has `https://`.
     package init(_ configuration: BrokerConfiguration) throws(StartupError) {
         guard configuration.tlsListeners.contains(Self.listener) else { return }
         do {
-            certificate = try Renewable(ListenerTLS(Self.listener, configuration.settings).settings) { settings in
+            let tls = try ListenerTLS(Self.listener, configuration.settings)
+            certificate = try Renewable(tls.settings) { settings in
                 guard settings.clientAuthentication == .none, let identity = try settings.identities().first else {
                     throw TLSError("listener.name.https.ssl.client.auth: HTTPS takes no certificates of clients")
                 }
@@ -28,10 +29,9 @@ package struct HTTPSecurity: Sendable {
     }
 
     /// Starts a server, and logs `message` for each of its addresses.
-    package func serve(_ routes: HTTPRoutes, on listeners: [HTTPListener], _ limits: HTTPLimits, saying message: String)
-        throws(HTTPServerError)
-        -> HTTPServer
-    {
+    package func serve(
+        _ routes: HTTPRoutes, on listeners: [HTTPListener], _ limits: HTTPLimits, saying message: String
+    ) throws(HTTPServerError) -> HTTPServer {
         let secured = listeners.indices.filter { listeners[$0].usesTLS }
         let server = try HTTPServer.start(
             on: listeners.map { HostPort(host: $0.host, port: $0.port) },
@@ -44,12 +44,12 @@ package struct HTTPSecurity: Sendable {
         return server
     }
 
-    /// Called once, on the first shard.
-    package func keepRenewed(_ view: ClusterView, _ loop: EventLoop) throws(StartupError) {
+    /// Renews the certificate from now on, whenever its files or settings change. Called once, on the first shard.
+    package func keepRenewed(view: ClusterView, loop: EventLoop) throws(StartupError) {
         guard let certificate else { return }
         do {
-            try TLSRenewal(Self.listener, view, loop) {
-                certificate.renew($0.settings, from: loop, on: view.context.pool)
+            try TLSRenewal(Self.listener, view: view, loop: loop) { renewed in
+                certificate.renew(renewed.settings, from: loop, on: view.pool)
             }
         } catch {
             throw StartupError(.configuration, "\(error)")

@@ -6,18 +6,22 @@ import TLS
 package struct ListenerTLS: Sendable {
     package private(set) var settings: TLSSettings
     package private(set) var context: TLSContext
-    /// nil if users log in by SASL, not by their certificates.
+    /// Turns the subjects of certificates into principals; nil if users log in by SASL.
     let mapping: PrincipalMapping?
 
+    /// Reads the listener's settings, and the files that they name.
+    ///
     /// - Parameter earlier: its context is kept if no setting and no file has changed.
     package init(_ listener: Listener, _ all: BrokerSettings, earlier: ListenerTLS? = nil) throws(TLSError) {
         let lookup = all.tlsLookup(for: listener)
         do throws(TLSError) {
             let read = try TLSSettings(lookup)
             if let earlier, earlier.settings == read {
-                (settings, context) = (earlier.settings, earlier.context)
+                settings = earlier.settings
+                context = earlier.context
             } else {
-                (settings, context) = (read, try TLSContext(server: read))
+                settings = read
+                context = try TLSContext(server: read)
             }
             let rules = lookup("ssl.principal.mapping.rules") ?? ""
             mapping = listener.securityProtocol == .tls ? try PrincipalMapping(rules) : nil

@@ -3,7 +3,7 @@ import MartletLogging
 import Runtime
 import TLS
 
-/// Reads the settings and files of one listener every second, and hands on what they give. Runs on the first shard.
+/// Reads the TLS settings and files of one listener every second, and publishes each change. Runs on the first shard.
 package final class TLSRenewal {
     /// A new context has new keys for session tickets, so this limits what a stolen one opens.
     private static let longestUse = Interval.seconds(3_600)
@@ -17,23 +17,29 @@ package final class TLSRenewal {
     private var since: MonotonicTime
     private var loggedProblem: TLSError?
 
-    /// The first reading blocks the shard, which has no clients yet. The timers keep the object.
+    /// Reads and publishes for the first time. That blocks the shard, which has no clients yet. The timers keep the
+    /// object alive.
     @discardableResult
     package init(
-        _ listener: MartletConfiguration.Listener, _ view: ClusterView, _ loop: EventLoop,
+        _ listener: MartletConfiguration.Listener, view: ClusterView, loop: EventLoop,
         publish: @escaping (ListenerTLS) -> Void
     ) throws(TLSError) {
-        (self.listener, self.view, self.loop, self.publish) = (listener, view, loop, publish)
-        (current, since) = (try ListenerTLS(listener, view.liveSettings.inForce), loop.now)
+        self.listener = listener
+        self.view = view
+        self.loop = loop
+        self.publish = publish
+        current = try ListenerTLS(listener, view.liveSettings.inForce)
+        since = loop.now
         publish(current)
         loop.schedule(after: .seconds(1), read)
     }
 
     private func read() {
-        let (listener, settings) = (listener, view.liveSettings)
+        let listener = listener
+        let settings = view.liveSettings
         let earlier = loop.now - since < TLSRenewal.longestUse ? current : nil
         loop.run(
-            patientlyOn: view.context.pool,
+            patientlyOn: view.pool,
             job: { [current] () -> (ListenerTLS, TLSError?) in
                 do throws(TLSError) {
                     return (try ListenerTLS(listener, settings.inForce, earlier: earlier), nil)
@@ -53,6 +59,7 @@ package final class TLSRenewal {
         guard new.context !== current.context else { return }
         publish(new)
         if new.settings != current.settings { log.info("TLS is renewed", metadata: ["listener": "\(listener.name)"]) }
-        (current, since) = (new, loop.now)
+        current = new
+        since = loop.now
     }
 }

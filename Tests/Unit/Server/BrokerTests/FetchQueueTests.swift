@@ -18,7 +18,7 @@ import Testing
         var names: [String] = []
         while let fetch = queue.next() as? Fetch {
             names.append(fetch.name)
-            queue.noteRead(by: fetch, partitions: 60, bytes: 0)
+            queue.countRead(by: fetch, partitions: 60, bytes: 0)
         }
         queue.endTick()
         return names
@@ -35,7 +35,7 @@ import Testing
 
     @Test func aFollowerDoesNotWaitForTheNextTick() {
         var queue = FetchQueue(partitionsInTick: 100)
-        queue.noteRead(by: Fetch("a"), partitions: 1, bytes: 1 << 20)
+        queue.countRead(by: Fetch("a"), partitions: 1, bytes: 1 << 20)
         for name in ["b", "follower"] { queue.add(Fetch(name)) }
         #expect(tick(&queue) == ["follower"])
     }

@@ -13,7 +13,7 @@ import Testing
         let (thread, notified) = (try HostThread(), try Rendezvous<Int>())
         thread.run { host in
             let (mesh, messages) = (ShardMesh<PartitionRelays>(index: 0, loop: host.resources.loop), Messages())
-            let (relays, fetch) = (PartitionRelays(host, mesh.peers { $0 }), Subscriber())
+            let (relays, fetch) = (PartitionRelays(host: host, peers: mesh.peers { $0 }), Subscriber())
             mesh.connect(relays, [{ message in messages.queue.withLock { $0.append(message) } }])
             let feed = host.topics.hosted(HostThread.topicID, 0)?.replica.consumers
             let key = RelayKey(

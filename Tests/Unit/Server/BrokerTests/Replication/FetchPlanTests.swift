@@ -38,7 +38,8 @@ import Testing
         ) -> FetchPlan.Instruction {
             var response = FetchResponsePartition(index: key.partition, errorCode: error)
             response.divergingEpoch = diverging
-            return plan.judge(response, key, hasRecords: hasRecords, position(key), at: now) { _ in own }
+            return plan.handlePartition(
+                response, key: key, hasRecords: hasRecords, position: position(key), at: now, endOfEpoch: { _ in own })
         }
     }
 
@@ -75,7 +76,7 @@ import Testing
         #expect(follower.judge(key(0)) == .advance)
         #expect(follower.judge(key(1), hasRecords: true) == .append(fetchOffset: 0))
         follower.offsets[key(1)] = 25
-        _ = follower.plan.logChanged(key(1), true, at: follower.now)
+        _ = follower.plan.logChanged(key(1), hasSucceeded: true, at: follower.now)
         follower.plan.remove(key(2))
         let second = try follower.query()
         #expect(second.parameters.sessionId == 7 && second.parameters.sessionEpoch == 1)
@@ -110,14 +111,14 @@ import Testing
         _ = follower.judge(key(1), hasRecords: true)
         let due = follower.now + FetchPlan.maximumStoreWait
         #expect(follower.next() == .wait(until: due))
-        _ = follower.plan.logChanged(key(0), true, at: follower.now)
+        _ = follower.plan.logChanged(key(0), hasSucceeded: true, at: follower.now)
         #expect(follower.next() == .wait(until: due))
         follower.now = due
         let others = try follower.query()
         #expect(others.partitions.map(\.key) == [key(0)] && others.forgotten == [key(1)])
         #expect(follower.next() == .wait(until: .distantFuture))
         // What the slow partition has stored is told at once, although the leader may let the request wait for records.
-        _ = follower.plan.logChanged(key(1), true, at: follower.now)
+        _ = follower.plan.logChanged(key(1), hasSucceeded: true, at: follower.now)
         #expect(follower.next() == .hurry)
         #expect(follower.next() == .wait(until: .distantFuture))
         follower.plan.handleResponse(sessionID: 7, at: follower.now)
@@ -135,7 +136,7 @@ import Testing
             follower.plan.handleResponse(sessionID: 7, at: follower.now)
             #expect(follower.judge(key(1), hasRecords: true) == .append(fetchOffset: 0))
             #expect(follower.next() == .wait(until: follower.now + FetchPlan.maximumStoreWait))
-            _ = follower.plan.logChanged(key(1), true, at: follower.now)
+            _ = follower.plan.logChanged(key(1), hasSucceeded: true, at: follower.now)
         }
     }
 
@@ -196,7 +197,7 @@ import Testing
         if case .wait = divergence.expected { return }
         #expect(follower.plan.state(of: key(0)) == .aligning)
         #expect(follower.next() == .wait(until: .distantFuture))
-        _ = follower.plan.logChanged(key(0), true, at: follower.now)
+        _ = follower.plan.logChanged(key(0), hasSucceeded: true, at: follower.now)
         #expect(try follower.query().partitions.count == 1)
     }
 
@@ -211,7 +212,9 @@ import Testing
         follower.plan.handleResponse(sessionID: 7, at: follower.now)
         #expect(follower.judge(key(0), .offsetOutOfRange) == .compareOffsets)
         let position = follower.position(key(0))
-        #expect(follower.plan.compared(key(0), start: start, end: end, position, at: follower.now) == expected)
+        #expect(
+            follower.plan.handleOffsets(key(0), start: start, end: end, position: position, at: follower.now)
+                == expected)
     }
 
     @Test func responsesToEarlierRequestsAreIgnored() throws {
@@ -230,7 +233,7 @@ import Testing
         var follower = Follower()
         follower.plan.add(key(0), isChanging: true)
         #expect(follower.next() == .wait(until: .distantFuture))
-        _ = follower.plan.logChanged(key(0), true, at: follower.now)
+        _ = follower.plan.logChanged(key(0), hasSucceeded: true, at: follower.now)
         #expect(try follower.query().partitions.count == 1)
     }
 

@@ -24,7 +24,7 @@ import Testing
             generator = SeededGenerator(seed: seed)
             let environment = ReplicaFetcher.Environment(
                 loop: loop, node: 1, plan: FetchPlan.Settings(), requestTimeout: .seconds(30))
-            manager = ReplicaFetcherManager(environment, InterBrokerListeners(chosen: nil, own: ["BROKERS"]))
+            manager = ReplicaFetcherManager(environment, listeners: InterBrokerListeners(chosen: nil, own: ["BROKERS"]))
             leaders = [9092, 9093].map { [loop] in FakeLeader(loop, port: $0, logs: [:]) }
             replicas = (0..<3).map { [loop] in FakeReplica($0, loop) }
             for replica in replicas { leaders[0].logs[replica.id.partition] = FakeLog() }

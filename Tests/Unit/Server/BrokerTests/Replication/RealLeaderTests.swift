@@ -99,7 +99,7 @@ import Testing
                 ReplicaFetcher.Environment(
                     loop: SocketClientLoop(eventLoop: loop, resolvers: pool, security: .plaintext), node: 9, plan: plan,
                     requestTimeout: .seconds(20)),
-                InterBrokerListeners(chosen: nil, own: ["BROKERS"]))
+                listeners: InterBrokerListeners(chosen: nil, own: ["BROKERS"]))
             manager.update(image)
             inbox.open { partition in
                 let copy = Copy(TopicPartition(topic: "t", partition: partition), topicID, loop) { partition, offsets in

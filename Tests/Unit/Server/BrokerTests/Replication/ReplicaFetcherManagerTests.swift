@@ -18,7 +18,7 @@ import Testing
         manager = ReplicaFetcherManager(
             ReplicaFetcher.Environment(
                 loop: loop, node: 1, plan: FetchPlan.Settings(), requestTimeout: .seconds(30)),
-            InterBrokerListeners(chosen: nil, own: ["CLIENTS", "BROKERS"]))
+            listeners: InterBrokerListeners(chosen: nil, own: ["CLIENTS", "BROKERS"]))
     }
 
     private func log(_ values: ClosedRange<Int64>, epoch: Int32 = 1, start: Int64 = 0) -> FakeLog {
