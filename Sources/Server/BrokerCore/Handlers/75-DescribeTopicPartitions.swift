@@ -55,8 +55,7 @@ enum DescribeTopicPartitionsHandler {
         let view = ClientsView(context)
         var response = Response()
         var remaining = limit
-        var start = first
-        for name in names.map(\.text) {
+        for (index, name) in names.map(\.text).enumerated() {
             guard let entry = context.topics[name] else {
                 response.topics.append(unknown[Name(name)] ?? missing(name, context: context))
                 continue
@@ -66,6 +65,7 @@ enum DescribeTopicPartitionsHandler {
                 response.nextCursor = Response.Cursor(topicName: name, partitionIndex: 0)
                 return response
             }
+            let start = index == 0 ? first : 0
             let end = min(states.count, start + remaining)
             // A cursor may point beyond the topic's last partition.
             let partitions = (min(start, end)..<end).map { describe(states[$0], index: $0, view: view) }
@@ -78,7 +78,6 @@ enum DescribeTopicPartitionsHandler {
                 response.nextCursor = Response.Cursor(topicName: name, partitionIndex: Int32(end))
                 return response
             }
-            start = 0
         }
         return response
     }

@@ -42,6 +42,19 @@ import Testing
     private let topic: Int8 = 2
     private let broker: Int8 = 4
 
+    @Test func aCursorInADeletedTopicSkipsNothingOfTheNextTopic() throws {
+        let server = try TestBroker(settings: [:])
+        defer { server.stop() }
+        let client = try WireClient(port: server.port)
+        try client.createTopic("next", partitions: 3)
+        let request = DescribeTopicPartitionsRequest(
+            topics: [.init(name: "deleted"), .init(name: "next")], responsePartitionLimit: 10,
+            cursor: .init(topicName: "deleted", partitionIndex: 2))
+        let topics = try client.call(request, version: 0).topics
+        #expect(topics.map(\.errorCode) == [.unknownTopicOrPartition, .none])
+        #expect(topics.last?.partitions.map(\.partitionIndex) == [0, 1, 2])
+    }
+
     @Test(arguments: [1, 3]) func aTopicsLimitCountsFromTheResponseOn(shards: Int) throws {
         let server = try TestBroker(settings: ["martlet.shards": "\(shards)"])
         defer { server.stop() }
