@@ -44,7 +44,7 @@ final class HTTPQueueWorkload {
             }
             workers.append(worker)
         }
-        try driver.eventually("http queue", checkGroupIsAtEnd)
+        try driver.eventually("http queue") { try site.client.checkIsAtEnd(shareGroup: group, of: site.partitions) }
     }
 
     deinit { for worker in workers { worker.kill() } }
@@ -52,8 +52,8 @@ final class HTTPQueueWorkload {
     /// Every lasting record is accepted or has a dead letter, and no delivery was counted that no worker got.
     func compare(with written: Shared<RecordHistory>) throws {
         if let failure = history.change({ $0.failure }) { throw failure }
-        try checkGroupIsAtEnd()
-        let letters = try readDeadLetters()
+        try site.client.checkIsAtEnd(shareGroup: group, of: site.partitions)
+        let letters = try site.client.readDeadLetters(in: [deadLetters])
         // A request that is under way may yet turn out to have met a fault.
         let now = driver.simulation.now
         guard
@@ -75,47 +75,6 @@ final class HTTPQueueWorkload {
         }
         driver.note("\(group): \(history.change { $0.summary }), \(letters.count) dead letters")
         try history.change { try $0.endLife(at: now) }
-    }
-
-    private func checkGroupIsAtEnd() throws {
-        let progress: [TopicPartition: ShareProgress] = try site.client.call { [group] in
-            $0.client.admin.groups.progress(ofShareGroup: group, completion: $1)
-        }
-        for partition in site.partitions {
-            let start = progress[partition]?.start
-            let end = try site.client.bounds(of: partition).upperBound
-            guard start == end else { throw NotYet("\(group) is at \(start ?? -1) of \(end) in \(partition)") }
-        }
-    }
-
-    private func readDeadLetters() throws -> [Letter] {
-        let ranges = [deadLetters: try site.client.bounds(of: deadLetters)]
-        return try site.client.call { links, done in
-            var letters: [Letter] = []
-            var reader: RangeReader?
-            reader = RangeReader(ranges, client: links.client) { record, _ in
-                letters.append(Letter(record))
-                return true
-            } completion: { result in
-                if reader.take() != nil { done(result.map { letters }) }
-            }
-        }
-    }
-
-    private struct Letter {
-        let offset: Int64
-        let job: String
-        let deliveryCount: Int
-
-        init(_ record: ConsumedRecord) {
-            func text(_ name: DeadLetterHeader) -> String {
-                let header = record.headers.first { DeadLetterHeader(key: $0.key) == name }
-                return header?.value.map { String(decoding: $0, as: UTF8.self) } ?? ""
-            }
-            offset = record.offset
-            job = "\(text(.topic))-\(text(.partition))@\(text(.offset))"
-            deliveryCount = Int(text(.deliveryCount)) ?? .max
-        }
     }
 }
 

@@ -114,9 +114,7 @@ struct JobClient {
 
     /// The number of unfinished jobs.
     func lag(of partition: TopicPartition) throws -> Int64 {
-        let all: [TopicPartition: ShareProgress] = try client.call { [group] in
-            $0.client.admin.groups.progress(ofShareGroup: group, completion: $1)
-        }
+        let all = try client.progress(ofShareGroup: group)
         guard let waiting = all[partition]?.waiting, let details = all[partition]?.details else {
             throw NotYet("\(group) has no lag in \(partition)")
         }

@@ -17,9 +17,9 @@ final class QueueWorkload {
 
     /// Returns when the group has its start positions, which are the ends of the logs.
     init(in site: Site, firstMachine: Int, _ driver: SimulationDriver, using generator: inout SeededGenerator) throws {
-        (self.site, group, deadLetters) = (
-            site, "\(site.name).queue", TopicPartition(topic: "dlq.\(site.name)", partition: 0)
-        )
+        self.site = site
+        group = "\(site.name).queue"
+        deadLetters = TopicPartition(topic: "dlq.\(site.name)", partition: 0)
         try site.client.createTopic(
             NewTopic(
                 name: deadLetters.topic, partitionCount: 1, replicationFactor: Int16(min(site.members.count, 3)),
@@ -41,7 +41,7 @@ final class QueueWorkload {
                 ).run()
             }
         }
-        try driver.eventually("queue") { try awaitEnd() }
+        try driver.eventually("queue") { try site.client.checkIsAtEnd(shareGroup: group, of: site.partitions) }
     }
 
     deinit { for worker in workers { worker.kill() } }
@@ -49,8 +49,10 @@ final class QueueWorkload {
     /// Every committed record that nothing may remove is accepted or has a dead letter, and no aborted one was delivered.
     func compare(with written: Shared<RecordHistory>) throws {
         if let failure = history.change({ $0.failure }) { throw failure }
-        try awaitEnd()
-        let (dead, history, written) = (try readDeadLetters(), history.change { $0 }, written.change { $0 })
+        try site.client.checkIsAtEnd(shareGroup: group, of: site.partitions)
+        let dead = Set(try site.client.readDeadLetters(in: [deadLetters]).map(\.job))
+        let history = history.change { $0 }
+        let written = written.change { $0 }
         for partition in site.partitions {
             for offset in written.lastingOffsets(of: partition, isCompacted: partition.topic == site.topics.compacted) {
                 let place = "\(partition)@\(offset)"
@@ -61,35 +63,6 @@ final class QueueWorkload {
         }
         for number in history.delivered where written.outcomes[written.records[number].transaction] == .aborted {
             throw ModelFailure("queue: record \(number) was aborted, and delivered")
-        }
-    }
-
-    private func awaitEnd() throws {
-        let progress: [TopicPartition: ShareProgress] = try site.client.call { [group] in
-            $0.client.admin.groups.progress(ofShareGroup: group, completion: $1)
-        }
-        for partition in site.partitions
-        where try progress[partition]?.start != site.client.bounds(of: partition).upperBound {
-            throw NotYet(
-                "\(group) is not at the end of \(partition): \(progress[partition].map { "\($0)" } ?? "no state")")
-        }
-    }
-
-    private func readDeadLetters() throws -> Set<String> {
-        let ranges = [deadLetters: try site.client.bounds(of: deadLetters)]
-        return try site.client.call { links, done in
-            var (places, reader) = (Set<String>(), RangeReader?.none)
-            reader = RangeReader(ranges, client: links.client) { letter, _ in
-                func fact(_ name: DeadLetterHeader) -> String {
-                    letter.headers.first { DeadLetterHeader(key: $0.key) == name }?.value.map {
-                        String(decoding: $0, as: UTF8.self)
-                    } ?? ""
-                }
-                places.insert("\(fact(.topic))-\(fact(.partition))@\(fact(.offset))")
-                return true
-            } completion: {
-                if reader.take() != nil { done($0.map { places }) }
-            }
         }
     }
 }

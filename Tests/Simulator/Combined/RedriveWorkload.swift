@@ -51,7 +51,7 @@ final class RedriveWorkload {
         try startClient(on: Self.workerMachine).post { [history] in JobWorker($0, history: history).run() }
         for machine in Self.operatorMachines { try startOperator(on: machine) }
         // A broker that did not know the settings yet would start at the end, or drop dead records.
-        try driver.eventually("redrive") { try awaitEnd() }
+        try driver.eventually("redrive") { try checkGroupIsAtEnd() }
     }
 
     deinit { for client in clients.values { client.kill() } }
@@ -86,7 +86,7 @@ final class RedriveWorkload {
     }
 
     private func redriveAndCheck(filter: JobFilter) throws {
-        try awaitEnd()
+        try checkGroupIsAtEnd()
         let before = try count()
         let plan = try redrive(filter: filter, isDryRun: true)
         let run = try redrive(filter: filter, isDryRun: false)
@@ -141,26 +141,16 @@ final class RedriveWorkload {
         }
     }
 
-    private func awaitEnd() throws {
-        let progress: [TopicPartition: ShareProgress] = try site.client.call {
-            $0.client.admin.groups.progress(ofShareGroup: Job.group, completion: $1)
-        }
-        for (partition, log) in try logs(of: Job.topic) where progress[partition]?.start != log.upperBound {
-            throw NotYet("\(Job.group) is not at the end of \(partition): \(String(describing: progress[partition]))")
-        }
+    private func checkGroupIsAtEnd() throws {
+        try site.client.checkIsAtEnd(shareGroup: Job.group, of: Job.partitions(of: Job.topic), inOneRequest: true)
     }
 
     /// How many letters each job has, and how often it was sent back.
     private func count() throws -> (letters: [Job: Int], copies: [Job: Int]) {
-        let deadPlaces = try read(Job.deadLetterTopic) { letter, _ in
-            [DeadLetterHeader.partition, .offset].map { name in
-                let value = letter.headers.first { DeadLetterHeader(key: $0.key) == name }?.value
-                return value.flatMap { Int64(String(decoding: $0, as: UTF8.self)) } ?? -1
-            }
-        }
-        let lettersByPlace = Dictionary(deadPlaces.map { ($0, 1) }, uniquingKeysWith: +)
-        let rows = try read(Job.topic) { record, partition in
-            (place: [Int64(partition.partition), record.offset], job: Job(record), isCopy: record.headers.count > 0)
+        let deadLetters = try site.client.readDeadLetters(in: Job.partitions(of: Job.deadLetterTopic))
+        let lettersByPlace = Dictionary(deadLetters.map { ($0.job, 1) }, uniquingKeysWith: +)
+        let rows = try site.client.readRecords(in: Job.partitions(of: Job.topic)) { record, partition in
+            (place: "\(partition)@\(record.offset)", job: Job(record), isCopy: record.headers.count > 0)
         }
         var letters: [Job: Int] = [:]
         var copies: [Job: Int] = [:]
@@ -170,27 +160,6 @@ final class RedriveWorkload {
             if let count = lettersByPlace[row.place] { letters[job, default: 0] += count }
         }
         return (letters, copies)
-    }
-
-    private func logs(of topic: String) throws -> OffsetRanges {
-        let partitions = (0..<Job.partitionCount(of: topic)).map { TopicPartition(topic: topic, partition: $0) }
-        return try site.client.call { $0.client.bounds(of: partitions, completion: $1) }
-    }
-
-    private func read<Row: Sendable>(_ topic: String, row: @escaping @Sendable (ConsumedRecord, TopicPartition) -> Row)
-        throws -> [Row]
-    {
-        let ranges = try logs(of: topic)
-        return try site.client.call { links, done in
-            var rows: [Row] = []
-            var reader: RangeReader?
-            reader = RangeReader(ranges, client: links.client) { record, partition in
-                rows.append(row(record, partition))
-                return true
-            } completion: { result in
-                if reader.take() != nil { done(result.map { rows }) }
-            }
-        }
     }
 }
 
@@ -204,6 +173,10 @@ private struct Job: Hashable {
 
     /// They differ, so that the letters of two partitions are interleaved.
     static func partitionCount(of name: String) -> Int32 { name == topic ? 3 : 2 }
+
+    static func partitions(of name: String) -> [TopicPartition] {
+        (0..<partitionCount(of: name)).map { TopicPartition(topic: name, partition: $0) }
+    }
 
     let number: Int
 

@@ -1,0 +1,76 @@
+import Admin
+import Bytes
+import KafkaClientCore
+import KafkaConnections
+import KafkaMessages
+import KafkaProtocol
+import Records
+
+/// What the headers of a dead letter say.
+struct ObservedDeadLetter {
+    /// The letter's own offset in the dead-letter topic.
+    let offset: Int64
+    /// The record that has died, like `topic-0@17`.
+    let job: String
+    let deliveryCount: Int
+
+    init(_ record: ConsumedRecord) {
+        func text(_ name: DeadLetterHeader) -> String {
+            let header = record.headers.first { DeadLetterHeader(key: $0.key) == name }
+            guard let value = header?.value else { return "" }
+            return String(decoding: value, as: UTF8.self)
+        }
+        offset = record.offset
+        job = "\(text(.topic))-\(text(.partition))@\(text(.offset))"
+        deliveryCount = Int(text(.deliveryCount)) ?? .max
+    }
+}
+
+extension SiteClient {
+    func progress(ofShareGroup group: String) throws -> [TopicPartition: ShareProgress] {
+        try call { $0.client.admin.groups.progress(ofShareGroup: group, completion: $1) }
+    }
+
+    /// Throws `NotYet` unless the group has finished all records of the partitions.
+    ///
+    /// - Parameter inOneRequest: whether the ends of the logs are requested together, or one after the other.
+    func checkIsAtEnd(shareGroup group: String, of partitions: [TopicPartition], inOneRequest: Bool = false) throws {
+        let progress = try progress(ofShareGroup: group)
+        let logs = inOneRequest ? try bounds(ofAll: partitions) : [:]
+        for partition in partitions {
+            let log = try logs[partition] ?? bounds(of: partition)
+            guard let state = progress[partition] else { throw NotYet("\(group) has no state in \(partition)") }
+            guard state.start == log.upperBound else {
+                throw NotYet("\(group) is not at \(log.upperBound), the end of \(partition): \(state)")
+            }
+        }
+    }
+
+    func readDeadLetters(in partitions: [TopicPartition]) throws -> [ObservedDeadLetter] {
+        try readRecords(in: partitions) { record, _ in ObservedDeadLetter(record) }
+    }
+
+    /// Reads the partitions from their starts to their present ends, and returns a row for each record.
+    func readRecords<Row: Sendable>(
+        in partitions: [TopicPartition], makeRow: @escaping @Sendable (ConsumedRecord, TopicPartition) -> Row
+    ) throws -> [Row] {
+        let ranges = try bounds(ofAll: partitions)
+        return try call { links, done in
+            var rows: [Row] = []
+            // Its own completion keeps the reader alive.
+            var reader: RangeReader?
+            reader = RangeReader(ranges, client: links.client) { record, partition in
+                rows.append(makeRow(record, partition))
+                return true
+            } completion: { result in
+                guard reader != nil else { return }
+                reader = nil
+                done(result.map { rows })
+            }
+        }
+    }
+
+    private func bounds(ofAll partitions: [TopicPartition]) throws -> OffsetRanges {
+        try call { $0.client.bounds(of: partitions, completion: $1) }
+    }
+}
