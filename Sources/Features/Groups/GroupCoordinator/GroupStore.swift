@@ -131,7 +131,8 @@ final class GroupStore {
             if value != nil, groups[group] == nil { groups.found(group, in: version) }
             offsets.apply(key, value, in: version)
         case .classicGroup(let group, let value): applyClassic(group, value, in: version)
-        case .sharePartition(let group, let partition, let value): shares.set(group, partition, value, in: version)
+        case .sharePartition(let group, let partition, let value):
+            shares.set(value, group: group, partition: partition, in: version)
         case .kind, .consumerGroup, .consumerPartitions, .consumerMember, .consumerTarget, .consumerTargetMember,
             .consumerCurrent, .consumerPattern:
             applyModern(record, in: version)

@@ -7,7 +7,8 @@ import Metadata
 
 /// A command about the delivery states of one share group.
 public enum ShareStateCommand: Sendable {
-    /// A partition's leader becomes the only writer of its state, which it gets. The value is the first state, if there is none.
+    /// A partition's leader becomes the only writer of its state, which it gets. The value is the first state, if there
+    /// is none.
     case claim(TopicIDPartition, SharePartitionValue, createsGroup: Bool)
     /// Fails with FENCED_STATE_EPOCH unless the value has the newest claim.
     case write(TopicIDPartition, SharePartitionValue)
@@ -33,7 +34,12 @@ public struct ShareReset: Sendable {
     }
 }
 
-/// Stores the delivery states that the leaders of a share group's partitions compute, as `OffsetManager` stores offsets.
+/// Stores the delivery states that the leaders of a share group's partitions compute, as `OffsetManager` stores
+/// offsets.
+///
+/// This is the coordinator's end of `ShareStateStorage`, and keeps nothing of its own. A claim stores a new random
+/// fencing token in the state, and a write has to repeat it. A reset or a deletion removes the token, which fences the
+/// leader too. Replies wait until the records are committed, so a crash loses only what no leader has relied on.
 struct ShareStateManager {
     let store: GroupStore
     let group: Name
@@ -41,69 +47,84 @@ struct ShareStateManager {
     private var states: ShareStates { store.shares.groups[group] ?? [:] }
 
     /// The stored states, and those that added partitions will begin with. The lag counts both.
-    var statesWithAddedPartitions: ShareStates { states.merging(statesOfAddedPartitions(in: topics)) { $1 } }
+    var statesWithAddedPartitions: ShareStates {
+        states.merging(statesOfAddedPartitions(in: topics)) { _, added in added }
+    }
 
     func handle(_ command: ShareStateCommand, _ effects: inout Effects<GroupMachine>) -> Result<
         ShareStates, MemberRefusal
     > {
         Result { () throws(MemberRefusal) in
             switch command {
-            case .claim(let partition, let first, let createsGroup):
-                try open(creating: createsGroup, &effects)
-                return [partition: try claim(partition, first, &effects)]
-            case .write(let partition, let value): try write(partition, value, &effects)
-            case .read: return statesWithAddedPartitions
-            case .alter(let resets) where resets.isEmpty && store.groups[group] == nil: break
+            case .claim(let partition, let proposed, let createsGroup):
+                if createsGroup { createGroupIfMissing(&effects) }
+                try checkGroup(mustBeEmpty: false)
+                let claimed = try claim(partition, proposed: proposed, effects: &effects)
+                return [partition: claimed]
+            case .write(let partition, let value):
+                try write(value, to: partition, effects: &effects)
+                return [:]
+            case .read:
+                return statesWithAddedPartitions
             case .alter(let resets):
-                try open(creating: true, mustBeEmpty: true, &effects)
-                return alter(resets, &effects)
+                if resets.isEmpty, store.groups[group] == nil { return [:] }
+                createGroupIfMissing(&effects)
+                try checkGroup(mustBeEmpty: true)
+                return alter(resets, effects: &effects)
             case .delete(let topics):
-                try open(creating: false, mustBeEmpty: true, &effects)
-                for topic in topics { deletePredecessors(of: topic, &effects) }
-                let deleted = states.filter { topics.contains($0.key.topic) }
-                store.deleteShares(of: group, &effects, where: topics.contains)
-                return deleted
+                try checkGroup(mustBeEmpty: true)
+                return delete(topics, effects: &effects)
             }
-            return [:]
         }
     }
 
-    private func open(creating: Bool, mustBeEmpty: Bool = false, _ effects: inout Effects<GroupMachine>)
-        throws(MemberRefusal)
-    {
+    private func createGroupIfMissing(_ effects: inout Effects<GroupMachine>) {
+        guard !group.isEmpty, store.groups[group] == nil else { return }
+        store.write(.kind(group, ModernGroup(.share).kindValue), &effects)
+    }
+
+    private func checkGroup(mustBeEmpty: Bool) throws(MemberRefusal) {
         guard !group.isEmpty else { throw MemberRefusal(.invalidGroupId, "The group id is empty.") }
-        if creating, store.groups[group] == nil { store.write(.kind(group, ModernGroup(.share).kindValue), &effects) }
         guard let found = store.groups[group], found.kind == .share else { throw store.absence(of: group, as: .share) }
         if mustBeEmpty, !found.isEmpty { throw MemberRefusal(.nonEmptyGroup, "The group is not empty.") }
     }
 
+    /// Gives the state a new fencing token, and returns it.
+    ///
+    /// - Parameter proposed: has the claimant's leader epoch, and the start position in case there is no state yet.
     private func claim(
-        _ partition: TopicIDPartition, _ first: SharePartitionValue, _ effects: inout Effects<GroupMachine>
-    )
-        throws(MemberRefusal) -> SharePartitionValue
-    {
+        _ partition: TopicIDPartition, proposed: SharePartitionValue, effects: inout Effects<GroupMachine>
+    ) throws(MemberRefusal) -> SharePartitionValue {
         guard let leaderEpoch = leaderEpoch(of: partition) else { throw MemberRefusal(.unknownTopicOrPartition, "") }
-        var value = states[partition] ?? firstState(of: partition, proposed: first)
+        var value = states[partition] ?? firstState(of: partition, proposed: proposed)
         if PlantedBug.shareStartChosenAgain.isOn, value.unfinishedCount == 0 {
-            value = firstState(of: partition, proposed: first)
+            value = firstState(of: partition, proposed: proposed)
         }
         // A former leader would keep the present one from working, and would store the history of its own shorter log.
         // This broker's metadata may be as old as that leader's, so the state's epoch counts too.
         let history = value.effectiveLogHistory
-        guard first.leaderEpoch >= max(leaderEpoch.rawValue, history.leaderEpoch) else {
+        guard proposed.leaderEpoch >= max(leaderEpoch.rawValue, history.leaderEpoch) else {
             throw MemberRefusal(.fencedLeaderEpoch, "")
         }
         value.logHistory = history
         value.claim = effects.makeID()
         value.sequence = 0
-        value.leaderEpoch = first.leaderEpoch
-        if states[partition] == nil { deletePredecessors(of: partition.topic, &effects) }
-        set(partition, to: value, &effects)
+        value.leaderEpoch = proposed.leaderEpoch
+        if states[partition] == nil { deletePredecessors(of: partition.topic, effects: &effects) }
+        set(partition, to: value, effects: &effects)
         return value
     }
 
-    /// Returns the states that were replaced.
-    private func alter(_ resets: [ShareReset], _ effects: inout Effects<GroupMachine>) -> ShareStates {
+    /// Deletes the states of these topics, and returns them.
+    private func delete(_ topics: Set<UUID>, effects: inout Effects<GroupMachine>) -> ShareStates {
+        for topic in topics { deletePredecessors(of: topic, effects: &effects) }
+        let deleted = states.filter { topics.contains($0.key.topic) }
+        store.deleteShares(of: group, &effects, where: topics.contains)
+        return deleted
+    }
+
+    /// Applies the resets, and returns the states that were replaced.
+    private func alter(_ resets: [ShareReset], effects: inout Effects<GroupMachine>) -> ShareStates {
         var replaced = ShareStates()
         for (topic, resets) in Dictionary(grouping: resets, by: \.partition.topic) {
             var originalCount = originalPartitionCount(of: topic)
@@ -112,32 +133,32 @@ struct ShareStateManager {
                 originalCount = partitionCount(of: topic)
                 added = [:]
             }
-            deletePredecessors(of: topic, &effects)
+            deletePredecessors(of: topic, effects: &effects)
             for reset in resets {
                 replaced[reset.partition] = states[reset.partition]
                 added[reset.partition] = nil
                 let value = state(after: reset, originalPartitionCount: originalCount)
-                set(reset.partition, to: value, &effects)
+                set(reset.partition, to: value, effects: &effects)
             }
             // The resets may have deleted the last state which showed that the other partitions were added.
-            for (partition, value) in added { set(partition, to: value, &effects) }
+            for (partition, value) in added { set(partition, to: value, effects: &effects) }
         }
         return replaced
     }
 
     private func write(
-        _ partition: TopicIDPartition, _ value: SharePartitionValue, _ effects: inout Effects<GroupMachine>
+        _ value: SharePartitionValue, to partition: TopicIDPartition, effects: inout Effects<GroupMachine>
     ) throws(MemberRefusal) {
         guard let stored = states[partition], stored.claim == value.claim else {
             throw MemberRefusal(.fencedStateEpoch, "")
         }
         // A write that was overtaken is part of the one that has overtaken it.
-        if value.sequence > stored.sequence { set(partition, to: value, &effects) }
+        if value.sequence > stored.sequence { set(partition, to: value, effects: &effects) }
     }
 
     /// Stores a state with the name of its topic; nil deletes it.
     private func set(
-        _ partition: TopicIDPartition, to value: SharePartitionValue?, _ effects: inout Effects<GroupMachine>
+        _ partition: TopicIDPartition, to value: SharePartitionValue?, effects: inout Effects<GroupMachine>
     ) {
         var value = value
         if let name = store.image.topics[partition.topic]?.name { value?.topicName = name }
@@ -155,7 +176,8 @@ struct ShareStateManager {
         return value
     }
 
-    /// The leader proposes a start by `share.auto.offset.reset`. That does not apply to an added partition.
+    /// Returns the state for a first claim. The leader has proposed a start by `share.auto.offset.reset`, which does
+    /// not apply to an added partition.
     private func firstState(of partition: TopicIDPartition, proposed: SharePartitionValue) -> SharePartitionValue {
         let originalCount = originalPartitionCount(of: partition.topic)
         guard partition.partition < originalCount else { return stateOfAddedPartition(originalCount: originalCount) }
@@ -184,8 +206,8 @@ struct ShareStateManager {
         return added
     }
 
-    /// How many partitions a topic had when the group began to read it. Each new state inherits that number from the others.
-    /// It is 0 for a topic that was made anew, so all of its partitions count as added.
+    /// How many partitions a topic had when the group began to read it. Each new state inherits that number from the
+    /// others. It is 0 for a topic that was made anew, so all of its partitions count as added.
     private func originalPartitionCount(of topic: UUID) -> Int32 {
         if let state = anyState(of: topic) { return state.partitionCount }
         // This shard may not know a new topic yet.
@@ -201,19 +223,24 @@ struct ShareStateManager {
         return nil
     }
 
-    /// The keys of the states that deleted topics of the same name have left. They count until the topic has a state of its own.
+    /// The keys of the states that deleted topics of the same name have left. They count until the topic has a state of
+    /// its own.
     private func predecessors(of topic: UUID) -> [TopicIDPartition] {
         guard anyState(of: topic) == nil, let name = store.image.topics[topic]?.name else { return [] }
         return states.filter { $0.value.topicName == name }.map(\.key)
     }
 
-    private func deletePredecessors(of topic: UUID, _ effects: inout Effects<GroupMachine>) {
-        for partition in predecessors(of: topic) { set(partition, to: nil, &effects) }
+    private func deletePredecessors(of topic: UUID, effects: inout Effects<GroupMachine>) {
+        for partition in predecessors(of: topic) { set(partition, to: nil, effects: &effects) }
     }
 
     /// The topics in which the group has a state, or that were made anew in place of such a topic.
     private var topics: Set<UUID> {
-        Set(states.compactMap { (store.image.topics[$0.key.topic] ?? store.image.topics[$0.value.topicName])?.id })
+        let ids = states.compactMap { partition, state in
+            let topic = store.image.topics[partition.topic] ?? store.image.topics[state.topicName]
+            return topic?.id
+        }
+        return Set(ids)
     }
 
     private func partitionCount(of topic: UUID) -> Int32 {

@@ -11,25 +11,32 @@ struct ShareTable {
     /// A group remembers the names of so many deleted topics: those that were deleted last.
     static let maximumDeletedTopics = 100
 
-    private(set) var groups: [Name: ShareStates] = [:]
-    private var journal = UndoJournal<(group: Name, partition: TopicIDPartition, previous: SharePartitionValue?)>()
+    private struct Change {
+        let group: Name
+        let partition: TopicIDPartition
+        let previous: SharePartitionValue?
+    }
 
+    private(set) var groups: [Name: ShareStates] = [:]
+    private var journal = UndoJournal<Change>()
+
+    /// Replaces a state; nil deletes it.
     mutating func set(
-        _ group: Name, _ partition: TopicIDPartition, _ value: SharePartitionValue?, in version: StateVersion
+        _ value: SharePartitionValue?, group: Name, partition: TopicIDPartition, in version: StateVersion
     ) {
-        journal.append((group, partition, groups[group]?[partition]), in: version)
-        groups.set(group, partition, value)
+        journal.append(Change(group: group, partition: partition, previous: groups[group]?[partition]), in: version)
+        groups.set(value, group: group, partition: partition)
     }
 
     mutating func commit(upTo version: StateVersion) { journal.commit(upTo: version) }
 
     mutating func revert(to version: StateVersion) {
-        journal.revert(to: version) { groups.set($0.group, $0.partition, $0.previous) }
+        journal.revert(to: version) { groups.set($0.previous, group: $0.group, partition: $0.partition) }
     }
 }
 
 extension [Name: ShareStates] {
-    fileprivate mutating func set(_ group: Name, _ partition: TopicIDPartition, _ value: SharePartitionValue?) {
+    fileprivate mutating func set(_ value: SharePartitionValue?, group: Name, partition: TopicIDPartition) {
         self[group, default: [:]][partition] = value
         if value == nil, self[group]?.isEmpty == true { self[group] = nil }
     }
@@ -44,8 +51,8 @@ extension GroupStore {
         }
     }
 
-    /// Deletes the states of deleted topics, and keeps only each topic's name, for `offsets.retention.minutes`. Without the name the
-    /// group would start at the end of a topic that is made anew, and skip its first jobs.
+    /// Deletes the states of deleted topics, and keeps only each topic's name, for `offsets.retention.minutes`. Without
+    /// the name the group would start at the end of a topic that is made anew, and skip its first jobs.
     func deleteOrphanedShares(_ effects: inout Effects<GroupMachine>) {
         let now = effects.now.wall
         for (group, states) in shares.groups {
@@ -82,6 +89,7 @@ extension SharePartitionValue {
         return kept
     }
 
-    /// The time given to `afterTopicDeletion`. Other states get a timestamp only from a leader, which has claimed them first.
+    /// The time given to `afterTopicDeletion`. Other states get a timestamp only from a leader, which has claimed them
+    /// first.
     fileprivate var topicDeletionTime: Int64? { claim == .zero && writeTimestamp > 0 ? writeTimestamp : nil }
 }
