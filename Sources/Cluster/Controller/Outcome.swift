@@ -23,7 +23,6 @@ extension AlterClientQuotasResponse.EntryData: Outcome {}
 extension AlterConfigsResponse.AlterConfigsResourceResponse: Outcome {}
 extension AlterPartitionReassignmentsResponse.ReassignablePartitionResponse: Outcome {}
 extension AlterPartitionReassignmentsResponse: Outcome {}
-extension AlterShareGroupOffsetsResponse.AlterShareGroupOffsetsResponsePartition: Outcome {}
 extension AlterShareGroupOffsetsResponse: Outcome {}
 extension AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult: Outcome {}
 extension ConsumerGroupDescribeResponse.DescribedGroup: Outcome {}
@@ -32,13 +31,10 @@ extension CreateAclsResponse.AclCreationResult: Outcome {}
 extension CreatePartitionsResponse.CreatePartitionsTopicResult: Outcome {}
 extension CreateTopicsResponse.CreatableTopicResult: Outcome {}
 extension DeleteAclsResponse.DeleteAclsFilterResult: Outcome {}
-extension DeleteShareGroupOffsetsResponse.DeleteShareGroupOffsetsResponseTopic: Outcome {}
 extension DeleteShareGroupOffsetsResponse: Outcome {}
 extension DeleteTopicsResponse.DeletableTopicResult: Outcome {}
 extension DescribeAclsResponse: Outcome {}
 extension DescribeQuorumResponse: Outcome {}
-extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup: Outcome {}
-extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition: Outcome {}
 extension DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult: Outcome {}
 extension DescribeUserScramCredentialsResponse: Outcome {}
 extension ElectLeadersResponse.PartitionResult: Outcome {}

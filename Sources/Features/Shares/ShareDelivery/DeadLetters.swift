@@ -9,18 +9,29 @@ public struct DeadLetters: Sendable {
     public struct Limits: Sendable {
         /// Only a batch of one letter is larger.
         let batch: Int
-        /// A letter that would be larger with its copy gets none. Otherwise it would be refused for ever, and block the others.
+        /// A letter that would be larger with its copy gets none. Otherwise it would be refused for ever, and block the
+        /// others.
         let copy: Int
 
+        /// Derives the limits from the settings.
+        ///
         /// - Parameters:
         ///   - maxMessageBytes: of the dead-letter topic. A single letter may exceed it.
         ///   - segmentBytes: of the dead-letter topic, whose log takes no larger batch.
-        ///   - requestBytes: the largest request that the topic's leader takes from this broker. Half is left to other operations.
+        ///   - requestBytes: the largest request that the topic's leader takes from this broker. Half is left to other
+        ///     operations.
         public init(copiesRecords: Bool, maxMessageBytes: Int, segmentBytes: Int, requestBytes: Int) {
             let largest = min(segmentBytes, requestBytes / 2, DeadLetters.largestCopy)
             batch = min(maxMessageBytes, largest, 512 << 10)
             copy = copiesRecords ? largest : 0
         }
+    }
+
+    /// An encoded record batch of dead letters.
+    public struct Batch: Sendable {
+        public let bytes: [UInt8]
+        /// The offsets of the records for which it has letters. There is at least one.
+        public let offsets: [Int64]
     }
 
     /// What a letter takes from its record.
@@ -30,8 +41,10 @@ public struct DeadLetters: Sendable {
         var headers: [RecordHeader]
     }
 
+    private static let maximumLetters = 1_000
     private static let largestCopy = 32 << 20
-    /// An upper bound for the bytes that a batch of one letter has beside the copy and the names of the group and the topic.
+    /// An upper bound for the bytes that a batch of one letter has beside the copy and the names of the group and the
+    /// topic.
     private static let overhead = 400
 
     private let group: Name
@@ -39,12 +52,15 @@ public struct DeadLetters: Sendable {
     private let topicID: UUID
     private let letters: [(offset: Int64, range: InFlightRange)]
 
-    /// For the first records that wait for their dead letters; nil if none does.
+    /// Chooses the first records that wait for their dead letters. Returns nil if none does.
     public init?(_ records: InFlightRecords, group: Name, source: TopicPartition, topicID: UUID) {
-        (self.group, self.source, self.topicID) = (group, source, topicID)
+        self.group = group
+        self.source = source
+        self.topicID = topicID
         var letters: [(Int64, InFlightRange)] = []
         for range in records.ranges where range.isArchiving {
-            letters += range.offsets.prefix(1_000 - letters.count).map { ($0, range) }
+            let room = Self.maximumLetters - letters.count
+            for offset in range.offsets.prefix(room) { letters.append((offset, range)) }
         }
         guard !letters.isEmpty else { return nil }
         self.letters = letters
@@ -52,28 +68,31 @@ public struct DeadLetters: Sendable {
 
     public var firstOffset: Int64 { letters[0].offset }
 
+    /// Encodes as many of the letters as fit into one batch.
+    ///
     /// - Parameters:
     ///   - originals: batches from `firstOffset` on. Without any, no letter has a copy.
     ///   - end: no letter is made for this offset or a later one, except the first.
-    /// - Returns: the batch, and the offsets for which it has letters, of which there is at least one.
-    public func batch(from originals: [UInt8], below end: Int64, limits: Limits, timestamp: Int64) -> (
-        bytes: [UInt8], offsets: [Int64]
-    ) {
-        let (contents, readEnd) =
-            originals.isEmpty ? ([:], end) : originals.withUnsafeBytes { self.contents(in: $0, limits: limits) }
+    public func batch(from originals: [UInt8], below end: Int64, limits: Limits, timestamp: Int64) -> Batch {
+        var contents: [Int64: Content] = [:]
+        var end = end
+        if !originals.isEmpty {
+            let read = originals.withUnsafeBytes { self.contents(in: $0, limits: limits) }
+            contents = read.contents
+            end = min(end, read.end)
+        }
         var options = BatchBuilder.Options()
         options.sizeLimit = limits.batch
         var builder = BatchBuilder(options)
         var offsets: [Int64] = []
-        for (offset, range) in letters where offsets.isEmpty || offset < min(end, readEnd) {
+        for (offset, range) in letters where offsets.isEmpty || offset < end {
             let content = contents[offset] ?? Content(headers: [RecordHeader(.topicID, topicID)])
             let headers = content.headers + headers(of: offset, in: range)
-            guard builder.append(timestamp: timestamp, key: content.key, value: content.value, headers: headers) else {
-                break
-            }
+            let fits = builder.append(timestamp: timestamp, key: content.key, value: content.value, headers: headers)
+            guard fits else { break }
             offsets.append(offset)
         }
-        return (builder.finish().all.bytes, offsets)
+        return Batch(bytes: builder.finish().all.bytes, offsets: offsets)
     }
 
     private func headers(of offset: Int64, in range: InFlightRange) -> [RecordHeader] {
@@ -88,8 +107,9 @@ public struct DeadLetters: Sendable {
     }
 
     /// Returns the contents of the letters by offset, and the offset up to which it has looked.
-    private func contents(in bytes: UnsafeRawBufferPointer, limits: Limits) -> ([Int64: Content], end: Int64) {
-        let wanted = Set(letters.map(\.offset))
+    private func contents(in bytes: UnsafeRawBufferPointer, limits: Limits) -> (contents: [Int64: Content], end: Int64)
+    {
+        let deadOffsets = Set(letters.map(\.offset))
         let largestRecord = limits.copy - Self.overhead - group.text.utf8.count - source.topic.utf8.count
         let scratch = CodecScratch()
         var contents: [Int64: Content] = [:]
@@ -98,14 +118,14 @@ public struct DeadLetters: Sendable {
         var copiedBytes = 0
         while copiedBytes <= limits.batch, let batch = try? batches.next() {
             end = batch.header.nextOffset
-            guard letters.contains(where: { batch.header.baseOffset <= $0.offset && $0.offset < end }),
-                let codec = batch.header.attributes.compression,
+            let hasDeadRecord = letters.contains { batch.header.baseOffset <= $0.offset && $0.offset < end }
+            guard hasDeadRecord, let codec = batch.header.attributes.compression,
                 let unpacked = try? scratch.decompress(batch.storedRecords, codec, limit: 8 * Self.largestCopy)
             else { continue }
             var records = RecordIterator(unpacked, count: batch.header.recordCount)
             while let record = try? records.next() {
                 let offset = batch.header.offset(of: record)
-                guard wanted.contains(offset) else { continue }
+                guard deadOffsets.contains(offset) else { continue }
                 if copiedBytes > limits.batch { return (contents, offset) }
                 let size = (record.key?.count ?? 0) + (record.value?.count ?? 0) + record.headers.byteCount
                 if size <= largestRecord {
@@ -121,7 +141,8 @@ public struct DeadLetters: Sendable {
 
     private func copy(of record: RecordView) -> Content {
         // The headers of an earlier dead letter would be mistaken for this one's.
-        let headers = record.headers.filter { DeadLetterHeader(key: $0.key) == nil }.map {
+        let ownHeaders = record.headers.filter { DeadLetterHeader(key: $0.key) == nil }
+        let headers = ownHeaders.map {
             RecordHeader(key: Array($0.key), value: $0.value.map(Array.init))
         }
         return Content(key: record.key.map(Array.init), value: record.value.map(Array.init), headers: headers)
@@ -129,7 +150,8 @@ public struct DeadLetters: Sendable {
 
     /// Lets a redrive tell the record from another that has its offset later: `TOPIC_ID/TIMESTAMP/KEY_CRC/VALUE_CRC`.
     ///
-    /// It is all in one header, since an earlier build would take a header that it does not know for a copy, and send that.
+    /// It is all in one header, since an earlier build would take a header that it does not know for a copy, and send
+    /// that.
     private func reference(to record: RecordView, timestamp: Int64) -> Content {
         let keyChecksum = record.key.map { CRC32C.of($0) } ?? 0
         let valueChecksum = record.value.map { CRC32C.of($0) } ?? 0

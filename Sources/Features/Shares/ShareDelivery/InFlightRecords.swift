@@ -6,7 +6,7 @@ import MartletCollections
 
 /// Consecutive records that were delivered, are not finished, and are in the same state.
 public struct InFlightRange: Equatable, Sendable {
-    /// Times are milliseconds of a monotonic clock.
+    /// What the records wait for. Times are milliseconds of a monotonic clock.
     public enum State: Equatable, Sendable {
         case available(from: Int64)
         case acquired(by: Name, until: Int64)
@@ -20,12 +20,23 @@ public struct InFlightRange: Equatable, Sendable {
     /// How many records were first acquired together with these.
     var firstPortion: Int64
 
-    public var holder: Name? { if case .acquired(let member, _) = state { member } else { nil } }
+    /// The member that has the lock, if the records are acquired.
+    public var holder: Name? {
+        guard case .acquired(let member, _) = state else { return nil }
+        return member
+    }
+
+    public var isAcquired: Bool { if case .acquired = state { true } else { false } }
     public var isArchiving: Bool { if case .archiving = state { true } else { false } }
-    var isWaitingForRetry: Bool { isAvailable(at: .max) }
+    /// Whether the records are available, now or after their pause.
+    var isWaitingForRetry: Bool { if case .available = state { true } else { false } }
 
-    func isAvailable(at now: Int64) -> Bool { if case .available(...now) = state { true } else { false } }
+    func isAvailable(at now: Int64) -> Bool {
+        guard case .available(let pauseEnd) = state else { return false }
+        return pauseEnd <= now
+    }
 
+    /// Returns the part within `limits`, or nil if there is none.
     func clamped(to limits: Range<Int64>) -> Self? {
         var part = self
         part.offsets = offsets.clamped(to: limits)
@@ -53,8 +64,18 @@ public struct InFlightRecords: Equatable, Sendable {
     /// The first unfinished record.
     public var startOffset: Int64 { ranges.first?.offsets.lowerBound ?? nextOffset }
 
+    /// Whether some record waits for its dead letter.
+    public var hasArchivingRecords: Bool { ranges.contains { $0.isArchiving } }
+    /// How many records are locked.
+    public var acquiredCount: Int64 { count { $0.isAcquired } }
+    /// How many records were delivered and are not finished.
+    var unfinishedCount: Int64 { count { _ in true } }
+
+    /// Counts the records of the matching ranges.
     public func count(where isCounted: (InFlightRange) -> Bool) -> Int64 {
-        ranges.reduce(0) { isCounted($1) ? $0 + $1.offsets.length : $0 }
+        var total: Int64 = 0
+        for range in ranges where isCounted(range) { total += range.offsets.length }
+        return total
     }
 
     /// When the next lock or pause ends.
@@ -73,11 +94,12 @@ public struct InFlightRecords: Equatable, Sendable {
     /// Applies all acknowledgements or none. As in Kafka, those below the start offset succeed without an effect;
     /// a renewal there fails, so that a slow worker learns of it.
     ///
-    /// - Throws: INVALID_REQUEST for a record that was never delivered; INVALID_RECORD_STATE for one that the member does not hold.
-    public mutating func acknowledge(_ runs: [AcknowledgementRun], by member: Name, now: Int64, _ rules: ShareRules)
+    /// - Throws: INVALID_REQUEST for a record that was never delivered; INVALID_RECORD_STATE for one that the member
+    ///   does not hold.
+    public mutating func acknowledge(_ runs: [AcknowledgementRun], by member: Name, now: Int64, rules: ShareRules)
         throws(ShareError)
     {
-        for run in runs { try check(run, by: member, rules) }
+        for run in runs { try check(run, by: member, rules: rules) }
         for run in runs {
             if run.isWithdrawal {
                 withdraw(run.offsets, from: member, now: now)
@@ -86,7 +108,7 @@ public struct InFlightRecords: Equatable, Sendable {
             update(run.offsets) { range in
                 switch run.type {
                 case .accept, .gap: nil
-                case .release: Self.released(range, now: now, rules)
+                case .release: Self.released(range, now: now, rules: rules)
                 case .reject: .archiving(wasRejected: true)
                 case .renew: .acquired(by: member, until: now + rules.lockDuration)
                 }
@@ -97,7 +119,8 @@ public struct InFlightRecords: Equatable, Sendable {
     /// Returns the acknowledgements without those of finished records, and without rejections of rejected ones.
     ///
     /// A member without a session sends a request again when it has lost the response. Kafka's clients never do, and
-    /// `acknowledge` refuses it as Kafka does. Renewals and offsets that were never delivered stay, to be refused there.
+    /// `acknowledge` refuses it as Kafka does. Renewals and offsets that were never delivered stay, to be refused
+    /// there.
     public func removingRepetitions(from runs: [AcknowledgementRun]) -> [AcknowledgementRun] {
         var remaining: [AcknowledgementRun] = []
         for run in runs {
@@ -116,20 +139,27 @@ public struct InFlightRecords: Equatable, Sendable {
     }
 
     /// Ends the locks of a member whose session has ended.
-    public mutating func release(heldBy member: Name, now: Int64, _ rules: ShareRules) {
+    public mutating func release(heldBy member: Name, now: Int64, rules: ShareRules) {
         for range in ranges where range.holder == member {
-            update(range.offsets) { Self.released($0, now: now, rules) }
+            update(range.offsets) { Self.released($0, now: now, rules: rules) }
         }
     }
 
-    public mutating func expireLocks(now: Int64, _ rules: ShareRules) {
+    /// Releases the records whose locks have expired, and returns how many these are.
+    @discardableResult
+    public mutating func expireLocks(now: Int64, rules: ShareRules) -> Int64 {
+        var expired: Int64 = 0
         for range in ranges {
-            if case .acquired(_, ...now) = range.state { update(range.offsets) { Self.released($0, now: now, rules) } }
+            guard case .acquired(_, let lockEnd) = range.state, lockEnd <= now else { continue }
+            update(range.offsets) { Self.released($0, now: now, rules: rules) }
+            expired += range.offsets.length
         }
+        return expired
     }
 
-    /// Forgets all deliveries from `offset` on, because the log has lost those records. Others that get their offsets must not
-    /// inherit a delivery count, a pause or a pending dead letter. An offset that is not below `nextOffset` changes nothing.
+    /// Forgets all deliveries from `offset` on, because the log has lost those records. Others that get their offsets
+    /// must not inherit a delivery count, a pause or a pending dead letter. An offset that is not below `nextOffset`
+    /// changes nothing.
     public mutating func rewind(to offset: Int64) {
         guard (0..<nextOffset).contains(offset) else { return }
         ranges = ranges.compactMap { $0.clamped(to: 0..<offset) }
@@ -141,68 +171,99 @@ public struct InFlightRecords: Equatable, Sendable {
     /// Finishes records whose dead letters are durable, or that need none.
     public mutating func archive(_ offsets: Range<Int64>) {
         var count: Int64 = 0
-        update(offsets) {
-            if $0.isArchiving { count += $0.offsets.length }
-            return $0.isArchiving ? nil : $0.state
+        update(offsets) { range in
+            guard range.isArchiving else { return range.state }
+            count += range.offsets.length
+            return nil
         }
         deadCount &+= count
     }
 
-    /// Finishes offsets at which the log has nothing to deliver. Records that are held, or wait for their dead letters, stay.
+    /// Finishes offsets at which the log has nothing to deliver. Records that are held, or wait for their dead letters,
+    /// stay.
     ///
     /// - Precondition: they begin at or before `nextOffset`.
     public mutating func skip(_ offsets: Range<Int64>) {
         guard !offsets.isEmpty else { return }
         precondition(offsets.lowerBound <= nextOffset, "no record is passed over unseen")
         update(offsets) { $0.isWaitingForRetry ? nil : $0.state }
-        if offsets.upperBound > nextOffset { (nextOffset, revision) = (offsets.upperBound, revision + 1) }
+        if offsets.upperBound > nextOffset {
+            nextOffset = offsets.upperBound
+            revision += 1
+        }
     }
 
-    private func check(_ run: AcknowledgementRun, by member: Name, _ rules: ShareRules) throws(ShareError) {
+    /// Skips the offsets that were deleted from the log, and returns how many of them this has finished.
+    public mutating func skipDeleted(below logStartOffset: Int64) -> Int64 {
+        guard startOffset < logStartOffset else { return 0 }
+        let finishedBefore = nextOffset - unfinishedCount
+        skip(startOffset..<logStartOffset)
+        let finishedAfter = nextOffset - unfinishedCount
+        return finishedAfter - finishedBefore
+    }
+
+    private func check(_ run: AcknowledgementRun, by member: Name, rules: ShareRules) throws(ShareError) {
         guard run.offsets.upperBound <= nextOffset else {
-            throw ShareError(.invalidRequest, "Offset \(run.offsets.upperBound - 1) was not delivered.")
+            throw ShareError(.invalidRequest, message: "Offset \(run.offsets.upperBound - 1) was not delivered.")
         }
         guard run.type != .renew || rules.allowsRenewal else {
-            throw ShareError(.invalidRecordState, "The group does not allow renewing locks.")
+            throw ShareError(.invalidRecordState, message: "The group does not allow renewing locks.")
         }
-        let open = run.type == .renew ? run.offsets : run.offsets.clamped(to: startOffset..<nextOffset)
-        let held = ranges[indices(of: open)].reduce(0) {
-            $1.holder == member ? $0 + $1.offsets.clamped(to: open).length : $0
+        let checked = run.type == .renew ? run.offsets : run.offsets.clamped(to: startOffset..<nextOffset)
+        var held: Int64 = 0
+        for range in ranges[indices(of: checked)] where range.holder == member {
+            held += range.offsets.clamped(to: checked).length
         }
-        guard held == open.length else {
+        guard held == checked.length else {
             throw ShareError(
                 .invalidRecordState,
-                "The member does not hold all records from \(open.lowerBound) to \(open.upperBound - 1).")
+                message: "The member does not hold all records from \(checked.lowerBound) to \(checked.upperBound - 1)."
+            )
         }
     }
 
-    private static func released(_ range: InFlightRange, now: Int64, _ rules: ShareRules) -> InFlightRange.State {
-        range.deliveries < rules.deliveryLimit
-            ? .available(from: now + rules.pause(afterDeliveries: range.deliveries)) : .archiving(wasRejected: false)
+    /// The state of records whose delivery has ended without an accept or a reject.
+    private static func released(_ range: InFlightRange, now: Int64, rules: ShareRules) -> InFlightRange.State {
+        guard range.deliveries < rules.deliveryLimit else { return .archiving(wasRejected: false) }
+        return .available(from: now + rules.pause(afterDeliveries: range.deliveries))
     }
 
-    /// Of the ranges that have some of these offsets.
+    /// Returns the indices of the ranges that have some of these offsets.
     func indices(of offsets: Range<Int64>) -> Range<Int> {
         let first = ranges.partitionPoint { $0.offsets.upperBound > offsets.lowerBound }
-        return first..<(offsets.isEmpty ? first : ranges.partitionPoint { $0.offsets.lowerBound >= offsets.upperBound })
+        guard !offsets.isEmpty else { return first..<first }
+        let end = ranges.partitionPoint { $0.offsets.lowerBound >= offsets.upperBound }
+        return first..<end
     }
 
-    /// Gives the unfinished records among these offsets another state; nil finishes them.
+    /// Gives the unfinished records among these offsets another state, and splits the ranges that reach beyond them.
+    ///
+    /// - Parameters:
+    ///   - change: is added to the delivery count of the records whose state changes.
+    ///   - nextState: returns the new state of a part of a range, or nil to finish it.
     mutating func update(
-        _ offsets: Range<Int64>, deliveries change: Int16 = 0, _ next: (InFlightRange) -> InFlightRange.State?
+        _ offsets: Range<Int64>, addingDeliveries change: Int = 0, nextState: (InFlightRange) -> InFlightRange.State?
     ) {
+        // Backwards, so that a split or a removal does not move the ranges that are still to come.
         for index in indices(of: offsets).reversed() {
             let whole = ranges[index]
             guard var part = whole.clamped(to: offsets) else { preconditionFailure("ranges are ordered and not empty") }
-            let state = next(part)
+            let state = nextState(part)
             guard state != part.state else { continue }
-            (part.state, part.deliveries) = (state ?? part.state, Int16(clamping: Int(part.deliveries) + Int(change)))
-            let parts = [
-                whole.clamped(to: 0..<offsets.lowerBound), state == nil ? nil : part,
-                whole.clamped(to: offsets.upperBound..<Int64.max),
-            ]
-            ranges.replaceSubrange(index...index, with: parts.compactMap(\.self))
-            if state == nil || part.holder == nil { revision += 1 }
+
+            var replacement: [InFlightRange] = []
+            if let before = whole.clamped(to: 0..<offsets.lowerBound) { replacement.append(before) }
+            if let state {
+                part.state = state
+                part.deliveries = Int16(clamping: Int(part.deliveries) + change)
+                replacement.append(part)
+            }
+            if let after = whole.clamped(to: offsets.upperBound..<Int64.max) { replacement.append(after) }
+            ranges.replaceSubrange(index...index, with: replacement)
+
+            // Locks are not stored, so taking or renewing one needs no write.
+            if case .acquired = state { continue }
+            revision += 1
         }
     }
 }

@@ -11,13 +11,14 @@ public protocol LeaderLog {
     var highWatermark: Int64 { get }
     /// The epoch in which the record at `offset` was written; nil below the log's start.
     func epoch(at offset: Int64) -> LeaderEpoch?
-    /// As OffsetForLeaderEpoch: the largest epoch not above `epoch`, and where it ended. An epoch that is older than all records
-    /// ended at the log's start. The result is nil for an epoch that is unknown, or newer than all records.
+    /// As OffsetForLeaderEpoch: the largest epoch not above `epoch`, and where it ended. An epoch that is older than
+    /// all records ended at the log's start. The result is nil for an epoch that is unknown, or newer than all records.
     func end(of epoch: LeaderEpoch) -> (epoch: LeaderEpoch, endOffset: Int64)?
 }
 
 extension ShareLogHistory {
-    /// Each write of a state has the history, so it is short. A log that has lost more epochs than these is delivered from its start.
+    /// Each write of a state has the history, so it is short. A log that has lost more epochs than these is delivered
+    /// from its start.
     public static let maximumEpochs = 8
 
     /// Describes the records that `log` has below `position`.
@@ -26,10 +27,7 @@ extension ShareLogHistory {
         var end = position <= log.offsets.upperBound ? position : log.highWatermark
         self.init(endOffset: end, leaderEpoch: log.leaderEpoch)
         while epochs.count < Self.maximumEpochs, end > log.offsets.lowerBound, let epoch = log.epoch(at: end - 1) {
-            var entry = SharePartitionValue.EpochEnd()
-            entry.epoch = epoch.rawValue
-            entry.endOffset = end
-            epochs.append(entry)
+            epochs.append(SharePartitionValue.EpochEnd(epoch: epoch.rawValue, endOffset: end))
             guard let previous = log.end(of: LeaderEpoch(epoch.rawValue - 1)) else { break }
             end = previous.endOffset
         }
@@ -46,7 +44,8 @@ extension ShareLogHistory {
         return offset < endOffset ? offset : nil
     }
 
-    /// Two logs that have records of one epoch are equal up to the lower of its two ends. The last epoch alone would not do:
+    /// Two logs that have records of one epoch are equal up to the lower of its two ends. The last epoch alone would
+    /// not do:
     ///
     /// 1. A writes offsets 0 to 14 in epoch 1, of which B copies 0 to 9.
     /// 2. B is elected uncleanly, and writes 10 to 19 in epoch 2. The group finishes 0 to 19.

@@ -21,18 +21,34 @@ final class ShareEnvironment {
     var counts = ShareCounts()
     var log = LimitedLogger(Logger(label: "group"), limit: 1)
 
-    init(_ shard: ShardContext, _ peers: Peers<ShareManager>) {
-        (loop, view, topics, writer, controller, self.peers) = (
-            shard.loop, shard.view, shard.topics, shard.writer, shard.controllerChannel, peers
-        )
-        router = ShareRouter(shard, peers)
+    init(shard: ShardContext, peers: Peers<ShareManager>) {
+        loop = shard.loop
+        view = shard.view
+        topics = shard.topics
+        writer = shard.writer
+        controller = shard.controllerChannel
+        self.peers = peers
+        router = ShareRouter(shard: shard, peers: peers)
         settings = ShareSettings(view)
     }
 
+    /// Runs `action` on a shard: at once if it is this one.
+    func run(on shard: ShardIndex, action: @escaping @Sendable (ShareManager) -> Void) {
+        let work: @Sendable (ShareManager, @escaping (()) -> Void) -> Void = { manager, reply in
+            action(manager)
+            reply(())
+        }
+        peers.call(shard, work, then: {})
+    }
+
+    /// Wakes a fetch, but never before this returns: the fetch would reenter the partition that is waking it.
     func wake(_ fetch: ShareFetchID) {
         let wake: @Sendable (ShareManager) -> Void = { $0.operations[fetch.number]?.wake() }
-        guard fetch.shard == peers.index else { return peers.send(fetch.shard, wake) }
-        writer.beforeWrites { [peers] in peers.call(fetch.shard, { $1(wake($0)) }, then: {}) }
+        if fetch.shard == peers.index {
+            writer.beforeWrites { [self] in run(on: fetch.shard, action: wake) }
+        } else {
+            peers.send(fetch.shard, wake)
+        }
     }
 }
 

@@ -21,14 +21,15 @@ package final class ShareManager: ShardService {
     let sessions: ShareSessions
     /// The fetches of this shard's connections that a partition may wake, by their numbers.
     var operations: [UInt64: ShareOperation] = [:]
-    private var lastNumber: UInt64 = 0
+    private var lastFetchNumber: UInt64 = 0
 
     package static func makeShared(_: BrokerContext) -> ShareSessionCounts { ShareSessionCounts() }
 
     package init(_ shard: ShardContext, _ counts: ShareSessionCounts, _ peers: Peers<ShareManager>) {
-        (self.peers, groups) = (peers, shard.service(GroupManager.self))
-        host = ShareHost(ShareEnvironment(shard, peers))
-        sessions = ShareSessions(counts, host.environment)
+        self.peers = peers
+        groups = shard.service(GroupManager.self)
+        host = ShareHost(ShareEnvironment(shard: shard, peers: peers))
+        sessions = ShareSessions(counts: counts, environment: host.environment)
         shard.environment.closeObservers.append { [sessions] in sessions.connectionClosed($0) }
         shard.loop.repeat(every: .seconds(10)) { [unowned self] in resumeIdleStates() }
     }
@@ -46,9 +47,12 @@ package final class ShareManager: ShardService {
 
     var environment: ShareEnvironment { host.environment }
 
+    /// The lock duration of a group, as responses report it.
+    func lockTimeoutMs(of group: Name) -> Int32 { Int32(clamping: environment.settings.rules(of: group).lockDuration) }
+
     func makeFetchID() -> ShareFetchID {
-        lastNumber += 1
-        return ShareFetchID(shard: peers.index, number: lastNumber)
+        lastFetchNumber += 1
+        return ShareFetchID(shard: peers.index, number: lastFetchNumber)
     }
 
     package func metadataChanged(_ delta: ClusterDelta) {
@@ -67,45 +71,54 @@ package final class ShareManager: ShardService {
     }
 
     /// Calls the coordinator of a group, which has to be on this broker.
-    func call(
-        _ group: String, _ command: ShareStateCommand, then: @escaping (Result<ShareStates, ControllerError>) -> Void
+    func callCoordinator(
+        of group: String, with command: ShareStateCommand,
+        completion: @escaping (Result<ShareStates, ControllerError>) -> Void
     ) {
         groups.call(group, .shareState(Name(group), command)) { outcome in
             switch outcome {
-            case .success(.shareState(let result)): then(result.mapError { ControllerError($0.code, $0.message) })
+            case .success(.shareState(let result)): completion(result.mapError { ControllerError($0.code, $0.message) })
             case .success: preconditionFailure("the coordinator replied to another command")
             case .failure(let failure):
-                then(
-                    .failure(ControllerError(failure.errorCode, "The group's coordinator is not ready on this broker."))
-                )
+                let message = "The group's coordinator is not ready on this broker."
+                completion(.failure(ControllerError(failure.errorCode, message)))
             }
         }
     }
 
-    /// Resets or deletes states, and notifies the leaders that had claimed them. Otherwise a fetch that waits at the old position
-    /// would sleep through a reset to an earlier one. A leader that misses the notification learns of the change by its next write.
-    func changeOffsets(of group: String, by command: ShareStateCommand, then: @escaping (ControllerError?) -> Void) {
-        call(group, command) { [router = environment.router] outcome in
+    /// Resets or deletes states, and notifies the leaders that had claimed them. Otherwise a fetch that waits at the
+    /// old position would sleep through a reset to an earlier one. A leader that misses the notification learns of the
+    /// change by its next write.
+    func changeOffsets(
+        of group: String, by command: ShareStateCommand, completion: @escaping (ControllerError?) -> Void
+    ) {
+        callCoordinator(of: group, with: command) { [router = environment.router] outcome in
             switch outcome {
-            case .failure(let error): then(error)
+            case .failure(let error): completion(error)
             case .success(let replaced):
                 for partition in replaced.keys {
                     let key = PartitionKey(topicID: partition.topic, partition: partition.partition)
-                    router.send(.checkClaim, Name(group), key) { _ in }
+                    router.send(.checkClaim, group: Name(group), partition: key) { _ in }
                 }
-                then(nil)
+                completion(nil)
             }
         }
     }
 
+    /// The states of the groups that this shard coordinates.
     private var storedStates: [(key: Name, value: ShareStates)] {
         groups.groups.running.values.flatMap { $0.machine?.shares ?? [:] }
     }
 
-    private func report() -> ShareReport { ShareReport(storedStates, sessions: sessions.count, environment) }
+    private func report() -> ShareReport {
+        ShareReport(storedStates, sessions: sessions.count, counts: environment.counts)
+    }
 
-    /// A new leader loads a state only for a fetch, which a group without members does not send. But its dead letters have to be
-    /// written, and its position has to be compared with the new leader's log, or the metrics of the lag could stay wrong.
+    /// Has the leaders load the states that need attention although nobody fetches.
+    ///
+    /// A new leader loads a state only for a fetch, which a group without members does not send. But its dead letters
+    /// have to be written, and its position has to be compared with the new leader's log, or the metrics of the lag
+    /// could stay wrong.
     private func resumeIdleStates() {
         var comparisons = 0
         for (group, states) in storedStates {
@@ -115,7 +128,7 @@ package final class ShareManager: ShardService {
                     guard comparisons < Self.comparisonsPerRound, hasNewLeader(key, since: state) else { continue }
                     comparisons += 1
                 }
-                environment.router.send(.resume, group, key) { _ in }
+                environment.router.send(.resume, group: group, partition: key) { _ in }
             }
         }
     }

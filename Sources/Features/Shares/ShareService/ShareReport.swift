@@ -2,15 +2,22 @@ import Bytes
 import GroupCoordinator
 import KafkaMessages
 import MartletMetrics
-import Partitions
+import ShareDelivery
 
 /// What the leaders of one shard have done since the start, in records.
 struct ShareCounts {
     var delivered: Int64 = 0
     var redelivered: Int64 = 0
     var expiredLocks: Int64 = 0
-    /// By retention or DeleteRecords, before they were finished.
+    /// Records that retention or DeleteRecords removed before they were finished.
     var deleted: Int64 = 0
+
+    mutating func addDeliveries(of acquisition: Acquisition) {
+        for range in acquisition.ranges {
+            delivered += range.offsets.length
+            if range.deliveries > 1 { redelivered += range.offsets.length }
+        }
+    }
 }
 
 /// One shard's metrics of share groups.
@@ -20,14 +27,37 @@ struct ShareReport: Sendable {
 
     fileprivate let counts: ShareCounts
     fileprivate let sessions: Int
-    fileprivate let groups: [(name: Name, retry: Int64, archiving: Int64, dead: Int64, rewound: Int64)]
+    fileprivate let groups: [GroupTotals]
 
-    init(_ states: [(key: Name, value: ShareStates)], sessions: Int, _ environment: ShareEnvironment) {
-        (counts, self.sessions) = (environment.counts, sessions)
-        groups = states.map { name, states in
-            func sum(_ part: (SharePartitionValue) -> Int64) -> Int64 { states.values.reduce(0) { $0 &+ part($1) } }
-            return (name, sum(\.retryCount), sum(\.archivingCount), sum(\.deadCount), sum(\.rewoundCount))
+    init(_ states: [(key: Name, value: ShareStates)], sessions: Int, counts: ShareCounts) {
+        self.counts = counts
+        self.sessions = sessions
+        groups = states.map { GroupTotals(name: $0.key, states: $0.value) }
+    }
+}
+
+/// The sums over the stored states of one group, in records.
+private struct GroupTotals {
+    let name: Name
+    var retrying: Int64 = 0
+    var archiving: Int64 = 0
+    var dead: Int64 = 0
+    var rewound: Int64 = 0
+
+    init(name: Name, states: ShareStates) {
+        self.name = name
+        for state in states.values {
+            retrying &+= state.retryCount
+            archiving &+= state.archivingCount
+            dead &+= state.deadCount
+            rewound &+= state.rewoundCount
         }
+    }
+
+    func isListed(before other: GroupTotals) -> Bool {
+        if archiving != other.archiving { return archiving > other.archiving }
+        if dead != other.dead { return dead > other.dead }
+        return name < other.name
     }
 }
 
@@ -35,32 +65,36 @@ extension [ShareReport] {
     func write(to writer: inout ExpositionWriter) {
         writer.begin("martlet_share_sessions", .gauge, "Open share sessions.")
         writer.sample(reduce(0) { $0 + $1.sessions })
-        let totals: [(String, KeyPath<ShareCounts, Int64>, String)] = [
-            ("martlet_share_deliveries_total", \.delivered, "Records that members of share groups have acquired."),
-            ("martlet_share_redeliveries_total", \.redelivered, "Those of them that were delivered before."),
-            ("martlet_share_expired_locks_total", \.expiredLocks, "Records that were not acknowledged in time."),
-            (
-                "martlet_share_deleted_records_total", \.deleted,
-                "Offsets that were deleted from a log before a share group had finished them."
-            ),
-        ]
-        for (name, count, help) in totals {
-            writer.begin(name, .counter, help)
-            writer.sample(reduce(0) { $0 + $1.counts[keyPath: count] })
+        writer.begin("martlet_share_deliveries_total", .counter, "Records that members of share groups have acquired.")
+        writer.sample(total(of: \.delivered))
+        writer.begin("martlet_share_redeliveries_total", .counter, "Those of them that were delivered before.")
+        writer.sample(total(of: \.redelivered))
+        writer.begin("martlet_share_expired_locks_total", .counter, "Records that were not acknowledged in time.")
+        writer.sample(total(of: \.expiredLocks))
+        writer.begin(
+            "martlet_share_deleted_records_total", .counter,
+            "Offsets that were deleted from a log before a share group had finished them.")
+        writer.sample(total(of: \.deleted))
+
+        let groups = flatMap(\.groups).sorted { $0.isListed(before: $1) }
+        func writeSamples(of count: (GroupTotals) -> Int64) {
+            for group in groups.prefix(ShareReport.seriesLimit) {
+                writer.sample(count(group), [Dimension("consumergroup", group.name.text)])
+            }
         }
-        let groups = flatMap(\.groups).sorted { ($0.archiving, $0.dead, $1.name) > ($1.archiving, $1.dead, $0.name) }
-            .prefix(ShareReport.seriesLimit)
         writer.begin("martlet_sharegroup_retrying_records", .gauge, "Records that wait for another delivery.")
-        for group in groups { writer.sample(group.retry, [Dimension("consumergroup", group.name.text)]) }
+        writeSamples(of: \.retrying)
         writer.begin(
             "martlet_sharegroup_pending_dead_letters", .gauge, "Records whose dead letters are not written yet.")
-        for group in groups { writer.sample(group.archiving, [Dimension("consumergroup", group.name.text)]) }
+        writeSamples(of: \.archiving)
         writer.begin(
             "martlet_sharegroup_dead_records_total", .counter, "Records that were rejected or delivered too often.")
-        for group in groups { writer.sample(group.dead, [Dimension("consumergroup", group.name.text)]) }
+        writeSamples(of: \.dead)
         writer.begin(
             "martlet_sharegroup_rewound_records_total", .counter,
             "Offsets by which a share group went back because a log had lost records.")
-        for group in groups { writer.sample(group.rewound, [Dimension("consumergroup", group.name.text)]) }
+        writeSamples(of: \.rewound)
     }
+
+    private func total(of count: (ShareCounts) -> Int64) -> Int64 { reduce(0) { $0 + count($1.counts) } }
 }

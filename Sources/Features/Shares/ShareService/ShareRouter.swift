@@ -25,7 +25,12 @@ enum ShareStateOperationKind: Int8 {
     /// The stored state was replaced or deleted, so a loaded one may be outdated.
     case checkClaim
 
-    var isForCoordinator: Bool { rawValue <= Self.write.rawValue }
+    var isForCoordinator: Bool {
+        switch self {
+        case .claim, .createAndClaim, .write: true
+        case .describe, .resume, .appendDeadLetters, .addLogHistory, .checkClaim: false
+        }
+    }
 }
 
 typealias ShareStateResult = ShareStateResponse.OperationResult
@@ -35,89 +40,106 @@ final class ShareRouter {
     private let topics: TopicTable
     private let controller: ControllerChannel
     private let peers: Peers<ShareManager>
-    /// Apart, so that a slow dead-letter topic delays no acknowledgement.
-    private let links: (coordinators: BatchingLinks<ShareStateRequest>, leaders: BatchingLinks<ShareStateRequest>)
+    private let coordinatorLinks: BatchingLinks<ShareStateRequest>
+    /// These are connections of their own, so that a slow dead-letter topic delays no acknowledgement.
+    private let leaderLinks: BatchingLinks<ShareStateRequest>
 
-    init(_ shard: ShardContext, _ peers: Peers<ShareManager>) {
-        (topics, controller, self.peers) = (shard.topics, shard.controllerChannel, peers)
-        links = (
-            BatchingLinks(shard.view, shard.writer, purpose: "shares"),
-            BatchingLinks(shard.view, shard.writer, purpose: "shares")
-        )
+    init(shard: ShardContext, peers: Peers<ShareManager>) {
+        topics = shard.topics
+        controller = shard.controllerChannel
+        self.peers = peers
+        coordinatorLinks = BatchingLinks(shard.view, shard.writer, purpose: "shares")
+        leaderLinks = BatchingLinks(shard.view, shard.writer, purpose: "shares")
     }
 
-    func brokersChanged() { for each in [links.coordinators, links.leaders] { each.brokersChanged() } }
+    func brokersChanged() {
+        coordinatorLinks.brokersChanged()
+        leaderLinks.brokersChanged()
+    }
 
-    func end() { for each in [links.coordinators, links.leaders] { each.end() } }
+    func end() {
+        coordinatorLinks.end()
+        leaderLinks.end()
+    }
 
-    /// One attempt. `then` runs once, perhaps before this returns.
+    /// Makes one attempt at an operation. `completion` runs once, perhaps before this returns.
     func send(
-        _ kind: ShareStateOperationKind, _ group: Name, _ key: PartitionKey, _ payload: [UInt8] = [],
-        then: @escaping (ShareStateResult) -> Void
+        _ kind: ShareStateOperationKind, group: Name, partition key: PartitionKey, payload: [UInt8] = [],
+        completion: @escaping (ShareStateResult) -> Void
     ) {
-        var operation = ShareStateRequest.Operation()
-        (operation.kind, operation.groupId, operation.payload) = (kind.rawValue, group.text, payload)
-        (operation.topicId, operation.partition) = (key.topicID, key.partition)
-        guard let leader = route(of: operation, kind)?.leader, leader != topics.nodeID else {
-            return serve(operation, then: then)
+        let operation = ShareStateRequest.Operation(
+            kind: kind.rawValue, groupId: group.text, topicId: key.topicID, partition: key.partition, payload: payload)
+        guard let broker = route(of: operation, kind: kind)?.leader, broker != topics.nodeID else {
+            serve(operation, completion: completion)
+            return
         }
-        (kind.isForCoordinator ? links.coordinators : links.leaders).send(
-            operation, weight: 1 + payload.count >> 10, to: leader
-        ) {
-            then($0 ?? ShareStateResult(kind.isForCoordinator ? .coordinatorNotAvailable : .leaderNotAvailable))
+        let links = kind.isForCoordinator ? coordinatorLinks : leaderLinks
+        let unreachable: ErrorCode = kind.isForCoordinator ? .coordinatorNotAvailable : .leaderNotAvailable
+        let kibibytes = payload.count / 1_024
+        links.send(operation, weight: 1 + kibibytes, to: broker) { result in
+            completion(result ?? ShareStateResult(errorCode: unreachable))
         }
     }
 
     /// Serves an operation on this broker.
-    func serve(_ operation: ShareStateRequest.Operation, then: @escaping (ShareStateResult) -> Void) {
+    func serve(_ operation: ShareStateRequest.Operation, completion: @escaping (ShareStateResult) -> Void) {
         guard let kind = ShareStateOperationKind(rawValue: operation.kind) else {
-            return then(ShareStateResult(.invalidRequest))
+            return completion(ShareStateResult(errorCode: .invalidRequest))
         }
-        guard let shard = route(of: operation, kind)?.shard else {
+        guard let shard = route(of: operation, kind: kind)?.shard else {
+            // A worker without a session has not looked for its coordinator, which would have created the topic.
             if kind == .createAndClaim { controller.create(CoordinatorTopic.groups.name) }
-            return then(ShareStateResult(.unknownTopicOrPartition))
+            return completion(ShareStateResult(errorCode: .unknownTopicOrPartition))
         }
         peers.call(
             shard,
-            { kind.isForCoordinator ? $0.store(kind, operation, then: $1) : $0.host.serve(kind, operation, then: $1) },
-            then: then)
+            { manager, reply in
+                if kind.isForCoordinator {
+                    manager.serveAsCoordinator(operation, kind: kind, completion: reply)
+                } else {
+                    manager.host.serve(operation, kind: kind, completion: reply)
+                }
+            }, then: completion)
     }
 
-    private func route(of operation: ShareStateRequest.Operation, _ kind: ShareStateOperationKind) -> PartitionRoute? {
-        kind.isForCoordinator
-            ? CoordinatorTopic.groups.locate(operation.groupId, in: topics)?.route
-            : topics[operation.topicId]?.route(operation.partition)
+    private func route(of operation: ShareStateRequest.Operation, kind: ShareStateOperationKind) -> PartitionRoute? {
+        if kind.isForCoordinator { return CoordinatorTopic.groups.locate(operation.groupId, in: topics)?.route }
+        return topics[operation.topicId]?.route(operation.partition)
     }
 }
 
 extension ShareManager {
-    fileprivate func store(
-        _ kind: ShareStateOperationKind, _ operation: ShareStateRequest.Operation,
-        then: @escaping (ShareStateResult) -> Void
+    fileprivate func serveAsCoordinator(
+        _ operation: ShareStateRequest.Operation, kind: ShareStateOperationKind,
+        completion: @escaping (ShareStateResult) -> Void
     ) {
-        guard let value = SharePartitionValue(stored: operation.payload) else {
-            return then(ShareStateResult(.invalidRequest))
-        }
+        guard let state = operation.state else { return completion(ShareStateResult(errorCode: .invalidRequest)) }
         let partition = TopicIDPartition(topic: operation.topicId, partition: operation.partition)
-        call(
-            operation.groupId,
-            kind == .write ? .write(partition, value) : .claim(partition, value, createsGroup: kind == .createAndClaim)
-        ) {
-            switch $0 {
-            case .success(let states): then(ShareStateResult(.none, states[partition]))
-            case .failure(let error): then(ShareStateResult(error.code))
+        let command: ShareStateCommand
+        if kind == .write {
+            command = .write(partition, state)
+        } else {
+            command = .claim(partition, state, createsGroup: kind == .createAndClaim)
+        }
+        callCoordinator(of: operation.groupId, with: command) { outcome in
+            switch outcome {
+            case .success(let states): completion(ShareStateResult(state: states[partition]))
+            case .failure(let error): completion(ShareStateResult(errorCode: error.code))
             }
         }
     }
 }
 
-extension ShareStateResult {
-    init(_ error: ErrorCode, _ state: SharePartitionValue? = nil) {
-        self.init()
-        (errorCode, payload) = (error, state?.payload ?? [])
-    }
+extension ShareStateRequest.Operation {
+    /// The state in the payload, or nil if it has none or a malformed one.
+    var state: SharePartitionValue? { SharePartitionValue(stored: payload) }
+}
 
-    var error: ErrorCode { errorCode }
+extension ShareStateResult {
+    /// Makes a successful result.
+    init(state: SharePartitionValue?) { self.init(payload: state?.payload ?? []) }
+
+    /// The state in the payload, or nil if it has none or a malformed one.
     var state: SharePartitionValue? { SharePartitionValue(stored: payload) }
 }
 
@@ -131,10 +153,7 @@ extension SharePartitionValue {
 }
 
 extension ShareStateRequest: BatchedRequest {
-    package init(_ rows: [Operation]) {
-        self.init()
-        operations = rows
-    }
+    package init(_ rows: [Operation]) { self.init(operations: rows) }
 
     package static func rowResponses(in response: Response) -> [Response.OperationResult] { response.results }
 }

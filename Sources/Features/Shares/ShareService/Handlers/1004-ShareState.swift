@@ -13,16 +13,14 @@ enum ShareStateHandler {
             ShareStateRequest.self, maximumElements: 1_000, maximumBytes: isAllowed ? .max : nil)
         let respond: (ShareStateResponse) -> Void = context.respondLater()
         let results = ResultCollector<ShareStateResult>(count: body.operations.count) {
-            var response = ShareStateResponse()
-            response.results = $0
-            respond(response)
+            respond(ShareStateResponse(results: $0))
         }
-        for (place, operation) in body.operations.enumerated() {
+        for (index, operation) in body.operations.enumerated() {
             guard isAllowed else {
-                results.put(ShareStateResult(.clusterAuthorizationFailed), at: place)
+                results.put(ShareStateResult(errorCode: .clusterAuthorizationFailed), at: index)
                 continue
             }
-            manager.environment.router.serve(operation) { results.put($0, at: place) }
+            manager.environment.router.serve(operation) { results.put($0, at: index) }
         }
     }
 }

@@ -9,106 +9,109 @@ import ShareDelivery
 /// ShareFetch, versions 1 and 2 (KIP-932). Version 2 added the acquire mode (KIP-1206) and renewing locks (KIP-1222).
 /// MinBytes is taken as 1.
 enum ShareFetchHandler {
+    private typealias Response = ShareFetchResponse
+
+    private enum AcquireMode: Int8 {
+        /// The last batch is acquired whole, even if that exceeds MaxRecords.
+        case batchOptimized
+        case recordLimit
+    }
+
     static func handle(_ context: RequestContext, _ manager: ShareManager) throws {
         let body = try context.decode(ShareFetchRequest.self, maximumElements: context.limits.acknowledgements)
-        var response = ShareFetchResponse()
+        let reply = context.reply
         do throws(ShareError) {
-            let request = try request(body, context)
-            try ShareOperation.start(request, context, manager) { [reply = context.reply] rows in
-                response.acquisitionLockTimeoutMs = Int32(
-                    clamping: manager.environment.settings.rules(of: request.group).lockDuration)
-                fill(&response, rows, context)
-                context.session.respond(
-                    reply, response,
-                    throttle: FetchingClient(context).countSent(bytes: rows.reduce(0) { $0 + $1.records.batches.count })
-                )
+            let request = try makeRequest(from: body, context: context)
+            try ShareOperation.start(request, context: context, manager: manager) { rows in
+                var response = makeResponse(from: rows, context: context)
+                response.acquisitionLockTimeoutMs = manager.lockTimeoutMs(of: request.group)
+                let sentBytes = rows.reduce(0) { $0 + $1.records.batches.count }
+                let throttle = FetchingClient(context).countSent(bytes: sentBytes)
+                context.session.respond(reply, response, throttle: throttle)
             }
         } catch {
-            response.errorCode = error.code
-            context.respond(response)
+            context.respond(Response(errorCode: error.code))
         }
     }
 
-    private static func request(_ body: ShareFetchRequest, _ context: RequestContext) throws(ShareError) -> ShareRequest
+    private static func makeRequest(from body: ShareFetchRequest, context: RequestContext) throws(ShareError)
+        -> ShareRequest
     {
-        guard let group = body.groupId, (0...1).contains(body.shareAcquireMode),
-            !body.isRenewAck || [body.maxWaitMs, body.minBytes, body.maxBytes, body.maxRecords] == [0, 0, 0, 0]
-        else { throw ShareError(.invalidRequest) }
-        let partitions = body.topics.flatMap { topic in
-            topic.partitions.map {
-                (
-                    PartitionKey(topicID: topic.topicId, partition: $0.partitionIndex),
-                    $0.acknowledgementBatches.map {
-                        AcknowledgementRun.Batch(first: $0.firstOffset, last: $0.lastOffset, types: $0.acknowledgeTypes)
-                    }
-                )
+        guard let group = body.groupId, let mode = AcquireMode(rawValue: body.shareAcquireMode) else {
+            throw ShareError(.invalidRequest)
+        }
+        let fetchesNothing = body.maxWaitMs == 0 && body.minBytes == 0 && body.maxBytes == 0 && body.maxRecords == 0
+        if body.isRenewAck, !fetchesNothing { throw ShareError(.invalidRequest) }
+
+        var partitions: [ShareRequest.Partition] = []
+        for topic in body.topics {
+            for partition in topic.partitions {
+                let key = PartitionKey(topicID: topic.topicId, partition: partition.partitionIndex)
+                let batches = partition.acknowledgementBatches.map {
+                    AcknowledgementRun.Batch(first: $0.firstOffset, last: $0.lastOffset, types: $0.acknowledgeTypes)
+                }
+                partitions.append(ShareRequest.Partition(key: key, acknowledgements: batches))
             }
+        }
+        let forgotten = body.forgottenTopicsData.flatMap { topic in
+            topic.partitions.map { PartitionKey(topicID: topic.topicId, partition: $0) }
         }
         let demand = Acquisition.Demand(
-            maxRecords: body.maxRecords, batchSize: body.batchSize, cutsBatches: body.shareAcquireMode == 1)
+            maxRecords: body.maxRecords, batchSize: body.batchSize, splitsBatches: mode == .recordLimit)
+        let fetch = ShareRequest.Fetch(
+            demand: demand, maxBytes: FetchingClient(context).largestFetch(of: body.maxBytes),
+            maxWait: .milliseconds(Int64(body.maxWaitMs)), forgotten: forgotten, skipsGaps: body.skipsGaps)
         return ShareRequest(
-            group: Name(group), member: Name(body.memberId ?? ""), epoch: body.shareSessionEpoch,
-            isSessionless: body.isSessionless, mayRenew: body.isRenewAck,
-            partitions: partitions,
-            forgotten: body.forgottenTopicsData.flatMap { topic in
-                topic.partitions.map { PartitionKey(topicID: topic.topicId, partition: $0) }
-            },
-            fetch: (
-                demand, FetchingClient(context).largestFetch(of: body.maxBytes), .milliseconds(Int64(body.maxWaitMs))
-            ), skipsGaps: body.skipsGaps)
+            group: Name(group), member: Name(body.memberId ?? ""), sessionEpoch: body.shareSessionEpoch,
+            isSessionless: body.isSessionless, mayRenew: body.isRenewAck, partitions: partitions, fetch: fetch)
     }
 
-    private static func fill(
-        _ response: inout ShareFetchResponse, _ rows: [ShareOperation.Row], _ context: RequestContext
-    ) {
+    /// Builds the response, and counts each partition in the metrics of its topic.
+    private static func makeResponse(from rows: [ShareOperation.Row], context: RequestContext) -> Response {
+        var response = Response()
         var hints = context.session.leaderHints
-        for (id, rows) in Dictionary(grouping: rows, by: \.records.key.topicID) {
-            var topic = ShareFetchResponse.ShareFetchableTopicResponse()
-            (topic.topicId, topic.partitions) = (id, rows.map { row($0, context.topics[id], &hints) })
-            response.responses.append(topic)
+        for (topicID, rows) in Dictionary(grouping: rows, by: \.key.topicID) {
+            var topic = Response.ShareFetchableTopicResponse(topicId: topicID)
             for row in rows {
-                FetchingClient(context).countFetch(of: id, bytes: row.records.batches.count, row.records.error)
+                topic.partitions.append(makePartition(from: row, of: context.topics[topicID], hints: &hints))
+                FetchingClient(context).countFetch(of: topicID, bytes: row.records.batches.count, row.records.error)
             }
+            response.responses.append(topic)
         }
         response.nodeEndpoints = hints.endpoints.map {
-            var node = ShareFetchResponse.NodeEndpoint()
-            (node.nodeId, node.host, node.port, node.rack) = ($0.nodeId, $0.host, $0.port, $0.rack)
-            return node
+            Response.NodeEndpoint(nodeId: $0.nodeId, host: $0.host, port: $0.port, rack: $0.rack)
         }
+        return response
     }
 
-    private static func row(_ outcome: ShareOperation.Row, _ topic: TopicEntry?, _ hints: inout LeaderHints)
-        -> ShareFetchResponse.PartitionData
+    private static func makePartition(from row: ShareOperation.Row, of topic: TopicEntry?, hints: inout LeaderHints)
+        -> Response.PartitionData
     {
-        var row = ShareFetchResponse.PartitionData()
-        (row.partitionIndex, row.errorCode, row.records) = (
-            outcome.records.key.partition, outcome.records.error.rawValue, outcome.records.batches
-        )
-        (row.acknowledgeErrorCode, row.acknowledgeErrorMessage) = (
-            outcome.acknowledgeError?.code.rawValue ?? 0, outcome.acknowledgeError?.message
-        )
-        (row.currentLeader.leaderId, row.currentLeader.leaderEpoch) = hints.fields(
-            of: row.partitionIndex, topic, because: outcome.records.error)
-        row.acquiredRecords = (outcome.records.acquisition?.ranges ?? []).map {
-            var range = ShareFetchResponse.AcquiredRecords()
-            (range.firstOffset, range.lastOffset, range.deliveryCount) = (
-                $0.offsets.lowerBound, $0.offsets.upperBound - 1, $0.deliveries
-            )
-            return range
+        let leader = hints.currentLeader(of: row.key.partition, in: topic, after: row.records.error)
+        let ranges = row.records.acquisition?.ranges ?? []
+        let acquired = ranges.map {
+            Response.AcquiredRecords(
+                firstOffset: $0.offsets.lowerBound, lastOffset: $0.offsets.upperBound - 1, deliveryCount: $0.deliveries)
         }
-        return row
+        return Response.PartitionData(
+            partitionIndex: row.key.partition,
+            errorCode: row.records.error,
+            acknowledgeErrorCode: row.acknowledgeError?.code ?? ErrorCode.none,
+            acknowledgeErrorMessage: row.acknowledgeError?.message,
+            currentLeader: Response.LeaderIdAndEpoch(leaderId: leader.id, leaderEpoch: leader.epoch),
+            records: row.records.batches,
+            acquiredRecords: acquired)
     }
 }
 
 extension LeaderHints {
-    /// The id and the epoch for a response that always has them: as in Kafka zeros where they are not due, and -1 where they are not known.
-    mutating func fields(of partition: Int32, _ topic: TopicEntry?, because error: ErrorCode) -> (Int32, Int32) {
-        leader(of: partition, topic, because: error).map { ($0.leaderId, $0.leaderEpoch) }
-            ?? (Self.areDue(after: error) ? (-1, -1) : (0, 0))
+    /// Returns the leader for a response that always has this field. As in Kafka it has zeros if the error calls for no
+    /// hint, and -1 if the leader is not known.
+    mutating func currentLeader(of partition: Int32, in topic: TopicEntry?, after error: ErrorCode) -> (
+        id: Int32, epoch: Int32
+    ) {
+        guard Self.areDue(after: error) else { return (id: 0, epoch: 0) }
+        guard let leader = leader(of: partition, topic, because: error) else { return (id: -1, epoch: -1) }
+        return (id: leader.leaderId, epoch: leader.leaderEpoch)
     }
-}
-
-extension RequestLimits {
-    /// A request may have a batch and a type for each record of some fetches.
-    var acknowledgements: Int { 2 * partitions + 8 * InFlightRecords.maximumRanges }
 }

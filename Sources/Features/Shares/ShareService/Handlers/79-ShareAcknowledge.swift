@@ -7,61 +7,59 @@ import ShareDelivery
 
 /// ShareAcknowledge, versions 1 and 2 (KIP-932). Version 2 added renewing locks (KIP-1222).
 enum ShareAcknowledgeHandler {
+    private typealias Response = ShareAcknowledgeResponse
+
     static func handle(_ context: RequestContext, _ manager: ShareManager) throws {
         let body = try context.decode(ShareAcknowledgeRequest.self, maximumElements: context.limits.acknowledgements)
-        let partitions = body.topics.flatMap { topic in
-            topic.partitions.map {
-                (
-                    PartitionKey(topicID: topic.topicId, partition: $0.partitionIndex),
-                    $0.acknowledgementBatches.map {
-                        AcknowledgementRun.Batch(
-                            first: $0.firstOffset, last: $0.lastOffset, types: $0.acknowledgeTypes,
-                            isUndelivered: $0.isUndelivered)
-                    }
-                )
-            }
-        }
-        let request = ShareRequest(
-            group: Name(body.groupId ?? ""), member: Name(body.memberId ?? ""), epoch: body.shareSessionEpoch,
-            isSessionless: body.isSessionless,
-            mayRenew: body.isRenewAck, partitions: partitions)
-        var response = ShareAcknowledgeResponse()
+        let request = makeRequest(from: body)
+        let reply = context.reply
         do throws(ShareError) {
-            try ShareOperation.start(request, context, manager) { [reply = context.reply] rows in
-                response.acquisitionLockTimeoutMs = Int32(
-                    clamping: manager.environment.settings.rules(of: request.group).lockDuration)
-                fill(&response, rows, context)
+            try ShareOperation.start(request, context: context, manager: manager) { rows in
+                var response = makeResponse(from: rows, context: context)
+                response.acquisitionLockTimeoutMs = manager.lockTimeoutMs(of: request.group)
                 context.session.respond(reply, response)
             }
         } catch {
-            response.errorCode = error.code
-            context.respond(response)
+            context.respond(Response(errorCode: error.code))
         }
     }
 
-    private static func fill(
-        _ response: inout ShareAcknowledgeResponse, _ rows: [ShareOperation.Row], _ context: RequestContext
-    ) {
+    private static func makeRequest(from body: ShareAcknowledgeRequest) -> ShareRequest {
+        var partitions: [ShareRequest.Partition] = []
+        for topic in body.topics {
+            for partition in topic.partitions {
+                let key = PartitionKey(topicID: topic.topicId, partition: partition.partitionIndex)
+                let batches = partition.acknowledgementBatches.map {
+                    AcknowledgementRun.Batch(
+                        first: $0.firstOffset, last: $0.lastOffset, types: $0.acknowledgeTypes,
+                        isUndelivered: $0.isUndelivered)
+                }
+                partitions.append(ShareRequest.Partition(key: key, acknowledgements: batches))
+            }
+        }
+        return ShareRequest(
+            group: Name(body.groupId ?? ""), member: Name(body.memberId ?? ""), sessionEpoch: body.shareSessionEpoch,
+            isSessionless: body.isSessionless, mayRenew: body.isRenewAck, partitions: partitions, fetch: nil)
+    }
+
+    private static func makeResponse(from rows: [ShareOperation.Row], context: RequestContext) -> Response {
+        var response = Response()
         var hints = context.session.leaderHints
-        for (id, rows) in Dictionary(grouping: rows, by: \.records.key.topicID) {
-            var topic = ShareAcknowledgeResponse.ShareAcknowledgeTopicResponse()
-            topic.topicId = id
-            topic.partitions = rows.map {
-                var row = ShareAcknowledgeResponse.PartitionData()
-                let error = $0.acknowledgeError ?? ShareError(.none)
-                (row.partitionIndex, row.errorCode, row.errorMessage) = (
-                    $0.records.key.partition, error.code.rawValue, error.message
-                )
-                (row.currentLeader.leaderId, row.currentLeader.leaderEpoch) = hints.fields(
-                    of: row.partitionIndex, context.topics[id], because: error.code)
-                return row
+        for (topicID, rows) in Dictionary(grouping: rows, by: \.key.topicID) {
+            var topic = Response.ShareAcknowledgeTopicResponse(topicId: topicID)
+            for row in rows {
+                let error = row.acknowledgeError ?? ShareError(.none)
+                let leader = hints.currentLeader(of: row.key.partition, in: context.topics[topicID], after: error.code)
+                let partition = Response.PartitionData(
+                    partitionIndex: row.key.partition, errorCode: error.code, errorMessage: error.message,
+                    currentLeader: Response.LeaderIdAndEpoch(leaderId: leader.id, leaderEpoch: leader.epoch))
+                topic.partitions.append(partition)
             }
             response.responses.append(topic)
         }
         response.nodeEndpoints = hints.endpoints.map {
-            var node = ShareAcknowledgeResponse.NodeEndpoint()
-            (node.nodeId, node.host, node.port, node.rack) = ($0.nodeId, $0.host, $0.port, $0.rack)
-            return node
+            Response.NodeEndpoint(nodeId: $0.nodeId, host: $0.host, port: $0.port, rack: $0.rack)
         }
+        return response
     }
 }

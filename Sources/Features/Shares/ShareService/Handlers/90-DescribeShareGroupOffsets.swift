@@ -10,8 +10,10 @@ import Partitions
 import Runtime
 import ShareDelivery
 
-/// DescribeShareGroupOffsets, versions 0 and 1. Version 1 added the lag (KIP-1226), for which the coordinator asks the leaders.
+/// DescribeShareGroupOffsets, versions 0 and 1. Version 1 added the lag (KIP-1226), for which the coordinator asks the
+/// leaders.
 struct DescribeShareGroupOffsetsHandler {
+    private typealias RequestedTopic = DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestTopic
     private typealias Response = DescribeShareGroupOffsetsResponse
     private typealias Group = Response.DescribeShareGroupOffsetsResponseGroup
     private typealias Topic = Response.DescribeShareGroupOffsetsResponseTopic
@@ -28,98 +30,114 @@ struct DescribeShareGroupOffsetsHandler {
             DescribeShareGroupOffsetsRequest.self, maximumElements: context.limits.partitions + context.limits.topics)
         let respond: (Response) -> Void = context.respondLater()
         let groups = body.groups.lastOfEach { Name($0.groupId) }
-        let described = ResultCollector<Group>(count: groups.count) {
-            var response = Response()
-            response.groups = $0
-            respond(response)
-        }
-        context.forEachInSlices(groups) { place, asked in
-            func finish(_ error: ControllerError?, _ topics: [Topic] = []) {
-                described.put(Group(error) { ($0.groupId, $0.topics) = (asked.groupId, topics) }, at: place)
-            }
-            if let denial = context.denial(.describe, .group(asked.groupId)) { return finish(denial) }
-            guard !asked.groupId.isEmpty else {
-                return finish(ControllerError(.invalidGroupId, "The group id is empty."))
-            }
-            manager.call(asked.groupId, .read) { outcome in
+        let described = ResultCollector<Group>(count: groups.count) { respond(Response(groups: $0)) }
+        context.forEachInSlices(groups) { index, group in
+            let id = group.groupId
+            readStates(of: id, context: context, manager: manager) { outcome in
                 switch outcome {
-                case .failure(let error): finish(error)
+                case .failure(let error):
+                    described.put(Group(groupId: id, errorCode: error.code, errorMessage: error.message), at: index)
                 case .success(let states):
-                    Self(
-                        context: context, router: manager.environment.router, group: asked.groupId, states: states,
-                        includesDetails: body.includeDetails
-                    )
-                    .describe(asked.topics?.map { ($0.topicName, $0.partitions) }) { finish(nil, $0) }
+                    let handler = Self(
+                        context: context, router: manager.environment.router, group: id, states: states,
+                        includesDetails: body.includeDetails)
+                    handler.describeTopics(group.topics ?? handler.visibleTopics) { topics in
+                        described.put(Group(groupId: id, topics: topics), at: index)
+                    }
                 }
             }
         }
     }
 
-    private var visibleTopics: [(String, [Int32])] {
-        Dictionary(grouping: states.keys, by: \.topic).compactMap { id, keys in
-            context.topics[id].map { ($0.name, keys.map(\.partition)) }
+    private static func readStates(
+        of group: String, context: RequestContext, manager: ShareManager,
+        completion: @escaping (Result<ShareStates, ControllerError>) -> Void
+    ) {
+        if let denial = context.denial(.describe, .group(group)) { return completion(.failure(denial)) }
+        guard !group.isEmpty else {
+            return completion(.failure(ControllerError(.invalidGroupId, "The group id is empty.")))
         }
-        .filter { context.sees(.describe, .topic($0.0)) }
+        manager.callCoordinator(of: group, with: .read, completion: completion)
     }
 
-    private func describe(_ named: [(String, [Int32])]?, then: @escaping ([Topic]) -> Void) {
-        let asked = named ?? visibleTopics.sorted { $0.0 < $1.0 }
-        let (topics, parts) = (asked.map(\.0).lastOfEach { $0 }, Dictionary(grouping: asked, by: \.0))
-        let described = ResultCollector<Topic>(count: topics.count, then: then)
-        context.forEachInSlices(topics) { place, name in
-            let (partitions, denial) = (
-                Set(parts[name, default: []].flatMap(\.1)).sorted(), context.denial(.describe, .topic(name))
-            )
-            var topic = Topic()
-            (topic.topicName, topic.topicId) = (
-                name, denial == nil ? context.topics[name]?.id ?? .zero : .zero
-            )
-            let rows = ResultCollector<Row>(count: partitions.count) {
-                topic.partitions = $0
-                described.put(topic, at: place)
-            }
-            for (place, index) in partitions.enumerated() {
-                guard let stored = states[TopicIDPartition(topic: topic.topicId, partition: index)] else {
-                    rows.put(Row(denial) { ($0.partitionIndex, $0.startOffset) = (index, -1) }, at: place)
-                    continue
-                }
-                let key = PartitionKey(topicID: topic.topicId, partition: index)
-                let position = SharePartitionValue(
-                    startingAt: stored.nextOffset, logHistory: stored.effectiveLogHistory)
-                router.send(.describe, Name(group), key, position.payload) {
-                    rows.put(row(index, stored, $0), at: place)
-                }
-            }
+    /// The topics in which the group has states and that the client may see, for a request that names none.
+    private var visibleTopics: [RequestedTopic] {
+        var visible: [RequestedTopic] = []
+        for (id, keys) in Dictionary(grouping: states.keys, by: \.topic) {
+            guard let topic = context.topics[id], context.sees(.describe, .topic(topic.name)) else { continue }
+            visible.append(RequestedTopic(topicName: topic.name, partitions: keys.map(\.partition)))
+        }
+        return visible.sorted { $0.topicName < $1.topicName }
+    }
+
+    /// Describes each topic and each partition once, however often the request names them.
+    private func describeTopics(_ requested: [RequestedTopic], completion: @escaping ([Topic]) -> Void) {
+        let names = requested.map(\.topicName).lastOfEach { $0 }
+        let entriesByName = Dictionary(grouping: requested, by: \.topicName)
+        let described = ResultCollector<Topic>(count: names.count, then: completion)
+        context.forEachInSlices(names) { index, name in
+            let partitions = Set(entriesByName[name, default: []].flatMap(\.partitions))
+            describeTopic(name, partitions: partitions.sorted()) { described.put($0, at: index) }
         }
     }
 
-    /// Without a leader the lag is not known.
-    private func row(_ index: Int32, _ stored: SharePartitionValue, _ leader: ShareStateResult) -> Row {
-        let live = leader.state.flatMap { $0.claim == stored.claim ? $0 : nil }
-        var state = live ?? stored
-        var row = Row(nil) {
-            ($0.partitionIndex, $0.startOffset, $0.leaderEpoch) = (index, state.startOffset, stored.leaderEpoch)
+    private func describeTopic(_ name: String, partitions: [Int32], completion: @escaping (Topic) -> Void) {
+        let denial = context.denial(.describe, .topic(name))
+        let entry = denial == nil ? context.topics[name] : nil
+        let topicID = entry?.id ?? .zero
+        let rows = ResultCollector<Row>(count: partitions.count) {
+            completion(Topic(topicName: name, topicId: topicID, partitions: $0))
         }
+        for (index, partition) in partitions.enumerated() {
+            guard let stored = states[TopicIDPartition(topic: topicID, partition: partition)] else {
+                let row = Row(
+                    partitionIndex: partition, startOffset: -1, errorCode: denial?.code ?? ErrorCode.none,
+                    errorMessage: denial?.message)
+                rows.put(row, at: index)
+                continue
+            }
+            let key = PartitionKey(topicID: topicID, partition: partition)
+            let position = SharePartitionValue(startingAt: stored.nextOffset, logHistory: stored.effectiveLogHistory)
+            router.send(.describe, group: Name(group), partition: key, payload: position.payload) { result in
+                rows.put(makeRow(partition: partition, stored: stored, leader: result), at: index)
+            }
+        }
+    }
+
+    /// Combines the coordinator's state with the leader's response. Without a leader the lag is not known.
+    private func makeRow(partition: Int32, stored: SharePartitionValue, leader: ShareStateResult) -> Row {
+        // The leader's state is the newer one, unless a reset or another leader has ended its claim.
+        var state = stored
+        var isLive = false
+        if let loaded = leader.state, loaded.claim == stored.claim {
+            state = loaded
+            isLive = true
+        }
+        var row = Row(partitionIndex: partition, startOffset: state.startOffset, leaderEpoch: stored.leaderEpoch)
+
         // If the leader has not loaded the state yet, the row shows what the leader will make of it.
-        let isOutdated = leader.divergingOffset >= 0 || state.startOffset < leader.logStartOffset
-        if live == nil, isOutdated, var records = try? InFlightRecords(state, now: 0, wall: 0) {
-            if leader.divergingOffset >= 0 { records.rewind(to: leader.divergingOffset) }
+        let hasDiverged = leader.divergingOffset >= 0
+        let isOutdated = hasDiverged || state.startOffset < leader.logStartOffset
+        if !isLive, isOutdated, var records = try? InFlightRecords(state, now: 0, wall: 0) {
+            if hasDiverged { records.rewind(to: leader.divergingOffset) }
             row.startOffset = records.startOffset
             records.skip(0..<max(leader.logStartOffset, 0))
             records.store(in: &state, now: 0, wall: 0)
         }
-        if leader.error == .none { row.lag = max(leader.highWatermark &- state.nextOffset, 0) &+ state.unfinishedCount }
+        if leader.errorCode == .none {
+            let neverDelivered = max(leader.highWatermark &- state.nextOffset, 0)
+            row.lag = neverDelivered &+ state.unfinishedCount
+        }
         guard includesDetails else { return row }
-        var details = Response.Details()
-        (details.retryCount, details.archivingCount, details.deadCount) = (
-            state.retryCount, state.archivingCount, state.deadCount
-        )
-        details.rewoundCount = state.rewoundCount
-        details.deadLetterProblem = live == nil ? nil : leader.deadLetterProblem
-        details.holders = (live == nil ? [] : leader.holders).map {
-            var holder = Response.Holder()
-            (holder.memberId, holder.firstOffset, holder.lastOffset) = ($0.memberId, $0.firstOffset, $0.lastOffset)
-            return holder
+
+        var details = Response.Details(
+            retryCount: state.retryCount, archivingCount: state.archivingCount, deadCount: state.deadCount,
+            rewoundCount: state.rewoundCount)
+        if isLive {
+            details.deadLetterProblem = leader.deadLetterProblem
+            details.holders = leader.holders.map {
+                Response.Holder(memberId: $0.memberId, firstOffset: $0.firstOffset, lastOffset: $0.lastOffset)
+            }
         }
         row.details = details
         return row

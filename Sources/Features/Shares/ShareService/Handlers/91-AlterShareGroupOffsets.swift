@@ -12,26 +12,30 @@ import Runtime
 /// AlterShareGroupOffsets, version 0. As in Kafka it creates the group, and accepts offsets outside of the log.
 enum AlterShareGroupOffsetsHandler {
     private typealias Response = AlterShareGroupOffsetsResponse
+    private typealias Topic = Response.AlterShareGroupOffsetsResponseTopic
+    private typealias Row = Response.AlterShareGroupOffsetsResponsePartition
 
     static func handle(_ context: RequestContext, _ manager: ShareManager) throws {
         let body = try context.decode(AlterShareGroupOffsetsRequest.self, maximumElements: context.limits.partitions)
         if let denial = context.denial(.read, .group(body.groupId)) { return context.respond(Response(denial)) }
-        var (response, offsets) = (Response(), [TopicIDPartition: Int64]())
+        var response = Response()
+        var offsets: [TopicIDPartition: Int64] = [:]
         for topic in body.topics {
             let denial = context.denial(.read, .topic(topic.topicName))
             let entry = denial == nil ? context.topics[topic.topicName] : nil
-            var row = Response.AlterShareGroupOffsetsResponseTopic()
-            (row.topicName, row.topicId) = (topic.topicName, entry?.id ?? .zero)
+            let topicID = entry?.id ?? .zero
+            var rows: [Row] = []
             for partition in topic.partitions {
-                let exists = entry?.route(partition.partitionIndex) != nil
-                if exists {
-                    offsets[TopicIDPartition(topic: row.topicId, partition: partition.partitionIndex)] =
-                        partition.startOffset
+                let index = partition.partitionIndex
+                guard entry?.route(index) != nil else {
+                    let error = denial ?? .noSuchPartition
+                    rows.append(Row(partitionIndex: index, errorCode: error.code, errorMessage: error.message))
+                    continue
                 }
-                row.partitions.append(
-                    .init(exists ? nil : denial ?? .noSuchPartition) { $0.partitionIndex = partition.partitionIndex })
+                offsets[TopicIDPartition(topic: topicID, partition: index)] = partition.startOffset
+                rows.append(Row(partitionIndex: index))
             }
-            response.responses.append(row)
+            response.responses.append(Topic(topicName: topic.topicName, topicId: topicID, partitions: rows))
         }
         let respond: (Response) -> Void = context.respondLater()
         let resets = ResultCollector<ShareReset>(count: offsets.count) { [response] resets in
@@ -47,17 +51,18 @@ enum AlterShareGroupOffsetsHandler {
         }
     }
 
-    /// Asks the leader which records the offset refers to, since the log may lose them before a worker comes. Without a response the
-    /// reset goes ahead as it is.
+    /// Asks the leader which records the offset refers to, since the log may lose them before a worker comes. Without a
+    /// response the reset goes ahead as it is.
     private static func addLogHistory(
-        to reset: ShareReset, of group: Name, via router: ShareRouter, then: @escaping (ShareReset) -> Void
+        to reset: ShareReset, of group: Name, via router: ShareRouter, completion: @escaping (ShareReset) -> Void
     ) {
-        guard reset.offset > 0 else { return then(reset) }
+        guard reset.offset > 0 else { return completion(reset) }
         let key = PartitionKey(topicID: reset.partition.topic, partition: reset.partition.partition)
-        router.send(.addLogHistory, group, key, SharePartitionValue(startingAt: reset.offset).payload) { result in
+        let position = SharePartitionValue(startingAt: reset.offset)
+        router.send(.addLogHistory, group: group, partition: key, payload: position.payload) { result in
             var reset = reset
             reset.logHistory = result.state?.logHistory
-            then(reset)
+            completion(reset)
         }
     }
 }

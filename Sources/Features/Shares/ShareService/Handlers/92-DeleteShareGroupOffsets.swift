@@ -10,21 +10,27 @@ import Partitions
 
 /// DeleteShareGroupOffsets, version 0.
 enum DeleteShareGroupOffsetsHandler {
+    private typealias Response = DeleteShareGroupOffsetsResponse
+    private typealias Row = Response.DeleteShareGroupOffsetsResponseTopic
+
     static func handle(_ context: RequestContext, _ manager: ShareManager) throws {
         let body = try context.decode(DeleteShareGroupOffsetsRequest.self, maximumElements: context.limits.topics)
-        var response = DeleteShareGroupOffsetsResponse(context.denial(.delete, .group(body.groupId)))
-        guard response.errorCode == .none else { return context.respond(response) }
-        response.responses = body.topics.map { topic in
-            let denial = context.denial(.read, .topic(topic.topicName))
-            let id = denial == nil ? context.topics[topic.topicName]?.id : nil
-            return .init(id == nil ? denial ?? .noSuchPartition : nil) {
-                ($0.topicName, $0.topicId) = (topic.topicName, id ?? .zero)
-            }
+        if let denial = context.denial(.delete, .group(body.groupId)) { return context.respond(Response(denial)) }
+        let rows = body.topics.map { makeRow(topic: $0.topicName, context: context) }
+        let respond: (Response) -> Void = context.respondLater()
+        let topics = Set(rows.map(\.topicId))
+        manager.changeOffsets(of: body.groupId, by: .delete(topics: topics)) { error in
+            respond(error == nil ? Response(responses: rows) : Response(error))
         }
-        let respond: (DeleteShareGroupOffsetsResponse) -> Void = context.respondLater()
-        let topics = Set(response.responses.map(\.topicId))
-        manager.changeOffsets(of: body.groupId, by: .delete(topics: topics)) { [response] error in
-            respond(error == nil ? response : DeleteShareGroupOffsetsResponse(error))
+    }
+
+    /// Authorizes and finds a topic. A row with an error has no topic id, so nothing is deleted for it.
+    private static func makeRow(topic name: String, context: RequestContext) -> Row {
+        let denial = context.denial(.read, .topic(name))
+        guard denial == nil, let topic = context.topics[name] else {
+            let error = denial ?? .noSuchPartition
+            return Row(topicName: name, errorCode: error.code, errorMessage: error.message)
         }
+        return Row(topicName: name, topicId: topic.id)
     }
 }

@@ -14,122 +14,180 @@ import Runtime
 import ShareDelivery
 
 /// Writes the dead letters of a share partition, one batch at a time, and finishes their records. It never gives up.
-struct DeadLetterWriter {
-    struct Status {
-        fileprivate var isBusy = false
-        /// Why the last attempt failed.
-        fileprivate(set) var problem: String?
+///
+/// 1. The records are stored as archiving. Otherwise a crash could deliver a record again that has a dead letter.
+/// 2. Their letters are committed to the dead-letter topic.
+/// 3. The records are finished. After a crash before that is stored, the next leader repeats the letters.
+final class DeadLetterWriter {
+    enum State {
+        case idle
+        case writing
+        /// An attempt has failed, and a timer runs.
+        case backingOff
+    }
+
+    private(set) var state = State.idle
+    /// Why the last attempt failed.
+    private(set) var problem: String?
+
+    func forgetProblem() { problem = nil }
+
+    /// Begins to write the letters of the first records that wait for one.
+    func writeNextBatch(of partition: SharePartition, to topic: String) {
+        precondition(state == .idle, "two batches at a time would have the same letters")
+        let hosted = partition.hosted
+        guard let records = partition.records,
+            let letters = DeadLetters(records, group: partition.group, source: hosted.id, topicID: hosted.topicID)
+        else { return }
+        state = .writing
+        let attempt = DeadLetterAttempt(partition: partition, letters: letters, topic: topic) { [self] outcome in
+            switch outcome {
+            case .written(let offsets): finish(offsets, in: partition)
+            case .failed(let reason): backOff(because: reason, in: partition)
+            }
+        }
+        attempt.start()
+    }
+
+    private func finish(_ offsets: [Int64], in partition: SharePartition) {
+        state = .idle
+        problem = nil
+        partition.changeRecords { records in
+            for offset in offsets { records.archive(offset..<offset + 1) }
+        }
+    }
+
+    private func backOff(because reason: String, in partition: SharePartition) {
+        guard !partition.isClosed else { return }
+        state = .backingOff
+        if reason != problem {
+            problem = reason
+            partition.environment.log.warning(
+                "dead letters cannot be written: their records wait", at: partition.now,
+                metadata: [
+                    "group": "\(partition.group)", "partition": "\(partition.hosted.id)", "reason": "\(reason)",
+                ])
+        }
+        partition.environment.loop.schedule(after: .seconds(1)) { [self] in
+            state = .idle
+            partition.recordsDidChange()
+        }
+    }
+}
+
+/// One attempt to write one batch of dead letters. Its methods are in the order of its steps.
+private struct DeadLetterAttempt {
+    enum Outcome {
+        case written(offsets: [Int64])
+        case failed(String)
     }
 
     let partition: SharePartition
+    let letters: DeadLetters
+    let topic: String
+    let completion: (Outcome) -> Void
 
     private var environment: ShareEnvironment { partition.environment }
 
-    func goOn() {
-        guard !partition.deadLetterStatus.isBusy, let records = partition.records,
-            records.ranges.contains(where: \.isArchiving)
-        else { return }
-        guard let topic = partition.rules.deadLetterTopic else {
-            partition.deadLetterStatus = Status()
-            partition.records?.archive(0..<records.nextOffset)
+    func start() {
+        partition.waitUntilStored { error in
+            guard error == .none else {
+                return completion(.failed("the group's state is not stored: \(error)"))
+            }
+            checkTopic()
+        }
+    }
+
+    private func checkTopic() {
+        guard topic != partition.hosted.id.topic else {
+            return completion(.failed("the group reads its own dead-letter topic \(topic)"))
+        }
+        environment.createIfAllowed(deadLetterTopic: topic)
+        if let problem = environment.problem(ofDeadLetterTopic: topic) {
+            return completion(.failed(problem))
+        }
+        readOriginals()
+    }
+
+    /// Reads the dead records. A letter without a copy needs its record too, for the checksums.
+    private func readOriginals() {
+        let logStartOffset = partition.hosted.log.logStartOffset
+        let highWatermark = partition.hosted.replica.highWatermark
+        guard letters.firstOffset >= logStartOffset else {
+            encode(originals: [], below: logStartOffset)
             return
         }
-        guard
-            let letters = DeadLetters(
-                records, group: partition.group, source: partition.hosted.id, topicID: partition.hosted.topicID)
-        else { return }
-        partition.deadLetterStatus.isBusy = true
-        partition.state.whenStored { error in
-            guard error == .none else { return retry("the group's state is not stored: \(error)") }
-            guard topic != partition.hosted.id.topic else {
-                return retry("the group reads its own dead-letter topic \(topic)")
-            }
-            environment.createIfAllowed(deadLetterTopic: topic)
-            if let problem = environment.problem(ofDeadLetterTopic: topic) {
-                retry(problem)
-            } else {
-                read(letters, for: topic)
-            }
+        guard letters.firstOffset < highWatermark else {
+            return completion(.failed("the new leader's high watermark is behind"))
         }
-    }
-
-    /// A letter without a copy needs its record too, for the checksums.
-    private func read(_ letters: DeadLetters, for topic: String) {
-        let start = partition.hosted.log.logStartOffset
-        guard letters.firstOffset >= start else { return write(letters, copying: [], below: start, to: topic) }
-        guard letters.firstOffset < partition.hosted.replica.highWatermark else {
-            return retry("the new leader's high watermark is behind")
-        }
-        partition.readBatches(from: letters.firstOffset, bytes: 1 << 20) {
-            [end = partition.hosted.replica.highWatermark] outcome in
+        partition.readBatches(from: letters.firstOffset, maxBytes: 1 << 20) { outcome in
             switch outcome {
-            case .success(let originals): write(letters, copying: originals.bytes, below: end, to: topic)
+            case .success(let originals):
+                encode(originals: originals.bytes, below: highWatermark)
             case .failure(let error) where error.code == .corruptMessage || !partition.rules.copiesRecords:
-                write(letters, copying: [], below: 0, to: topic)
-            case .failure(let error): retry("the record cannot be read: \(error.code)")
+                // Only the first letter goes without its record. The next record may be readable.
+                encode(originals: [], below: 0)
+            case .failure(let error):
+                completion(.failed("the record cannot be read: \(error.code)"))
             }
         }
     }
 
-    private func write(_ letters: DeadLetters, copying originals: [UInt8], below end: Int64, to topic: String) {
+    private func encode(originals: [UInt8], below end: Int64) {
         guard let entry = environment.topics[topic], !entry.partitions.isEmpty else {
-            return retry("topic \(topic) does not exist")
+            return completion(.failed("topic \(topic) does not exist"))
         }
-        let key = PartitionKey(
-            topicID: entry.id, partition: partition.hosted.id.partition % Int32(entry.partitions.count))
+        let index = partition.hosted.id.partition % Int32(entry.partitions.count)
+        let destination = PartitionKey(topicID: entry.id, partition: index)
         let limits = DeadLetters.Limits(
             copiesRecords: partition.rules.copiesRecords, maxMessageBytes: entry.configuration.maxMessageBytes,
             segmentBytes: entry.configuration.segmentBytes, requestBytes: environment.settings.maximumRequestBytes)
-        let time = environment.loop.wallClockMs
+        let timestamp = environment.loop.wallClockMs
         environment.loop.run(
             patientlyOn: environment.writer.pool,
-            job: { letters.batch(from: originals, below: end, limits: limits, timestamp: time) }
-        ) {
-            bytes, offsets in
-            environment.router.send(.appendDeadLetters, partition.group, key, bytes) { result in
-                guard result.error == .none || PlantedBug.failedDeadLetterTakenForWritten.isOn else {
-                    return retry("\(topic)-\(key.partition): \(result.error)")
-                }
-                for offset in offsets { partition.records?.archive(offset..<offset + 1) }
-                partition.deadLetterStatus = Status()
-                partition.settle()
-            }
+            job: { [letters] in letters.batch(from: originals, below: end, limits: limits, timestamp: timestamp) }
+        ) { batch in
+            send(batch, to: destination)
         }
     }
 
-    private func retry(_ problem: String) {
-        guard !partition.isClosed else { return }
-        if exchange(&partition.deadLetterStatus.problem, with: problem) != problem {
-            environment.log.warning(
-                "dead letters cannot be written: their records wait", at: partition.now,
-                metadata: [
-                    "group": "\(partition.group)", "partition": "\(partition.hosted.id)", "reason": "\(problem)",
-                ])
-        }
-        environment.loop.schedule(after: .seconds(1)) {
-            partition.deadLetterStatus.isBusy = false
-            partition.settle()
+    private func send(_ batch: DeadLetters.Batch, to key: PartitionKey) {
+        let offsets = batch.offsets
+        environment.router.send(.appendDeadLetters, group: partition.group, partition: key, payload: batch.bytes) {
+            result in
+            if result.errorCode == .none || PlantedBug.failedDeadLetterTakenForWritten.isOn {
+                completion(.written(offsets: offsets))
+            } else {
+                completion(.failed("\(topic)-\(key.partition): \(result.errorCode)"))
+            }
         }
     }
 }
 
 extension ShareEnvironment {
-    /// At the leader of the dead-letter topic's partition, before the writes of a tick.
-    func append(deadLetters bytes: [UInt8], to hosted: HostedPartition, then: @escaping (ErrorCode) -> Void) {
+    /// Commits a batch to a dead-letter topic's partition that this shard leads. Call it before the writes of a tick.
+    func append(deadLetters bytes: [UInt8], to hosted: HostedPartition, completion: @escaping (ErrorCode) -> Void) {
         guard problem(ofDeadLetterTopic: hosted.id.topic) == nil, !hosted.isReadOnly else {
-            return then(.policyViolation)
+            return completion(.policyViolation)
         }
-        let isPlainBatch = bytes.withUnsafeBytes { bytes in
-            guard let batch = try? RecordBatchView(bytes) else { return false }
-            return batch.bytes.count == bytes.count && batch.isChecksumValid && batch.header.attributes.rawValue == 0
-                && !batch.header.hasProducerId
-                && batch.header.recordCount > 0 && batch.header.lastOffsetDelta == batch.header.recordCount - 1
-        }
-        if let refusal = isPlainBatch ? hosted.appender.refusal : .corruptMessage { return then(refusal) }
-        writer.commit(Buffer(bytes), to: hosted, then: then)
+        guard bytes.withUnsafeBytes(Self.isOnePlainBatch) else { return completion(.corruptMessage) }
+        if let refusal = hosted.appender.refusal { return completion(refusal) }
+        writer.commit(Buffer(bytes), to: hosted, then: completion)
     }
 
-    /// The broker writes without a user's rights, so a topic has to opt in (KIP-1191).
+    /// Whether the bytes, which another broker may have sent, are a batch such as `DeadLetters` builds.
+    private static func isOnePlainBatch(_ bytes: UnsafeRawBufferPointer) -> Bool {
+        guard let batch = try? RecordBatchView(bytes), batch.bytes.count == bytes.count, batch.isChecksumValid else {
+            return false
+        }
+        let header = batch.header
+        let hasConsecutiveRecords = header.recordCount > 0 && header.lastOffsetDelta == header.recordCount - 1
+        return hasConsecutiveRecords && header.attributes.rawValue == 0 && !header.hasProducerId
+    }
+
+    /// Returns why a topic cannot take dead letters, or nil if it can.
+    ///
+    /// The broker writes without a user's permissions, so a topic has to opt in (KIP-1191).
     fileprivate func problem(ofDeadLetterTopic name: String) -> String? {
         guard mayBeDeadLetterTopic(name) else {
             return "the name \(name) does not begin with '\(settings.deadLetterPrefix)', or begins with '_'"
@@ -141,19 +199,20 @@ extension ShareEnvironment {
         guard !topic.configuration.cleanupPolicy.contains(.compact) else {
             return "topic \(name) is compacted, which would lose dead letters"
         }
-        return topic.validatesSchemas ? "topic \(name) validates schemas, which dead letters need not fit" : nil
+        guard !topic.validatesSchemas else {
+            return "topic \(name) validates schemas, which dead letters need not fit"
+        }
+        return nil
     }
 
     fileprivate func createIfAllowed(deadLetterTopic name: String) {
         guard settings.createsDeadLetterTopics, topics[name] == nil, mayBeDeadLetterTopic(name) else { return }
-        var (request, topic, setting) = (
-            CreateTopicsRequest(), CreateTopicsRequest.CreatableTopic(), CreateTopicsRequest.CreatableTopicConfig()
-        )
-        (setting.name, setting.value) = (TopicKey.deadLetterQueue.name, "true")
-        (topic.name, topic.numPartitions, topic.replicationFactor, topic.configs) = (name, -1, -1, [setting])
-        request.topics = [topic]
-        controller.decide(
-            within: nil, { [request] in $0.createTopics(request, using: &$1, permits: $2) }, then: { _, _ in })
+        let optIn = CreateTopicsRequest.CreatableTopicConfig(name: TopicKey.deadLetterQueue.name, value: "true")
+        let topic = CreateTopicsRequest.CreatableTopic(
+            name: name, numPartitions: -1, replicationFactor: -1, configs: [optIn])
+        let request = CreateTopicsRequest(topics: [topic])
+        // Nothing waits for the outcome: this attempt fails, and a later one finds the topic.
+        controller.decide(within: nil, { $0.createTopics(request, using: &$1, permits: $2) }, then: { _, _ in })
     }
 
     private func mayBeDeadLetterTopic(_ name: String) -> Bool {

@@ -18,14 +18,14 @@ final class ShareHost {
     let environment: ShareEnvironment
     private var partitions: [Name: [PartitionKey: SharePartition]] = [:]
     private var count = 0
-    private var isSweeping = false
+    private var isSweepScheduled = false
     private var isStopped = false
 
     init(_ environment: ShareEnvironment) { self.environment = environment }
 
     func settingsChanged() {
         environment.settings = ShareSettings(environment.view)
-        for partition in all { partition.rules = environment.settings.rules(of: partition.group) }
+        for partition in all { partition.settingsChanged() }
     }
 
     func stop() {
@@ -33,100 +33,131 @@ final class ShareHost {
         for partition in all { partition.close() }
     }
 
-    /// `then` runs when the outcome is durable.
+    // MARK: Requests of members
+
+    /// Applies a member's acknowledgements, and completes when they are stored.
     func acknowledge(
         _ runs: [AcknowledgementRun], in key: PartitionKey, by member: ShareMember,
-        then: @escaping (ShareError?) -> Void
+        completion: @escaping (ShareError?) -> Void
     ) {
         switch environment.topics.served(key.topicID, key.partition) {
-        case .failure(let refused): then(ShareError(refused.error))
-        case .success(let hosted) where member.session == nil:
-            guard let partition = open(member.group, hosted) else { return then(SharePartition.noLocks) }
-            guard let records = partition.records else {
+        case .failure(let refused):
+            completion(ShareError(refused.error))
+        case .success(let hosted) where member.isSessionless:
+            guard let partition = open(hosted, for: member.group) else { return completion(SharePartition.noLocks) }
+            guard let newRuns = partition.records?.removingRepetitions(from: runs) else {
                 // The locks have ended, but only the stored state says whether the records are finished.
-                partition.state.load(createsGroup: false)
-                return then(ShareError(.coordinatorLoadInProgress))
+                partition.claim(createsGroup: false)
+                return completion(ShareError(.coordinatorLoadInProgress))
             }
-            partition.acknowledge(records.removingRepetitions(from: runs), by: member.id, then: then)
+            partition.acknowledge(newRuns, by: member.id, completion: completion)
         case .success:
-            guard let partition = existing(member.group, key) else { return then(SharePartition.noLocks) }
-            partition.acknowledge(runs, by: member.id, then: then)
+            guard let partition = existing(key, of: member.group) else { return completion(SharePartition.noLocks) }
+            partition.acknowledge(runs, by: member.id, completion: completion)
         }
     }
 
-    /// Acquires from the partitions in turn until the demand is met. If they have nothing, the fetch waits in all of them.
-    func fetch(_ order: ShareFetchOrder, then: @escaping ([SharedRecords]) -> Void) {
-        var (opened, failed) = ([SharePartition](), [SharedRecords]())
+    /// Acquires from the partitions in turn until the demand is met, and completes with their records and errors.
+    ///
+    /// If they have no records, the fetch is also left waiting in all of them, until `endWait`.
+    func fetch(_ order: ShareFetchOrder, completion: @escaping ([SharedRecords]) -> Void) {
+        var opened: [SharePartition] = []
+        var failed: [SharedRecords] = []
         for key in order.partitions {
             switch environment.topics.served(key.topicID, key.partition) {
-            case .failure(let refused): failed.append(SharedRecords(key: key, error: refused.error))
+            case .failure(let refused):
+                failed.append(SharedRecords(key: key, error: refused.error))
             case .success(let hosted):
-                guard let partition = open(order.member.group, hosted) else { continue }
-                partition.note(order.member, isNew: order.hasNewPartitions)
+                guard let partition = open(hosted, for: order.member.group) else { continue }
+                partition.registerFetch(by: order.member, hasNewPartitions: order.hasNewPartitions)
                 opened.append(partition)
-                // A member with a session learns that from its heartbeats.
-                if partition.storage.isOfOtherKind, order.member.session == nil {
+                // A member with a session learns this from its heartbeats.
+                if partition.storage.isGroupOfOtherKind, order.member.isSessionless {
                     failed.append(SharedRecords(key: key, error: .inconsistentGroupProtocol))
                 }
             }
         }
-        ShareRead(order, opened, failed: failed, then: then).goOn()
+        let read = ShareRead(order, partitions: opened, failed: failed, completion: completion)
+        read.readRemainingPartitions()
     }
 
     func endWait(_ fetch: ShareFetchID, of group: Name, in keys: [PartitionKey]) {
-        for key in keys { existing(group, key)?.endWait(fetch) }
+        for key in keys { existing(key, of: group)?.endWait(fetch) }
     }
 
-    /// Takes back an acquisition that was not sent to its member.
     func withdraw(_ acquisition: Acquisition, of group: Name, in key: PartitionKey) {
-        guard let partition = existing(group, key) else { return }
-        partition.records?.withdraw(acquisition, now: partition.now)
-        partition.settle()
+        existing(key, of: group)?.withdraw(acquisition)
     }
 
-    func release(_ member: ShareMember, in keys: [PartitionKey]) {
-        for key in keys { existing(member.group, key)?.release(member) }
+    func release(heldBy member: ShareMember, in keys: [PartitionKey]) {
+        for key in keys { existing(key, of: member.group)?.release(heldBy: member) }
     }
 
+    // MARK: Requests of brokers
+
+    /// Serves an operation that is meant for a partition's leader.
     func serve(
-        _ kind: ShareStateOperationKind, _ operation: ShareStateRequest.Operation,
-        then: @escaping (ShareStateResult) -> Void
+        _ operation: ShareStateRequest.Operation, kind: ShareStateOperationKind,
+        completion: @escaping (ShareStateResult) -> Void
     ) {
+        // Dead letters may be appended only before the writes of a tick.
         environment.writer.beforeWrites { [self] in
             switch environment.topics.served(operation.topicId, operation.partition) {
-            case .failure(let refused): then(ShareStateResult(refused.error))
-            case .success(let hosted) where kind == .appendDeadLetters:
-                environment.append(deadLetters: operation.payload, to: hosted) { then(ShareStateResult($0)) }
-            case .success(let hosted) where kind == .addLogHistory:
-                guard var state = SharePartitionValue(stored: operation.payload) else {
-                    return then(ShareStateResult(.invalidRequest))
-                }
-                state.logHistory = ShareLogHistory(of: ReplicaLeaderLog(hosted), below: state.nextOffset)
-                then(ShareStateResult(.none, state))
-            case .success(let hosted) where kind == .checkClaim:
-                existing(Name(operation.groupId), hosted.key)?.state.checkClaim()
-                then(ShareStateResult(.none))
-            case .success(let hosted):
-                if kind == .resume { open(Name(operation.groupId), hosted)?.state.load(createsGroup: false) }
-                var result = existing(Name(operation.groupId), hosted.key)?.description ?? ShareStateResult()
-                (result.logStartOffset, result.highWatermark) = (
-                    hosted.log.logStartOffset, hosted.replica.highWatermark
-                )
-                let history = SharePartitionValue(stored: operation.payload)?.logHistory
-                result.divergingOffset = history?.divergingOffset(in: ReplicaLeaderLog(hosted)) ?? -1
-                then(result)
+            case .failure(let refused): completion(ShareStateResult(errorCode: refused.error))
+            case .success(let hosted): serve(operation, kind: kind, in: hosted, completion: completion)
             }
         }
     }
 
-    private var all: [SharePartition] { partitions.values.flatMap(\.values) }
-
-    private func existing(_ group: Name, _ key: PartitionKey) -> SharePartition? {
-        partitions[group]?[key].flatMap { $0.isClosed ? nil : $0 }
+    private func serve(
+        _ operation: ShareStateRequest.Operation, kind: ShareStateOperationKind, in hosted: HostedPartition,
+        completion: @escaping (ShareStateResult) -> Void
+    ) {
+        let group = Name(operation.groupId)
+        switch kind {
+        case .describe:
+            completion(describe(hosted, for: group, comparingWith: operation.state))
+        case .resume:
+            open(hosted, for: group)?.claim(createsGroup: false)
+            completion(describe(hosted, for: group, comparingWith: operation.state))
+        case .appendDeadLetters:
+            environment.append(deadLetters: operation.payload, to: hosted) { error in
+                completion(ShareStateResult(errorCode: error))
+            }
+        case .addLogHistory:
+            guard var state = operation.state else { return completion(ShareStateResult(errorCode: .invalidRequest)) }
+            state.logHistory = ShareLogHistory(of: ReplicaLeaderLog(hosted), below: state.nextOffset)
+            completion(ShareStateResult(state: state))
+        case .checkClaim:
+            existing(hosted.key, of: group)?.checkClaim()
+            completion(ShareStateResult())
+        case .claim, .createAndClaim, .write:
+            preconditionFailure("the router takes these to the coordinator")
+        }
     }
 
-    private func open(_ group: Name, _ hosted: HostedPartition) -> SharePartition? {
-        if let partition = existing(group, hosted.key) { return partition }
+    private func describe(_ hosted: HostedPartition, for group: Name, comparingWith stored: SharePartitionValue?)
+        -> ShareStateResult
+    {
+        var result = existing(hosted.key, of: group)?.describe() ?? ShareStateResult()
+        result.logStartOffset = hosted.log.logStartOffset
+        result.highWatermark = hosted.replica.highWatermark
+        result.divergingOffset = stored?.logHistory?.divergingOffset(in: ReplicaLeaderLog(hosted)) ?? -1
+        return result
+    }
+
+    // MARK: Opening and dropping partitions
+
+    private var all: [SharePartition] { partitions.values.flatMap(\.values) }
+
+    private func existing(_ key: PartitionKey, of group: Name) -> SharePartition? {
+        guard let partition = partitions[group]?[key], !partition.isClosed else { return nil }
+        return partition
+    }
+
+    /// Finds or makes a share partition. Returns nil if the shard has stopped, or has too many.
+    private func open(_ hosted: HostedPartition, for group: Name) -> SharePartition? {
+        if let partition = existing(hosted.key, of: group) { return partition }
         guard !isStopped else { return nil }
         guard count < Self.maximumPartitions else {
             environment.log.warning(
@@ -134,23 +165,27 @@ final class ShareHost {
                 metadata: ["count": .init(count)])
             return nil
         }
-        let partition = SharePartition(group, hosted, environment)
-        if partitions[group, default: [:]].updateValue(partition, forKey: hosted.key) == nil { count += 1 }
+        let partition = SharePartition(group: group, hosted: hosted, environment: environment)
+        let closedPredecessor = partitions[group, default: [:]].updateValue(partition, forKey: hosted.key)
+        if closedPredecessor == nil { count += 1 }
         scheduleSweep()
         return partition
     }
 
     private func scheduleSweep() {
-        guard count > 0, !exchange(&isSweeping, with: true) else { return }
-        environment.loop.schedule(after: .seconds(1)) { [self] in
-            for partition in all { partition.closeIfIdle() }
-            for partition in all where partition.isClosed {
-                partitions[partition.group]?[partition.hosted.key] = nil
-                if partitions[partition.group]?.isEmpty == true { partitions[partition.group] = nil }
-                count -= 1
-            }
-            isSweeping = false
-            scheduleSweep()
+        guard count > 0, !isSweepScheduled else { return }
+        isSweepScheduled = true
+        environment.loop.schedule(after: .seconds(1)) { [self] in sweep() }
+    }
+
+    private func sweep() {
+        for partition in all { partition.sweep() }
+        for partition in all where partition.isClosed {
+            partitions[partition.group]?[partition.hosted.key] = nil
+            if partitions[partition.group]?.isEmpty == true { partitions[partition.group] = nil }
+            count -= 1
         }
+        isSweepScheduled = false
+        scheduleSweep()
     }
 }

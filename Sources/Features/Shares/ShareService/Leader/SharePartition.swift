@@ -10,173 +10,263 @@ import Replication
 import Runtime
 import ShareDelivery
 
-/// One partition for one share group, at its leader. It is closed when the lead or the claim is lost; the next fetch makes a new one.
+/// One partition for one share group, at its leader.
+///
+/// It joins three cores to the log and the event loop: `InFlightRecords` has the deliveries, `ShareContenders` the
+/// members and their waiting fetches, and `ShareStateStorage` the claim and the writes. It is closed when the lead or
+/// the claim is lost, or when it is idle; the next fetch makes a new one.
 final class SharePartition: PartitionSubscriber {
     static let noLocks = ShareError(
-        .invalidRecordState, "The locks of this partition have ended: it was idle, or has a new leader.")
+        .invalidRecordState, message: "The locks of this partition have ended: it was idle, or has a new leader.")
+    /// A fetch without a session checks the claim if the last write is older than this.
+    private static let claimCheckIntervalMs: Int64 = 2_000
 
     let group: Name
     let hosted: HostedPartition
     let environment: ShareEnvironment
-    var rules: ShareRules { didSet { settle() } }
-    /// nil until it is loaded, and after it is closed.
-    var records: InFlightRecords?
+    private(set) var rules: ShareRules
+    /// The deliveries, while `storage` is in the state `claimed`.
+    private(set) var records: InFlightRecords?
+    var storage = Storage()
     var subscriberPlace = 0
-    /// Of the last batch that was read, to guess how many bytes the next fetch needs.
+    /// The size of the last batch that was read, to estimate how many bytes the next fetch needs.
     var lastBatch = (bytes: 1 << 10, records: 1)
-    var storage = ShareStateWriter.Progress()
-    var deadLetterStatus = DeadLetterWriter.Status()
-    private(set) var isClosed = false
-    private(set) var contenders = ShareContenders<ShareFetchID>()
-    private var alarm: (deadline: Int64, token: DeadlineToken)?
+    private var contenders = ShareContenders<ShareFetchID>()
+    private let deadLetterWriter = DeadLetterWriter()
+    /// Runs until the next lock or pause ends.
+    private var timer: (deadline: Int64, token: DeadlineToken)?
 
-    init(_ group: Name, _ hosted: HostedPartition, _ environment: ShareEnvironment) {
-        (self.group, self.hosted, self.environment, rules) = (
-            group, hosted, environment, environment.settings.rules(of: group)
-        )
+    init(group: Name, hosted: HostedPartition, environment: ShareEnvironment) {
+        self.group = group
+        self.hosted = hosted
+        self.environment = environment
+        rules = environment.settings.rules(of: group)
         hosted.replica.consumers.subscribe(self)
     }
 
-    var state: ShareStateWriter { ShareStateWriter(partition: self) }
     var now: Int64 { environment.loop.nowMs }
+    var isClosed: Bool { storage.state == .closed }
+    var hasMembers: Bool { !contenders.isEmpty }
     /// The offset below which the group may read.
-    var end: Int64 { rules.readsCommitted ? hosted.replica.lastStableOffset : hosted.replica.highWatermark }
+    var readableEnd: Int64 { rules.readsCommitted ? hosted.replica.lastStableOffset : hosted.replica.highWatermark }
 
-    var description: ShareStateResult {
-        var result = ShareStateResult(.none, state.snapshot)
-        result.deadLetterProblem = deadLetterStatus.problem
-        result.holders = (records?.ranges ?? []).compactMap { range in
-            guard let member = range.holder else { return nil }
-            var row = ShareStateResponse.Holder()
-            (row.memberId, row.firstOffset, row.lastOffset) = (
-                member.text, range.offsets.lowerBound, range.offsets.upperBound - 1
-            )
-            return row
+    /// Returns the state, and what only the leader knows: who holds locks, and why dead letters wait.
+    func describe() -> ShareStateResult {
+        var result = ShareStateResult(state: snapshot)
+        result.deadLetterProblem = deadLetterWriter.problem
+        for range in records?.ranges ?? [] {
+            guard let member = range.holder else { continue }
+            let holder = ShareStateResponse.Holder(
+                memberId: member.text, firstOffset: range.offsets.lowerBound, lastOffset: range.offsets.upperBound - 1)
+            result.holders.append(holder)
         }
         return result
     }
 
-    /// Called for each fetch. Before a new member gets records the claim is checked, since the group may have been reset meanwhile.
-    func note(_ member: ShareMember, isNew: Bool) {
-        // All without a session count as one member, whose claim is checked from time to time.
-        let isUnknown = contenders.note(member.session == nil ? "" : member.id, session: member.session ?? 0, now: now)
-        guard records != nil else { return state.load(createsGroup: member.session == nil) }
-        if isUnknown || (member.session == nil ? now - storage.lastWrite > 2_000 : isNew) { state.checkClaim() }
-    }
+    // MARK: Fetching
 
-    func acknowledge(_ runs: [AcknowledgementRun], by member: Name, then: @escaping (ShareError?) -> Void) {
-        guard records != nil else { return then(Self.noLocks) }
-        do { try records?.acknowledge(runs, by: member, now: now, rules) } catch { return then(error) }
-        settle()
-        if PlantedBug.acceptAcknowledgedBeforeStored.isOn { return then(nil) }
-        state.whenStored {
-            then($0 == .none ? nil : ShareError($0, "It is not known whether the acknowledgements are stored."))
-        }
-    }
-
-    /// nil if nothing can be acquired now.
-    func beginAcquisition(by member: Name, _ demand: Acquisition.Demand) -> Acquisition? {
-        guard let records, !storage.isFailing else { return nil }
-        return contenders.beginAcquisition(by: member, demand, of: records, below: end, now: now, rules)
-    }
-
-    /// Calls `then` with true when the records may be sent; else takes the acquisition back.
+    /// Counts the member among the contenders, and claims the state or checks the claim if that is due.
     ///
-    /// The claim may have ended in two ways. Another replica may lead. Or the group was reset, which only its members prevent,
-    /// and a worker without a session is none.
-    func confirm(_ acquisition: Acquisition, for member: ShareMember, then: @escaping (Bool) -> Void) {
-        let replicas = environment.topics[hosted.topicID]?.route(hosted.id.partition)?.state.replicas
-        if replicas?.count != 1 || member.session == nil { state.checkClaim() }
-        state.whenClaimIsChecked { [self] error in
-            if error != .none {
-                records?.withdraw(acquisition, now: now)
-                settle()
-            }
-            for range in acquisition.ranges where error == .none {
-                environment.counts.delivered += range.offsets.length
-                if range.deliveries > 1 { environment.counts.redelivered += range.offsets.length }
-            }
-            then(error == .none)
+    /// The claim is checked before a new member gets records:
+    ///
+    /// 1. The last member leaves, and the state stays loaded here.
+    /// 2. The group is reset, and the coordinator's notification is lost.
+    /// 3. A member joins. Without the check it would get records from the old position.
+    func registerFetch(by member: ShareMember, hasNewPartitions: Bool) {
+        let isClaimInDoubt: Bool
+        if let session = member.session {
+            let isNewMember = contenders.register(member.id, session: session, now: now)
+            isClaimInDoubt = isNewMember || hasNewPartitions
+        } else {
+            // All workers without a session count as one member.
+            let isNewMember = contenders.register("", session: 0, now: now)
+            isClaimInDoubt = isNewMember || now - storage.lastWriteTime > Self.claimCheckIntervalMs
+        }
+        if records == nil {
+            // A worker without a session sends no heartbeat, which would have created the group.
+            claim(createsGroup: member.isSessionless)
+        } else if isClaimInDoubt {
+            checkClaim()
         }
     }
 
+    /// Begins an acquisition, or returns nil while the state is not loaded or cannot be stored.
+    func beginAcquisition(by member: Name, demand: Acquisition.Demand) -> Acquisition? {
+        guard let records, !storage.isFailing else { return nil }
+        return contenders.beginAcquisition(
+            by: member, demand: demand, of: records, below: readableEnd, now: now, rules: rules)
+    }
+
+    /// Completes with true when the records may be sent. Otherwise it withdraws them, and completes with false.
+    ///
+    /// The claim may have ended in two ways. Another replica may lead. Or the group was reset, which only its members
+    /// prevent, and a worker without a session is none.
+    func confirm(_ acquisition: Acquisition, for member: ShareMember, completion: @escaping (Bool) -> Void) {
+        let route = environment.topics[hosted.topicID]?.route(hosted.id.partition)
+        let isOnlyReplica = route?.state.replicas.count == 1
+        if !isOnlyReplica || member.isSessionless { checkClaim() }
+        waitUntilClaimIsChecked { [self] error in
+            if error == .none {
+                environment.counts.addDeliveries(of: acquisition)
+            } else {
+                withdraw(acquisition)
+            }
+            completion(error == .none)
+        }
+    }
+
+    /// Lets a fetch wait for records. A closed partition wakes it, so that it finds the successor or an error.
     func wait(_ fetch: ShareFetchID, of member: Name) {
-        guard !isClosed else { return environment.wake(fetch) }
+        guard !isClosed else {
+            environment.wake(fetch)
+            return
+        }
         contenders.wait(fetch, of: member)
         wakeFetches()
     }
 
+    /// Removes a waiting fetch. If it was woken for records that it has not taken, another is woken.
     func endWait(_ fetch: ShareFetchID) {
         contenders.endWait(fetch)
         wakeFetches()
     }
 
-    func wakeAllFetches() { for fetch in contenders.waitingFetches { environment.wake(fetch) } }
-
-    func release(_ member: ShareMember) {
-        guard let session = member.session, contenders.remove(member.id, session: session) else { return }
-        records?.release(heldBy: member.id, now: now, rules)
-        settle()
-    }
-
-    /// Does what follows from a change of `records`.
-    func settle() {
-        skipDeletedRecords()
-        DeadLetterWriter(partition: self).goOn()
-        state.storeChanges()
-        wakeFetches()
-        guard let deadline = records?.nextDeadline(after: now), deadline < alarm?.deadline ?? .max else { return }
-        if let alarm { environment.loop.cancel(alarm.token) }
-        alarm = (
-            deadline,
-            environment.loop.schedule(after: .milliseconds(max(deadline - now, 1))) { [self] in expireLocks() }
-        )
-    }
-
-    func partitionMoved(bytes: Int) { if bytes == 0 { settle() } else { wakeFetches() } }
-
-    func partitionClosed() { close() }
-
-    /// Called every second.
-    func closeIfIdle() {
-        state.failOverdueWaiters()
-        contenders.removeSilentMembers(now: now)
-        wakeFetches()
-        if contenders.isEmpty, state.isIdle,
-            records?.ranges.contains(where: { $0.holder != nil || $0.isArchiving }) != true
-        {
-            close()
-        }
-    }
-
-    func close() {
-        guard !isClosed else { return }
-        (isClosed, records) = (true, nil)
-        hosted.replica.consumers.unsubscribe(self)
-        if let alarm = alarm.take() { environment.loop.cancel(alarm.token) }
-        wakeAllFetches()
-        state.failAllWaiters()
-    }
-
-    private func expireLocks() {
-        alarm = nil
-        let held = { [self] in records?.count { $0.holder != nil } ?? 0 }
-        let before = held()
-        records?.expireLocks(now: now, rules)
-        environment.counts.expiredLocks += before - held()
-        settle()
-    }
-
-    private func skipDeletedRecords() {
-        guard let start = records?.startOffset, start < hosted.log.logStartOffset else { return }
-        let finished = { [self] in records.map { $0.nextOffset - $0.count { _ in true } } ?? 0 }
-        let before = finished()
-        records?.skip(start..<hosted.log.logStartOffset)
-        environment.counts.deleted += finished() - before
+    func wakeAllFetches() {
+        for fetch in contenders.waitingFetches { environment.wake(fetch) }
     }
 
     private func wakeFetches() {
         guard let records, !storage.isFailing else { return }
-        for fetch in contenders.wake(for: records, below: end, now: now, rules) { environment.wake(fetch) }
+        let fetches = contenders.wake(for: records, below: readableEnd, now: now, rules: rules)
+        for fetch in fetches { environment.wake(fetch) }
+    }
+
+    // MARK: Changing the records
+
+    /// Applies acknowledgements at once, and completes when they are stored.
+    func acknowledge(_ runs: [AcknowledgementRun], by member: Name, completion: @escaping (ShareError?) -> Void) {
+        guard records != nil else { return completion(Self.noLocks) }
+        do {
+            try records?.acknowledge(runs, by: member, now: now, rules: rules)
+        } catch {
+            return completion(error)
+        }
+        recordsDidChange()
+        if PlantedBug.acceptAcknowledgedBeforeStored.isOn { return completion(nil) }
+        waitUntilStored { error in
+            guard error != .none else { return completion(nil) }
+            completion(ShareError(error, message: "It is not known whether the acknowledgements are stored."))
+        }
+    }
+
+    /// Takes back an acquisition that was not sent to its member.
+    func withdraw(_ acquisition: Acquisition) {
+        changeRecords { $0.withdraw(acquisition, now: now) }
+    }
+
+    /// Releases the records of a member whose session has ended.
+    func release(heldBy member: ShareMember) {
+        guard let session = member.session, !contenders.isSuperseded(session: session, of: member.id) else { return }
+        contenders.remove(member.id)
+        changeRecords { $0.release(heldBy: member.id, now: now, rules: rules) }
+    }
+
+    /// Changes the records, if they are loaded, and acts on the change.
+    func changeRecords(_ change: (inout InFlightRecords) -> Void) {
+        // They are moved out and back, since a second reference would make the change copy all ranges.
+        guard var changed = records.take() else { return }
+        change(&changed)
+        records = consume changed
+        recordsDidChange()
+    }
+
+    /// Lets each part that depends on the records look at them again. Each does nothing if nothing concerns it.
+    func recordsDidChange() {
+        // First, since it changes the records further.
+        finishUndeliverableRecords()
+        storeChanges()
+        wakeFetches()
+        scheduleTimer()
+    }
+
+    /// Finishes records that were deleted from the log, and those that were rejected or delivered too often.
+    ///
+    /// Any change can leave such records: one that was deleted while it was locked is skipped only after its release.
+    private func finishUndeliverableRecords() {
+        guard let deleted = records?.skipDeleted(below: hosted.log.logStartOffset) else { return }
+        environment.counts.deleted += deleted
+
+        guard deadLetterWriter.state == .idle, records?.hasArchivingRecords == true else { return }
+        if let topic = rules.deadLetterTopic {
+            deadLetterWriter.writeNextBatch(of: self, to: topic)
+        } else {
+            deadLetterWriter.forgetProblem()
+            records?.archive(0..<Int64.max)
+        }
+    }
+
+    /// Moves the timer forward to the next end of a lock or a pause. A timer that is too early is left to run out.
+    private func scheduleTimer() {
+        guard let deadline = records?.nextDeadline(after: now) else { return }
+        if let timer {
+            guard deadline < timer.deadline else { return }
+            environment.loop.cancel(timer.token)
+        }
+        let delay = max(deadline - now, 1)
+        let token = environment.loop.schedule(after: .milliseconds(delay)) { [self] in expireLocks() }
+        timer = (deadline, token)
+    }
+
+    private func expireLocks() {
+        timer = nil
+        changeRecords { records in
+            let expired = records.expireLocks(now: now, rules: rules)
+            environment.counts.expiredLocks += expired
+        }
+    }
+
+    // MARK: Lifecycle
+
+    func beginDeliveries(of claimed: InFlightRecords) {
+        records = claimed
+        recordsDidChange()
+    }
+
+    func endDeliveries() {
+        records = nil
+        hosted.replica.consumers.unsubscribe(self)
+        if let timer = timer.take() { environment.loop.cancel(timer.token) }
+        wakeAllFetches()
+    }
+
+    func settingsChanged() {
+        rules = environment.settings.rules(of: group)
+        recordsDidChange()
+    }
+
+    func partitionMoved(bytes: Int) {
+        let hasLogStartMoved = bytes == 0
+        if hasLogStartMoved {
+            recordsDidChange()
+        } else {
+            wakeFetches()
+        }
+    }
+
+    func partitionClosed() { close() }
+
+    /// Expires waiters and silent members, and closes the partition if nothing needs it. It is called every second.
+    func sweep() {
+        expireWaiters()
+        contenders.removeSilentMembers(now: now)
+        // The remaining members may hold more locks now.
+        wakeFetches()
+        if isIdle { close() }
+    }
+
+    private var isIdle: Bool {
+        guard !hasMembers, storage.isIdle else { return false }
+        guard let records else { return true }
+        return records.acquiredCount == 0 && !records.hasArchivingRecords
     }
 }

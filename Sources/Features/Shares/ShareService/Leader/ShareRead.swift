@@ -19,10 +19,12 @@ struct ShareFetchOrder: Sendable {
     let member: ShareMember
     var partitions: [PartitionKey] = []
     var demand: Acquisition.Demand
-    /// The first batch is sent even if it is larger.
-    var bytes: Int
+    /// The room in the response. The first batch is sent even if it is larger.
+    var remainingBytes: Int
+    /// Whether the request has added partitions to its session.
     var hasNewPartitions: Bool
-    /// Whether offsets that compaction has removed from a batch are passed over. Otherwise they are acquired, as in Kafka.
+    /// Whether offsets that compaction has removed from a batch are passed over. Otherwise they are acquired, as in
+    /// Kafka.
     let skipsGaps: Bool
 }
 
@@ -41,113 +43,161 @@ final class ShareRead {
     /// The shard decompresses no more of a batch to find its gaps. Those of a larger one are left to the client.
     private static var maximumDecompressedBytes: Int { Threshold.shareBatchSlicing.isSmall ? 256 : 1 << 20 }
 
+    /// What even the smallest read takes from `workBudget`.
+    private static let minimumReadCost = 16 << 10
+
+    /// What was acquired in one partition, and is not confirmed yet.
+    private struct Acquired {
+        let partition: SharePartition
+        let acquisition: Acquisition
+        let batches: [UInt8]
+    }
+
     private var order: ShareFetchOrder
     private let partitions: [SharePartition]
-    private let then: ([SharedRecords]) -> Void
+    private let completion: ([SharedRecords]) -> Void
     private var failed: [SharedRecords]
-    private var found: [(partition: SharePartition, acquisition: Acquisition, batches: [UInt8])] = []
-    // Of the partition that is being read:
-    private var place = 0
-    private var position: Int64 = 0
-    private var acquisition: Acquisition?
-    private var batches: [UInt8] = []
-    /// Scattered retries and aborted transactions must not keep the shard busy for long.
-    private var budget = 8 << 20
+    private var acquired: [Acquired] = []
+    /// The bytes that this pass may still read or decompress. Scattered retries and aborted transactions must not keep
+    /// the shard busy for long.
+    private var workBudget = 8 << 20
     private lazy var scratch = CodecScratch()
 
+    /// The partition that is being read. The properties below belong to it.
+    private var partitionIndex = 0
+    /// The offset from which on more may be acquired, or nil if this pass is done with the partition.
+    private var position: Int64? = 0
+    private var acquisition: Acquisition?
+    private var batches: [UInt8] = []
+
+    private var partition: SharePartition { partitions[partitionIndex] }
+
     init(
-        _ order: ShareFetchOrder, _ partitions: [SharePartition], failed: [SharedRecords],
-        then: @escaping ([SharedRecords]) -> Void
+        _ order: ShareFetchOrder, partitions: [SharePartition], failed: [SharedRecords],
+        completion: @escaping ([SharedRecords]) -> Void
     ) {
-        (self.order, self.partitions, self.failed, self.then) = (order, partitions, failed, then)
+        self.order = order
+        self.partitions = partitions
+        self.failed = failed
+        self.completion = completion
     }
 
-    func goOn() {
-        while place < partitions.count, !order.demand.isMet {
-            let partition = partitions[place]
-            acquisition = acquisition ?? partition.beginAcquisition(by: order.member.id, order.demand)
-            guard let (offset, bytes) = nextRead(of: partition) else {
-                finish(partition)
+    /// Reads until the demand is met or no partition has more, and then completes.
+    func readRemainingPartitions() {
+        while partitionIndex < partitions.count, !order.demand.isMet {
+            if acquisition == nil {
+                acquisition = partition.beginAcquisition(by: order.member.id, demand: order.demand)
+            }
+            guard let (offsets, maxBytes) = nextRead() else {
+                finishPartition()
                 continue
             }
-            var (isReading, isLate) = (true, false)
-            partition.readBatches(
-                from: offset, bytes: bytes,
-                readsCommitted: partition.rules.readsCommitted && !PlantedBug.shareDeliversAbortedRecords.isOn
-            ) { [self, end = partition.end] outcome in
-                take(outcome, offset..<end, of: partition)
-                isReading = false
-                if isLate { goOn() }
+            // A read from memory ends at once, and this loop continues, so that the stack does not grow with each read.
+            // A read from the disk ends later, and enters the loop again.
+            var hasReadEnded = false
+            var hasLeftLoop = false
+            let readsCommitted = partition.rules.readsCommitted && !PlantedBug.shareDeliversAbortedRecords.isOn
+            partition.readBatches(from: offsets.lowerBound, maxBytes: maxBytes, readsCommitted: readsCommitted) {
+                [self] outcome in
+                readEnded(outcome, offsets: offsets)
+                hasReadEnded = true
+                if hasLeftLoop { readRemainingPartitions() }
             }
-            isLate = isReading
-            if isLate { return }
+            guard hasReadEnded else {
+                hasLeftLoop = true
+                return
+            }
         }
-        respond()
+        confirmAndComplete()
     }
 
-    private func nextRead(of partition: SharePartition) -> (offset: Int64, bytes: Int)? {
-        guard budget > 0, let acquisition, order.bytes > 0 || acquisition.demand.isEmpty,
-            let offsets = partition.records?.nextAvailable(
-                from: position, for: acquisition, now: partition.now, partition.rules),
-            offsets.lowerBound < partition.end
-        else { return nil }
-        let (count, last) = (
-            Int(min(offsets.length, acquisition.allowance.wanted, acquisition.allowance.limit)), partition.lastBatch
-        )
-        return (offsets.lowerBound, min(order.bytes, budget, count * last.bytes / last.records + last.bytes))
+    /// Plans a read from the first available offset to the readable end. Returns nil if there is nothing to read.
+    private func nextRead() -> (offsets: Range<Int64>, maxBytes: Int)? {
+        guard workBudget > 0, let position, let acquisition, let records = partition.records else { return nil }
+        guard order.remainingBytes > 0 || !acquisition.demand.hasRecords else { return nil }
+        let end = partition.readableEnd
+        let available = records.nextAvailable(
+            from: position, for: acquisition, now: partition.now, rules: partition.rules)
+        guard let available, available.lowerBound < end else { return nil }
+
+        let recordCount = Int(min(available.length, acquisition.allowance.remaining))
+        let sample = partition.lastBatch
+        // One batch more, since the first record may be in the middle of one.
+        let estimatedBytes = recordCount * sample.bytes / sample.records + sample.bytes
+        return (available.lowerBound..<end, min(order.remainingBytes, workBudget, estimatedBytes))
     }
 
-    private func take(
-        _ outcome: Result<SharePartition.Batches, ShareError>, _ offsets: Range<Int64>, of partition: SharePartition
-    ) {
-        position = .max
+    private func readEnded(_ outcome: Result<SharePartition.Batches, ShareError>, offsets: Range<Int64>) {
+        position = nil
+        guard offsets.lowerBound >= partition.hosted.log.logStartOffset else {
+            // The records were deleted during the read. The partition skips them, and the member gets no error.
+            partition.recordsDidChange()
+            return
+        }
         switch outcome {
-        // Retention was faster.
-        case _ where offsets.lowerBound < partition.hosted.log.logStartOffset: break
         case .failure(let error):
             if batches.isEmpty { failed.append(SharedRecords(key: partition.hosted.key, error: error.code)) }
-        case .success(let read) where read.bytes.isEmpty: partition.records?.skip(offsets)
-        case .success(let (bytes, aborted)):
-            budget -= max(bytes.count, 16 << 10)
-            guard var records = partition.records.take(), var acquisition = acquisition.take() else { return }
-            position = bytes.withUnsafeBytes { acquire(from: $0, aborted, offsets, &records, &acquisition, partition) }
-            (partition.records, self.acquisition) = (records, acquisition)
+            partition.recordsDidChange()
+        case .success(let read) where read.bytes.isEmpty:
+            // The log has no batch at these offsets.
+            partition.changeRecords { $0.skip(offsets) }
+        case .success(let read):
+            workBudget -= max(read.bytes.count, Self.minimumReadCost)
+            partition.changeRecords { records in
+                // It is moved out and back, so that its ranges grow in place.
+                guard var acquisition = acquisition.take() else { return }
+                position = read.bytes.withUnsafeBytes { bytes in
+                    acquire(offsets, from: bytes, skipping: read.aborted, in: &records, into: &acquisition)
+                }
+                self.acquisition = acquisition
+            }
         }
-        partition.settle()
     }
 
-    /// - Returns: the offset from which on more may be acquired.
+    /// Acquires the available records of the batches in `bytes`, and finishes offsets that have nothing to deliver.
+    ///
+    /// - Returns: the offset from which on more may be acquired, or nil if another read would be of no use.
     private func acquire(
-        from bytes: UnsafeRawBufferPointer, _ aborted: consuming AbortedTransactionFilter, _ offsets: Range<Int64>,
-        _ records: inout InFlightRecords, _ acquisition: inout Acquisition, _ partition: SharePartition
-    ) -> Int64 {
-        let (now, rules) = (partition.now, partition.rules)
-        var (stored, position) = (RecordBatches(bytes), offsets.lowerBound)
-        while !acquisition.allowance.isMet, position <= records.nextOffset, let batch = try? stored.next() {
+        _ offsets: Range<Int64>, from bytes: UnsafeRawBufferPointer,
+        skipping aborted: consuming AbortedTransactionFilter, in records: inout InFlightRecords,
+        into acquisition: inout Acquisition
+    ) -> Int64? {
+        let partition = partition
+        let now = partition.now
+        let rules = partition.rules
+        var storedBatches = RecordBatches(bytes)
+        var position = offsets.lowerBound
+        // `position` is past `nextOffset` if new records of the last batch were left. They must not be passed over.
+        while !acquisition.allowance.isMet, position <= records.nextOffset, let batch = try? storedBatches.next() {
             let header = batch.header
-            records.skip(position..<max(position, min(header.baseOffset, offsets.upperBound)))
-            guard position < header.nextOffset, header.nextOffset <= offsets.upperBound else { return .max }
-            let own = max(position, header.baseOffset)..<header.nextOffset
-            position = own.upperBound
-            if aborted.drops(batch) || header.attributes.isControl || header.recordCount <= 0 {
-                records.skip(own)
+            // Compaction may have removed whole batches before this one.
+            let gapEnd = min(header.baseOffset, offsets.upperBound)
+            if position < gapEnd { records.skip(position..<gapEnd) }
+            guard position < header.nextOffset, header.nextOffset <= offsets.upperBound else { return nil }
+
+            let batchOffsets = max(position, header.baseOffset)..<header.nextOffset
+            position = batchOffsets.upperBound
+            // The filter has to see control batches too, since they end its transactions.
+            let isAborted = aborted.drops(batch)
+            if isAborted || header.attributes.isControl || header.recordCount <= 0 {
+                records.skip(batchOffsets)
                 continue
             }
-            partition.lastBatch = (batch.bytes.count, Int(header.recordCount))
-            guard batch.bytes.count <= order.bytes || acquisition.demand.isEmpty else { return .max }
+            partition.lastBatch = (bytes: batch.bytes.count, records: Int(header.recordCount))
+            guard batch.bytes.count <= order.remainingBytes || !acquisition.demand.hasRecords else { return nil }
+
             let looksForGaps = order.skipsGaps && header.recordCount <= header.lastOffsetDelta
             if looksForGaps, let present = offsetsOfRecords(in: batch) {
-                records.acquire(own, withRecordsAt: present, into: &acquisition, now: now, rules)
+                records.acquire(batchOffsets, withRecordsAt: present, into: &acquisition, now: now, rules: rules)
             } else {
-                records.acquire(own, into: &acquisition, now: now, rules)
+                records.acquire(batchOffsets, into: &acquisition, now: now, rules: rules)
             }
-            let taken = acquisition.ranges.reversed().prefix { $0.offsets.upperBound > own.lowerBound }
-            if let first = taken.last, let last = taken.first {
-                add(batch, (first.offsets.lowerBound..<last.offsets.upperBound).clamped(to: own), bytes.count)
+            if let taken = acquisition.span(inLastBatch: batchOffsets) {
+                addToResponse(batch, taken: taken, expectedBytes: bytes.count)
             }
-            if looksForGaps, budget <= 0 { break }
+            if looksForGaps, workBudget <= 0 { break }
         }
-        return position > offsets.lowerBound ? position : .max
+        return position > offsets.lowerBound ? position : nil
     }
 
     /// The runs of offsets at which a batch has records; nil if it is damaged or too large.
@@ -156,84 +206,110 @@ final class ShareRead {
         guard batch.isChecksumValid, let codec = header.attributes.compression else { return nil }
         do {
             let bytes = try scratch.decompress(batch.storedRecords, codec, limit: Self.maximumDecompressedBytes)
-            budget -= bytes.count
+            workBudget -= bytes.count
             var records = RecordIterator(bytes, count: header.recordCount)
             var runs: [Range<Int64>] = []
             while let record = try records.next() {
                 let offset = header.offset(of: record)
-                guard runs.last?.upperBound ?? header.baseOffset <= offset, offset < header.nextOffset else {
-                    return nil
+                let previousEnd = runs.last?.upperBound ?? header.baseOffset
+                guard previousEnd <= offset, offset < header.nextOffset else { return nil }
+                if let last = runs.last, last.upperBound == offset {
+                    runs[runs.count - 1] = last.lowerBound..<offset + 1
+                } else {
+                    runs.append(offset..<offset + 1)
                 }
-                let first = runs.last?.upperBound == offset ? runs.removeLast().lowerBound : offset
-                runs.append(first..<offset + 1)
             }
             return runs
         } catch {
-            budget -= Self.maximumDecompressedBytes
+            workBudget -= Self.maximumDecompressedBytes
             return nil
         }
     }
 
-    private func add(_ batch: RecordBatchView, _ taken: Range<Int64>, _ expectedBytes: Int) {
+    /// Copies a batch for the response, or only the `taken` records if they are a small part of a large batch.
+    private func addToResponse(_ batch: RecordBatchView, taken: Range<Int64>, expectedBytes: Int) {
         let before = batches.count
-        // A new checksum must not cover up damage.
-        if batch.bytes.count > Self.largestUnslicedBatch, taken.length < batch.header.recordCount / 2,
-            batch.isChecksumValid, let slice = batch.slice(taken)
-        {
+        let isLarge = batch.bytes.count > Self.largestUnslicedBatch
+        let isMostlyUnused = taken.length < batch.header.recordCount / 2
+        // A slice gets a new checksum, which must not cover up damage.
+        if isLarge, isMostlyUnused, batch.isChecksumValid, let slice = batch.slice(taken) {
             slice.withUnsafeBytes { batches.append(contentsOf: $0) }
         } else {
             batches.reserveCapacity(expectedBytes)
             batches.append(contentsOf: batch.bytes)
         }
-        order.bytes -= batches.count - before
+        order.remainingBytes -= batches.count - before
     }
 
-    private func finish(_ partition: SharePartition) {
-        if let acquisition = acquisition.take(), !acquisition.ranges.isEmpty {
+    private func finishPartition() {
+        if let acquisition, !acquisition.ranges.isEmpty {
             order.demand = acquisition.demand
-            found.append((partition, acquisition, exchange(&batches, with: [])))
+            acquired.append(Acquired(partition: partition, acquisition: acquisition, batches: batches))
         }
-        (place, position) = (place + 1, 0)
+        partitionIndex += 1
+        position = 0
+        acquisition = nil
+        batches = []
     }
 
-    private func respond() {
+    private func confirmAndComplete() {
         for partition in partitions {
-            if found.isEmpty { partition.wait(order.id, of: order.member.id) } else { partition.endWait(order.id) }
+            if acquired.isEmpty {
+                partition.wait(order.id, of: order.member.id)
+            } else {
+                partition.endWait(order.id)
+            }
         }
-        let confirmed = ResultCollector<SharedRecords>(count: found.count) { [failed, then] in then($0 + failed) }
-        for (place, (partition, acquisition, batches)) in found.enumerated() {
-            partition.confirm(acquisition, for: order.member) {
-                confirmed.put(
-                    SharedRecords(
-                        key: partition.hosted.key, acquisition: $0 ? acquisition : nil, batches: $0 ? batches : []),
-                    at: place)
+        let results = ResultCollector<SharedRecords>(count: acquired.count) { [failed, completion] confirmed in
+            completion(confirmed + failed)
+        }
+        for (index, part) in acquired.enumerated() {
+            part.partition.confirm(part.acquisition, for: order.member) { isConfirmed in
+                var result = SharedRecords(key: part.partition.hosted.key)
+                if isConfirmed {
+                    result.acquisition = part.acquisition
+                    result.batches = part.batches
+                }
+                results.put(result, at: index)
             }
         }
     }
 }
 
-extension SharePartition {
-    typealias Batches = (bytes: [UInt8], aborted: AbortedTransactionFilter)
+extension Acquisition {
+    /// The offsets from the first to the last record that it has taken of the batch, or nil if it has taken none.
+    fileprivate func span(inLastBatch batch: Range<Int64>) -> Range<Int64>? {
+        let newestFirst = ranges.reversed().prefix { $0.offsets.upperBound > batch.lowerBound }
+        guard let newest = newestFirst.first, let oldest = newestFirst.last else { return nil }
+        return (oldest.offsets.lowerBound..<newest.offsets.upperBound).clamped(to: batch)
+    }
+}
 
-    /// Copies committed batches from the one with this offset on: at least one, if there is any. `then` runs at once unless that needs the disk.
+extension SharePartition {
+    /// Record batches as the log has them, with the aborted transactions among them.
+    struct Batches {
+        let bytes: [UInt8]
+        let aborted: AbortedTransactionFilter
+    }
+
+    /// Copies committed batches from the one with this offset on: at least one, if there is any. It completes at once
+    /// unless it needs the disk.
     func readBatches(
-        from offset: Int64, bytes: Int, readsCommitted: Bool = false,
-        then: @escaping (Result<Batches, ShareError>) -> Void
+        from offset: Int64, maxBytes: Int, readsCommitted: Bool = false,
+        completion: @escaping (Result<Batches, ShareError>) -> Void
     ) {
-        let wanted = FetchPartition(
-            index: hosted.id.partition, fetchOffset: offset, partitionMaxBytes: Int32(clamping: bytes))
+        let request = FetchPartition(
+            index: hosted.id.partition, fetchOffset: offset, partitionMaxBytes: Int32(clamping: maxBytes))
         // In this version of Fetch only a leader responds.
-        hosted.reader(
-            wanted, FetchOptions(version: 10, readsCommitted: readsCommitted), budget: max(bytes, 0),
-            atLeastOneBatch: true
-        ).read { fetched in
-            guard fetched.header.errorCode == .none else { return then(.failure(ShareError(fetched.header.errorCode))) }
+        let options = FetchOptions(version: 10, readsCommitted: readsCommitted)
+        hosted.reader(request, options, budget: max(maxBytes, 0), atLeastOneBatch: true).read { fetched in
+            let error = fetched.header.errorCode
+            guard error == .none else { return completion(.failure(ShareError(error))) }
             let bytes = (try? fetched.records?.bytes()) ?? []
-            let aborted = AbortedTransactionFilter(
-                fetched.header.abortedTransactions?.map { ($0.producerId, $0.firstOffset) } ?? [])
-            then(
-                bytes.count == fetched.byteCount ? .success((bytes, aborted)) : .failure(ShareError(.kafkaStorageError))
-            )
+            guard bytes.count == fetched.byteCount else { return completion(.failure(ShareError(.kafkaStorageError))) }
+            let transactions = fetched.header.abortedTransactions ?? []
+            let aborted = AbortedTransactionFilter(transactions.map { ($0.producerId, $0.firstOffset) })
+            completion(.success(Batches(bytes: bytes, aborted: aborted)))
         }
     }
 }

@@ -9,37 +9,43 @@ import Partitions
 import Runtime
 import ShareDelivery
 
-/// A ShareFetch or a ShareAcknowledge.
-struct ShareRequest {
-    /// The session epoch that closes a session.
-    static let finalEpoch: Int32 = -1
-
-    let group: Name
-    let member: Name
-    let epoch: Int32
-    let isSessionless: Bool
-    let mayRenew: Bool
-    let partitions: [(key: PartitionKey, acknowledgements: [AcknowledgementRun.Batch])]
-    var forgotten: [PartitionKey] = []
-    /// nil for ShareAcknowledge.
-    var fetch: (demand: Acquisition.Demand, bytes: Int, wait: Interval)?
-    var skipsGaps = false
-}
-
-/// Serves a `ShareRequest` on the shard of its connection. The acknowledgements go out first; then the shards are asked in turn until one has
-/// records. It responds when it has those or its time is up, and the acknowledgements are durable.
+/// Serves a `ShareRequest` on the shard of its connection.
+///
+/// The acknowledgements go out first. Then the fetch visits the shards of its partitions in turn, until one has
+/// records; that is a *round*. After a round without records it waits until a partition wakes it for another. The
+/// response is sent when the fetch has ended and all acknowledgements have their outcome.
 final class ShareOperation {
     /// The outcome for one partition.
     struct Row {
         var records: SharedRecords
         var acknowledgeError: ShareError?
+
+        var key: PartitionKey { records.key }
     }
 
     private enum Phase {
-        /// A shard is being asked. `isDue` if the time is up, or another request waits.
-        case asking(isWoken: Bool, isDue: Bool)
+        /// A shard is being visited. That cannot be interrupted, since the shard may be acquiring records.
+        case inRound(next: AfterRound)
         case waiting
+        /// The fetch has ended, or the request has none.
         case fetched
+    }
+
+    /// What follows a round that has found no records.
+    private enum AfterRound {
+        case wait
+        /// A partition has woken the fetch during the round, perhaps after its visit. It will not do so again.
+        case anotherRound
+        /// The time is up, a partition has an error, or the connection has interrupted the fetch.
+        case finish
+    }
+
+    /// The partitions of the fetch that one shard leads.
+    private struct ShardPartitions {
+        let shard: ShardIndex
+        var keys: [PartitionKey]
+        /// Whether the last visit has left the fetch waiting in them.
+        var isWaiting = false
     }
 
     private let manager: ShareManager
@@ -47,65 +53,73 @@ final class ShareOperation {
     private let session: ShareSession
     private let respond: ([Row]) -> Void
     private var order: ShareFetchOrder?
-    /// `isWaiting` if the fetch may be waiting in these partitions.
-    private var shards: [(index: ShardIndex, keys: [PartitionKey], isWaiting: Bool)] = []
+    private var shards: [ShardPartitions] = []
     private var rows: [PartitionKey: Row] = [:]
     private var phase = Phase.fetched
-    /// The fetch, and each partition's acknowledgements.
-    private var outstanding = 1
+    /// One for the fetch, even if there is none, and one for each partition's acknowledgements.
+    private var unfinishedParts = 1
     private var timer: DeadlineToken?
+    /// Whether the client may read a topic, so that each is authorized and audited only once.
     private var readable: [UUID: Bool] = [:]
 
-    /// - Parameter respond: sends the response.
-    /// - Throws: if the whole request is refused.
+    /// Applies the request to its session, and begins to serve it.
+    ///
+    /// - Parameter respond: sends the response. It runs once, perhaps before this returns.
+    /// - Throws: if the whole request is refused. `respond` does not run then.
     static func start(
-        _ request: ShareRequest, _ context: RequestContext, _ manager: ShareManager, respond: @escaping ([Row]) -> Void
+        _ request: ShareRequest, context: RequestContext, manager: ShareManager, respond: @escaping ([Row]) -> Void
     ) throws(ShareError) {
         guard context.may(.read, .group(request.group.text)) else { throw ShareError(.groupAuthorizationFailed) }
         guard (1...ShareGroupHeartbeatRequest.longestMemberID).contains(request.member.text.utf8.count) else {
             throw ShareError(.invalidRequest)
         }
-        let (session, hasNewPartitions) = try manager.sessions.resolve(request, context)
+        let (session, hasNewPartitions) = try manager.sessions.resolve(request, context: context)
         context.session.beginBusy()
-        let operation = ShareOperation(manager, context, session, respond)
+        let operation = ShareOperation(manager: manager, context: context, session: session, respond: respond)
+        // The acknowledgements come first, since closing the session releases what the member still holds.
         operation.acknowledge(request)
-        if request.epoch == ShareRequest.finalEpoch { manager.sessions.close(session) }
-        guard let fetch = request.fetch, !fetch.demand.isMet, !session.isClosed else { return operation.finishPart() }
-        operation.order = ShareFetchOrder(
-            id: manager.makeFetchID(), member: session.member, demand: fetch.demand, bytes: fetch.bytes,
-            hasNewPartitions: hasNewPartitions, skipsGaps: request.skipsGaps)
-        session.fetchesUnderWay += 1
-        operation.fetch(wait: fetch.wait, listsAll: request.epoch == 0)
-    }
-
-    private init(
-        _ manager: ShareManager, _ context: RequestContext, _ session: ShareSession,
-        _ respond: @escaping ([Row]) -> Void
-    ) {
-        (self.manager, self.context, self.session, self.respond) = (manager, context, session, respond)
-    }
-
-    /// A partition has records.
-    func wake() {
-        switch phase {
-        case .asking(_, let isDue): phase = .asking(isWoken: true, isDue: isDue)
-        case .waiting where FetchingClient(context).isAbandoned || session.isClosed: finishFetch()
-        case .waiting:
-            phase = .asking(isWoken: false, isDue: false)
-            askShard(0)
-        case .fetched: break
+        if request.closesSession { manager.sessions.close(session) }
+        if let fetch = request.fetch, !fetch.demand.isMet, !session.isClosed {
+            operation.beginFetch(fetch, hasNewPartitions: hasNewPartitions, listsAllPartitions: request.opensSession)
+        } else {
+            operation.finishPart()
         }
     }
 
+    private init(
+        manager: ShareManager, context: RequestContext, session: ShareSession, respond: @escaping ([Row]) -> Void
+    ) {
+        self.manager = manager
+        self.context = context
+        self.session = session
+        self.respond = respond
+    }
+
+    /// Makes the fetch try again, because a partition may have records for it.
+    func wake() {
+        switch phase {
+        case .inRound(next: .wait): phase = .inRound(next: .anotherRound)
+        case .waiting where isMemberGone: finishFetch()
+        case .waiting:
+            phase = .inRound(next: .wait)
+            visitShard(at: 0)
+        case .inRound, .fetched: break
+        }
+    }
+
+    /// Ends the fetch, now or after its present round.
     func endWait() {
         switch phase {
-        case .asking: phase = .asking(isWoken: false, isDue: true)
+        case .inRound: phase = .inRound(next: .finish)
         case .waiting: finishFetch()
         case .fetched: break
         }
     }
 
-    private func shard(of key: PartitionKey) throws(ShareError) -> ShardIndex {
+    private var isMemberGone: Bool { FetchingClient(context).isAbandoned || session.isClosed }
+
+    /// Returns the shard that leads a partition, if the client may read it.
+    private func authorizedShard(of key: PartitionKey) throws(ShareError) -> ShardIndex {
         guard let topic = context.topics[key.topicID] else { throw ShareError(.unknownTopicId) }
         if readable[topic.id] == nil { readable[topic.id] = context.may(.read, .topic(topic.name)) }
         guard readable[topic.id] == true else { throw ShareError(.topicAuthorizationFailed) }
@@ -114,70 +128,108 @@ final class ShareOperation {
         return route.shard
     }
 
+    /// A partition's row. Any assignment puts the partition into the response.
     private subscript(key: PartitionKey) -> Row {
         get { rows[key] ?? Row(records: SharedRecords(key: key)) }
         set { rows[key] = newValue }
     }
 
+    // MARK: Acknowledging
+
     private func acknowledge(_ request: ShareRequest) {
-        let named = request.partitions.filter { !$0.acknowledgements.isEmpty || request.fetch == nil }
-        for (key, parts) in Dictionary(grouping: named, by: \.key) {
+        // A ShareFetch also names partitions only to add them to its session.
+        let acknowledged = request.partitions.filter { !$0.acknowledgements.isEmpty || request.fetch == nil }
+        for (key, entries) in Dictionary(grouping: acknowledged, by: \.key) {
             do throws(ShareError) {
-                let (shard, runs) = try (
-                    shard(of: key),
-                    AcknowledgementRun.runs(of: parts.flatMap(\.acknowledgements), mayRenew: request.mayRenew)
-                )
-                outstanding += 1
-                manager.peers.call(
-                    shard, { [member = session.member] in $0.host.acknowledge(runs, in: key, by: member, then: $1) }
-                ) { [self] error in
-                    self[key].acknowledgeError = error
-                    finishPart()
-                }
+                let shard = try authorizedShard(of: key)
+                let batches = entries.flatMap(\.acknowledgements)
+                let runs = try AcknowledgementRun.runs(of: batches, mayRenew: request.mayRenew)
+                send(runs, of: key, to: shard)
             } catch {
                 self[key].acknowledgeError = error
             }
         }
     }
 
-    private func fetch(wait: Interval, listsAll: Bool) {
-        var isDue = wait <= .zero || session.partitions.isEmpty
+    private func send(_ runs: [AcknowledgementRun], of key: PartitionKey, to shard: ShardIndex) {
+        unfinishedParts += 1
+        let member = session.member
+        manager.peers.call(shard) { leader, reply in
+            leader.host.acknowledge(runs, in: key, by: member, completion: reply)
+        } then: { [self] (error: ShareError?) in
+            self[key].acknowledgeError = error
+            finishPart()
+        }
+    }
+
+    // MARK: Fetching
+
+    private func beginFetch(_ fetch: ShareRequest.Fetch, hasNewPartitions: Bool, listsAllPartitions: Bool) {
+        let id = manager.makeFetchID()
+        order = ShareFetchOrder(
+            id: id, member: session.member, demand: fetch.demand, remainingBytes: fetch.maxBytes,
+            hasNewPartitions: hasNewPartitions, skipsGaps: fetch.skipsGaps)
+        session.fetchesUnderWay += 1
+
+        var mayWait = fetch.maxWait > .zero && !session.partitions.isEmpty
         for key in session.partitions {
             do {
-                let shard = try shard(of: key)
-                if let place = shards.firstIndex(where: { $0.index == shard }) {
-                    shards[place].keys.append(key)
+                let shard = try authorizedShard(of: key)
+                if let index = shards.firstIndex(where: { $0.shard == shard }) {
+                    shards[index].keys.append(key)
                 } else {
-                    shards.append((shard, [key], false))
+                    shards.append(ShardPartitions(shard: shard, keys: [key]))
                 }
-                if listsAll { self[key].records.error = .none }
+                if listsAllPartitions { self[key].records.error = .none }
             } catch {
-                (self[key].records.error, isDue) = (error.code, true)
+                self[key].records.error = error.code
+                mayWait = false
             }
         }
-        phase = .asking(isWoken: false, isDue: isDue)
-        if let order { manager.operations[order.id.number] = self }
+
+        phase = .inRound(next: mayWait ? .wait : .finish)
+        manager.operations[id.number] = self
         FetchingClient(context).onInterruption { [self] in endWait() }
-        if !isDue { timer = context.shard.loop.schedule(after: wait) { [self] in endWait() } }
-        askShard(0)
+        if mayWait {
+            timer = context.shard.loop.schedule(after: fetch.maxWait) { [self] in endWait() }
+        }
+        visitShard(at: 0)
     }
 
-    private func askShard(_ place: Int) {
-        guard place < shards.count, var order else { return finishRound() }
-        guard checkPermissionsAgain() else { return finishFetch() }
-        order.partitions = shards[place].keys
-        manager.peers.call(shards[place].index, { [order] in $0.host.fetch(order, then: $1) }) {
-            [self] (results: [SharedRecords]) in
-            for result in results { self[result.key].records = result }
-            let hasAcquired = results.contains { $0.error == .none }
-            shards[place].isWaiting = !hasAcquired
-            if !results.isEmpty { endWait() }
-            if hasAcquired { finishFetch() } else { askShard(place + 1) }
+    private func visitShard(at index: Int) {
+        guard index < shards.count, var order else {
+            finishRound()
+            return
+        }
+        let isPermitted = checkPermissionsAgain()
+        guard isPermitted else {
+            finishFetch()
+            return
+        }
+        order.partitions = shards[index].keys
+        manager.peers.call(shards[index].shard) { [order] leader, reply in
+            leader.host.fetch(order, completion: reply)
+        } then: { [self] (results: [SharedRecords]) in
+            visitEnded(at: index, results: results)
         }
     }
 
-    /// Returns false if a permission was revoked while the fetch waited. A topic's partitions then get their error. The refusal of the
-    /// group is left to the next request: an error of the whole response would hide the outcome of this one's acknowledgements.
+    private func visitEnded(at index: Int, results: [SharedRecords]) {
+        for result in results { self[result.key].records = result }
+        let hasAcquired = results.contains { $0.error == .none }
+        shards[index].isWaiting = !hasAcquired
+        if hasAcquired {
+            finishFetch()
+            return
+        }
+        // All results are errors, which the client should get without waiting.
+        if !results.isEmpty { endWait() }
+        visitShard(at: index + 1)
+    }
+
+    /// Returns false if a permission was revoked while the fetch waited. A topic's partitions then get their error. The
+    /// refusal of the group is left to the next request: an error of the whole response would hide the outcome of this
+    /// one's acknowledgements.
     private func checkPermissionsAgain() -> Bool {
         guard context.sees(.read, .group(session.member.group.text)) else { return false }
         var revoked: Set<UUID> = []
@@ -193,10 +245,13 @@ final class ShareOperation {
     }
 
     private func finishRound() {
-        guard case .asking(let isWoken, isDue: false) = phase else { return finishFetch() }
+        guard case .inRound(let next) = phase, next != .finish else {
+            finishFetch()
+            return
+        }
         order?.hasNewPartitions = false
         phase = .waiting
-        if isWoken { wake() }
+        if next == .anotherRound { wake() }
     }
 
     private func finishFetch() {
@@ -204,35 +259,40 @@ final class ShareOperation {
         phase = .fetched
         manager.operations[order.id.number] = nil
         if let timer = timer.take() { context.shard.loop.cancel(timer) }
-        for (shard, keys, isWaiting) in shards where isWaiting {
-            manager.peers.call(shard, { $1($0.host.endWait(order.id, of: order.member.group, in: keys)) }, then: {})
+        for partitions in shards where partitions.isWaiting {
+            manager.environment.run(on: partitions.shard) { leader in
+                leader.host.endWait(order.id, of: order.member.group, in: partitions.keys)
+            }
         }
         finishPart()
     }
 
-    /// Takes back what the fetch has acquired, so that it does not count as delivered.
-    private func withdrawAcquisitions() {
-        for shard in shards {
-            for key in shard.keys {
-                guard let acquisition = rows[key]?.records.acquisition else { continue }
-                self[key].records = SharedRecords(key: key)
-                manager.peers.call(
-                    shard.index,
-                    { [group = session.member.group] in $1($0.host.withdraw(acquisition, of: group, in: key)) },
-                    then: {})
-            }
-        }
-    }
+    // MARK: Responding
 
     private func finishPart() {
-        outstanding -= 1
-        guard outstanding == 0 else { return }
+        unfinishedParts -= 1
+        guard unfinishedParts == 0 else { return }
         if order != nil {
-            if FetchingClient(context).isAbandoned || session.isClosed { withdrawAcquisitions() }
+            if isMemberGone { withdrawAcquisitions() }
             session.fetchesUnderWay -= 1
+            // A session that was closed during this fetch has put off the release of its records.
             if session.isClosed { manager.sessions.close(session) }
         }
-        respond(rows.values.sorted { $0.records.key.partition < $1.records.key.partition })
+        respond(rows.values.sorted { $0.key.partition < $1.key.partition })
         context.session.finishBusy()
+    }
+
+    /// Takes back what the fetch has acquired, so that it does not count as delivered.
+    private func withdrawAcquisitions() {
+        let group = session.member.group
+        for partitions in shards {
+            for key in partitions.keys {
+                guard let acquisition = rows[key]?.records.acquisition else { continue }
+                self[key].records = SharedRecords(key: key)
+                manager.environment.run(on: partitions.shard) { leader in
+                    leader.host.withdraw(acquisition, of: group, in: key)
+                }
+            }
+        }
     }
 }

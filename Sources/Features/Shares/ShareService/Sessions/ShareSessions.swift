@@ -7,12 +7,14 @@ import Runtime
 import ShareDelivery
 import Synchronization
 
-/// Who holds locks.
+/// A member of a share group, as the holder of locks.
 struct ShareMember: Hashable, Sendable {
     let group: Name
     let id: Name
     /// The ordinal of the connection that has opened its session; nil if it has none, and its locks end only by time.
     var session: UInt64?
+
+    var isSessionless: Bool { session == nil }
 }
 
 /// What the share sessions of all shards have together.
@@ -24,105 +26,132 @@ package final class ShareSessionCounts: Sendable {
 final class ShareSession {
     let member: ShareMember
     fileprivate let owner: Principal
-    /// The next request has this one.
+    /// The epoch that the next request must have.
     fileprivate var epoch: Int32 = 1
-    /// They take turns at being the first.
+    /// The partitions to fetch from. They take turns at being the first, so that a busy one starves no other.
     fileprivate(set) var partitions: [PartitionKey] = []
-    /// Whether each is in `partitions`. The member may hold records of one that it has forgotten.
+    /// Every partition that the session ever had, and whether it is still in `partitions`. The member may hold records
+    /// of one that it has forgotten.
     fileprivate var known: [PartitionKey: Bool] = [:]
     fileprivate(set) var isClosed = false
     /// How many of its fetches have no response yet.
     var fetchesUnderWay = 0
 
-    fileprivate init(_ member: ShareMember, owner: Principal) { (self.member, self.owner) = (member, owner) }
+    fileprivate init(_ member: ShareMember, owner: Principal) {
+        self.member = member
+        self.owner = owner
+    }
 
-    /// - Returns: whether a partition is new.
+    /// Rotates the partitions, applies a request's changes, and returns whether a partition is new.
     fileprivate func update(adding added: [PartitionKey], forgetting forgotten: [PartitionKey]) -> Bool {
-        let fresh = added.filter { known.updateValue(true, forKey: $0) != true }
-        if !partitions.isEmpty { partitions.append(partitions.removeFirst()) }
-        partitions += fresh
+        if !partitions.isEmpty {
+            let first = partitions.removeFirst()
+            partitions.append(first)
+        }
+        var hasNewPartitions = false
+        for key in added {
+            let wasActive = known.updateValue(true, forKey: key) ?? false
+            if wasActive { continue }
+            partitions.append(key)
+            hasNewPartitions = true
+        }
         for key in forgotten { known[key]? = false }
         if !forgotten.isEmpty { partitions.removeAll { known[$0] == false } }
-        return !fresh.isEmpty
+        return hasNewPartitions
     }
 }
 
-/// The share sessions that the connections of one shard have opened. A session ends with its connection, and releases its records.
+/// The share sessions that the connections of one shard have opened. A session ends with its connection, and releases
+/// its records.
 final class ShareSessions {
-    /// Of all sessions together.
+    /// The most partitions that all of this shard's sessions may know together.
     private static let maximumPartitions = 500_000
 
     private let counts: ShareSessionCounts
     private let environment: ShareEnvironment
-    /// The keys have no session.
+    /// The open sessions, by group and member id: `session` is nil in the keys.
     private var sessions: [ShareMember: ShareSession] = [:]
     private var byConnection: [UInt64: Set<ShareMember>] = [:]
     private var partitionCount = 0
 
-    init(_ counts: ShareSessionCounts, _ environment: ShareEnvironment) {
-        (self.counts, self.environment) = (counts, environment)
+    init(counts: ShareSessionCounts, environment: ShareEnvironment) {
+        self.counts = counts
+        self.environment = environment
     }
 
     var count: Int { sessions.count }
 
     /// Finds or opens the session of a request, and applies the request to it.
-    func resolve(_ request: ShareRequest, _ context: RequestContext) throws(ShareError) -> (
+    func resolve(_ request: ShareRequest, context: RequestContext) throws(ShareError) -> (
         session: ShareSession, hasNewPartitions: Bool
     ) {
         let key = ShareMember(group: request.group, id: request.member)
         let added = request.fetch == nil ? [] : request.partitions.map(\.key)
-        guard !request.isSessionless else {
+        if request.isSessionless {
+            // This session is not registered, and lasts only for the request.
             let session = ShareSession(key, owner: context.principal)
-            return (session, session.update(adding: added, forgetting: []))
+            let hasNewPartitions = session.update(adding: added, forgetting: [])
+            return (session, hasNewPartitions)
         }
-        let session =
-            try request.epoch == 0 ? open(key, request, context) : find(key, epoch: request.epoch, context.principal)
-        let before = session.known.count
-        let hasNew = session.update(adding: added, forgetting: request.forgotten)
-        partitionCount += session.known.count - before
-        guard !hasNew || partitionCount <= Self.maximumPartitions && session.known.count <= context.limits.partitions
-        else {
+        let session: ShareSession
+        if request.opensSession {
+            session = try open(key, for: request, context: context)
+        } else {
+            session = try advance(key, for: request, principal: context.principal)
+        }
+        let countBefore = session.known.count
+        let hasNewPartitions = session.update(adding: added, forgetting: request.fetch?.forgotten ?? [])
+        partitionCount += session.known.count - countBefore
+        let isOverLimit = partitionCount > Self.maximumPartitions || session.known.count > context.limits.partitions
+        if hasNewPartitions, isOverLimit {
             close(session)
             throw ShareError(.shareSessionLimitReached)
         }
-        return (session, hasNew)
+        return (session, hasNewPartitions)
     }
 
     /// Ends a session, and releases its records.
     ///
-    /// A fetch that is under way may have acquired records that the member will never see. A release would count them as
-    /// delivered. So that fetch withdraws them first, and then calls this again.
+    /// A fetch that is under way may have acquired records that the member will never see. A release would count them
+    /// as delivered. So that fetch withdraws them first, and then calls this again.
     func close(_ session: ShareSession) {
         remove(session)
         session.isClosed = true
         guard session.fetchesUnderWay == 0 else { return }
-        for (shard, keys) in Dictionary(
-            grouping: session.known.keys, by: { environment.topics[$0.topicID]?.route($0.partition)?.shard })
-        {
-            if let shard {
-                environment.peers.call(
-                    shard, { [member = session.member] in $1($0.host.release(member, in: keys)) }, then: {})
-            }
+        let member = session.member
+        let keysByShard = Dictionary(grouping: session.known.keys) { key in
+            environment.topics[key.topicID]?.route(key.partition)?.shard
+        }
+        for (shard, keys) in keysByShard {
+            guard let shard else { continue }
+            environment.run(on: shard) { $0.host.release(heldBy: member, in: keys) }
         }
     }
 
     func connectionClosed(_ connection: ClientSession) {
-        for key in byConnection.removeValue(forKey: connection.identity.ordinal) ?? [] { sessions[key].map(close) }
+        let keys = byConnection.removeValue(forKey: connection.identity.ordinal) ?? []
+        for key in keys {
+            if let session = sessions[key] { close(session) }
+        }
     }
 
-    private func open(_ key: ShareMember, _ request: ShareRequest, _ context: RequestContext) throws(ShareError)
+    /// Opens a session. It replaces an earlier one of the same member, and takes over its locks.
+    private func open(_ key: ShareMember, for request: ShareRequest, context: RequestContext) throws(ShareError)
         -> ShareSession
     {
         guard request.fetch != nil else { throw ShareError(.invalidShareSessionEpoch) }
         guard request.partitions.allSatisfy(\.acknowledgements.isEmpty) else { throw ShareError(.invalidRequest) }
-        let (earlier, connection) = (sessions[key], context.session.identity.ordinal)
+        let earlier = sessions[key]
         guard earlier != nil || counts.sessions.load(ordering: .relaxed) < environment.settings.maximumSessions else {
             throw ShareError(.shareSessionLimitReached)
         }
-        earlier.map(remove)
-        let session = ShareSession(
-            ShareMember(group: key.group, id: key.id, session: connection), owner: context.principal)
-        session.known = earlier?.known.mapValues { _ in false } ?? [:]
+        let connection = context.session.identity.ordinal
+        let member = ShareMember(group: key.group, id: key.id, session: connection)
+        let session = ShareSession(member, owner: context.principal)
+        if let earlier {
+            remove(earlier)
+            session.known = earlier.known.mapValues { _ in false }
+        }
         sessions[key] = session
         byConnection[connection, default: []].insert(key)
         partitionCount += session.known.count
@@ -130,9 +159,12 @@ final class ShareSessions {
         return session
     }
 
-    private func find(_ key: ShareMember, epoch: Int32, _ principal: Principal) throws(ShareError) -> ShareSession {
+    /// Finds an open session, checks the request's epoch, and moves on to the next.
+    private func advance(_ key: ShareMember, for request: ShareRequest, principal: Principal) throws(ShareError)
+        -> ShareSession
+    {
         guard let session = sessions[key], session.owner == principal else { throw ShareError(.shareSessionNotFound) }
-        guard epoch == session.epoch || epoch == ShareRequest.finalEpoch else {
+        guard request.sessionEpoch == session.epoch || request.closesSession else {
             throw ShareError(.invalidShareSessionEpoch)
         }
         session.epoch = session.epoch == .max ? 1 : session.epoch + 1

@@ -11,11 +11,12 @@ struct DeadLettersTests {
         var records = InFlightRecords(startingAt: 0)
         let contenders = ShareContenders<Int>()
         var acquisition = contenders.beginAcquisition(
-            by: "a", .init(maxRecords: 1, batchSize: 0, cutsBatches: false), of: records, below: 1, now: 0, rules)
-        records.acquire(0..<1, into: &acquisition, now: 0, rules)
+            by: "a", demand: .init(maxRecords: 1, batchSize: 0, splitsBatches: false), of: records, below: 1, now: 0,
+            rules: rules)
+        records.acquire(0..<1, into: &acquisition, now: 0, rules: rules)
         let runs = try AcknowledgementRun.runs(
             of: [.init(first: 0, last: 0, types: [AcknowledgeType.reject.rawValue])], mayRenew: false)
-        try records.acknowledge(runs, by: "a", now: 0, rules)
+        try records.acknowledge(runs, by: "a", now: 0, rules: rules)
         var original = BatchBuilder()
         _ = original.append(timestamp: 1, key: nil, value: [UInt8](repeating: 0, count: valueBytes), headers: [])
         let source = TopicPartition(topic: String(repeating: "t", count: 249), partition: .max)

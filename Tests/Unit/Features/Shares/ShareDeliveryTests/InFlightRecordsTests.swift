@@ -11,16 +11,18 @@ private struct Queue {
     var (now, end, batchLength): (Int64, Int64, Int64) = (0, 100, 100)
 
     @discardableResult
-    mutating func fetch(_ member: Name = "a", atMost count: Int32 = 500, cutsBatches: Bool = false) -> [Range<Int64>] {
+    mutating func fetch(_ member: Name = "a", atMost count: Int32 = 500, splitsBatches: Bool = false) -> [Range<Int64>]
+    {
         var acquisition = contenders.beginAcquisition(
-            by: member, .init(maxRecords: count, batchSize: 0, cutsBatches: cutsBatches), of: records, below: end,
-            now: now, rules)
+            by: member, demand: .init(maxRecords: count, batchSize: 0, splitsBatches: splitsBatches), of: records,
+            below: end,
+            now: now, rules: rules)
         var position: Int64 = 0
-        while let next = records.nextAvailable(from: position, for: acquisition, now: now, rules)?.lowerBound,
+        while let next = records.nextAvailable(from: position, for: acquisition, now: now, rules: rules)?.lowerBound,
             next < end
         {
             position = (next / batchLength + 1) * batchLength
-            records.acquire(next..<position, into: &acquisition, now: now, rules)
+            records.acquire(next..<position, into: &acquisition, now: now, rules: rules)
         }
         return acquisition.ranges.map(\.offsets)
     }
@@ -37,7 +39,7 @@ private struct Queue {
             }
             var runs = try AcknowledgementRun.runs(of: batches, mayRenew: true)
             if mayRepeat { runs = records.removingRepetitions(from: runs) }
-            try records.acknowledge(runs, by: member, now: now, rules)
+            try records.acknowledge(runs, by: member, now: now, rules: rules)
             return .none
         } catch {
             return error.code
@@ -46,7 +48,7 @@ private struct Queue {
 
     mutating func pass(_ milliseconds: Int64) {
         now += milliseconds
-        records.expireLocks(now: now, rules)
+        records.expireLocks(now: now, rules: rules)
     }
 
     mutating func restart(after milliseconds: Int64 = 0) throws {
@@ -89,7 +91,7 @@ struct InFlightRecordsTests {
 
     @Test func acknowledgementsFailTogether() {
         var queue = Queue()
-        for member: Name in ["a", "b"] { queue.fetch(member, atMost: 10, cutsBatches: true) }
+        for member: Name in ["a", "b"] { queue.fetch(member, atMost: 10, splitsBatches: true) }
         let before = queue.records
         #expect(queue.acknowledge(.accept, [0..<5, 9..<11]) == .invalidRecordState)
         #expect(queue.acknowledge(.accept, [0..<5, 20..<21]) == .invalidRequest)
@@ -129,14 +131,14 @@ struct InFlightRecordsTests {
 
     @Test func theGapsOfABatchAreFinishedWithoutADelivery() {
         var queue = Queue()
-        queue.fetch(atMost: 5, cutsBatches: true)
+        queue.fetch(atMost: 5, splitsBatches: true)
         queue.acknowledge(.release, [0..<5])
         for offset: Int64 in [3, 50, 51, 90] {
-            let demand = Acquisition.Demand(maxRecords: 1, batchSize: 0, cutsBatches: true)
+            let demand = Acquisition.Demand(maxRecords: 1, batchSize: 0, splitsBatches: true)
             var acquisition = queue.contenders.beginAcquisition(
-                by: "a", demand, of: queue.records, below: 100, now: 0, queue.rules)
+                by: "a", demand: demand, of: queue.records, below: 100, now: 0, rules: queue.rules)
             queue.records.acquire(
-                0..<100, withRecordsAt: [3..<4, 50..<52, 90..<91], into: &acquisition, now: 0, queue.rules)
+                0..<100, withRecordsAt: [3..<4, 50..<52, 90..<91], into: &acquisition, now: 0, rules: queue.rules)
             #expect(acquisition.ranges.map(\.offsets) == [offset..<offset + 1])
             queue.acknowledge(.accept, [offset..<offset + 1])
         }
@@ -182,7 +184,7 @@ struct InFlightRecordsTests {
     @Test(arguments: [true, false]) func locksAreDivided(isFair: Bool) {
         var queue = Queue()
         (queue.end, queue.batchLength, queue.rules.sharesLocksFairly) = (9_000, 3_000, isFair)
-        for member in 0..<20 { _ = queue.contenders.note("\(member)", session: 1, now: 0) }
+        for member in 0..<20 { _ = queue.contenders.register("\(member)", session: 1, now: 0) }
         let portions = (0..<20).compactMap { queue.fetch("\($0)").first?.length }
         #expect(portions == (isFair ? Array(repeating: 100, count: 20) : [3_000]))
     }
@@ -190,8 +192,8 @@ struct InFlightRecordsTests {
     @Test func aBurstIsDividedBetweenThoseThatWait() {
         var queue = Queue()
         for fetch in 0..<4 { queue.contenders.wait(fetch, of: "\(fetch)") }
-        #expect(queue.contenders.wake(for: queue.records, below: 1, now: 0, queue.rules) == [0])
-        #expect(queue.contenders.wake(for: queue.records, below: 100, now: 0, queue.rules) == [1, 2, 3])
+        #expect(queue.contenders.wake(for: queue.records, below: 1, now: 0, rules: queue.rules) == [0])
+        #expect(queue.contenders.wake(for: queue.records, below: 100, now: 0, rules: queue.rules) == [1, 2, 3])
         for fetch in 0..<4 {
             #expect(queue.fetch("\(fetch)").map(\.length) == [25])
             queue.contenders.endWait(fetch)
@@ -210,10 +212,10 @@ struct InFlightRecordsTests {
                 if generator.next() % 2 == 0 { try queue.restart() } else { queue.pass(30_000) }
                 holders = [:]
             case 1:
-                queue.records.release(heldBy: member, now: queue.now, queue.rules)
+                queue.records.release(heldBy: member, now: queue.now, rules: queue.rules)
                 holders = holders.filter { $1 != member }
             case 2..<10:
-                for offset in queue.fetch(member, atMost: 9, cutsBatches: generator.next() % 2 == 0).joined() {
+                for offset in queue.fetch(member, atMost: 9, splitsBatches: generator.next() % 2 == 0).joined() {
                     try #require(open.contains(offset) && holders.updateValue(member, forKey: offset) == nil)
                 }
             default:

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// A log that is written as the epoch of each of its records.
-private struct ModelLog: LeaderLog {
+struct ModelLog: LeaderLog {
     var epochs: [Int32]
     var start: Int64 = 0
     var leaderEpoch: LeaderEpoch

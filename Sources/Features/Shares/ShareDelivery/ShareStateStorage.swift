@@ -1,0 +1,359 @@
+import BugInjection
+import Bytes
+import KafkaMessages
+import KafkaProtocol
+
+/// Decides when a partition's leader loads and stores the delivery state of one share group, and who waits for that.
+///
+/// The group's coordinator keeps the state in `__consumer_offsets`. A leader first *claims* it: it gets the state with
+/// a new fencing token, and the coordinator refuses writes with any other token. Each write has the whole state and a
+/// sequence number. So writes may overlap, a failed one is replaced by the next, and nothing is ever rolled back.
+///
+///     unclaimed ─▶ findingStartOffset ─▶ claiming ─▶ claimed ─▶ closed (also from every other state)
+///         ▲               │ fails           │ fails
+///         └──────── claimBackoff ◀──────────┘
+///
+/// While it is `claimed`, `WriteState` says what the next write waits for:
+///
+///     idle ── a change ───────▶ waitingForTickEnd ─┬─ a small state is sent ─▶ idle
+///       └──── a write fails ──▶ backingOff ────────┴─ a large state is sent ─▶ throttled ─▶ idle
+///
+/// **If the leader crashes**, the next one begins as `unclaimed`, and claims what the coordinator has committed:
+///
+/// * `unclaimed`, `findingStartOffset`: nothing was delivered here, so nothing is lost.
+/// * `claiming`, `claimBackoff`: the same. A claim that was committed has fixed a new group's start offset. Without
+///   one, the next leader chooses it again.
+/// * `claimed` and `idle`, with no write in flight: only the locks are lost, since they are never stored. Their records
+///   are delivered again, and the interrupted delivery does not count.
+/// * `waitingForTickEnd`, `backingOff`, `throttled`, or with writes in flight: unsent changes are lost too, and each
+///   write in flight is committed whole or not at all. No member has been told that these acknowledgements succeeded,
+///   and no dead letter was written for them.
+/// * `closed`: nothing more is lost. Closing has the effect of a crash, except that the waiters get an error.
+///
+/// **If the coordinator crashes**, claims and writes fail, and are repeated at its successor. The token is part of the
+/// stored state, so it stays valid. No record is delivered from the first failed write until one succeeds.
+///
+/// Each input returns effects, which the caller performs in their order. An effect may cause further inputs at once.
+/// `now` is in milliseconds of a monotonic clock, and `wall` in milliseconds since 1970.
+public struct ShareStateStorage<Waiter> {
+    /// Whether this leader holds the claim.
+    public enum State: Equatable {
+        case unclaimed
+        /// The log is searched for the offset at which the group begins if it has no state.
+        case findingStartOffset
+        /// The claim is sent, and has no response yet.
+        case claiming
+        /// An attempt has failed, and a timer runs. Unless it `retries`, the next attempt is left to the next request.
+        case claimBackoff(retries: Bool)
+        /// The state is loaded, and records are delivered.
+        case claimed
+        /// A write was fenced, the lead is lost, or the partition is no longer used. This is final.
+        case closed
+    }
+
+    /// What the next write waits for. Earlier writes may be in flight in each of these states.
+    public enum WriteState {
+        /// All changes are sent, or so many writes are in flight that one has to end first.
+        case idle
+        /// All changes of this tick of the event loop will go into one write.
+        case waitingForTickEnd
+        /// Writes are failing, so the next waits for a timer.
+        case backingOff
+        /// The last write was large, so changes collect until a timer ends.
+        case throttled
+    }
+
+    /// What the caller has to do, and the input with which it reports back.
+    public enum Effect {
+        /// Apply `share.auto.offset.reset` to the log; then `startOffsetFound` or `startOffsetSearchFailed`.
+        case findStartOffset
+        /// Send a claim to the coordinator; then `claimEnded`.
+        case sendClaim(startOffset: Int64, createsGroup: Bool)
+        /// Start a timer; then `claimBackoffEnded`.
+        case startClaimBackoff(milliseconds: Int64)
+        /// Wake all waiting fetches, so that they see `isGroupOfOtherKind`.
+        case wakeFetches
+        case beginDeliveries(InFlightRecords)
+        /// Wait until the tick's input is handled; then `beginWrite`.
+        case awaitTickEnd
+        /// Start a timer; then `beginWrite`.
+        case startWriteBackoff(milliseconds: Int64)
+        /// Start a timer; then `throttleEnded`.
+        case startThrottle(milliseconds: Int64)
+        /// Send the state to the coordinator; then `writeEnded`.
+        case sendWrite(SharePartitionValue)
+        /// Tell waiters their outcome. After an error it is unknown whether their changes are stored.
+        case complete([Waiter], ErrorCode)
+        /// `isFailing` has ended.
+        case resumeDeliveries
+        /// Forget the records and their locks.
+        case endDeliveries
+        case warn(String, ErrorCode)
+        /// Log that the group's next offset was lowered, because the log has lost records.
+        case warnOfRewind(from: Int64, to: Int64)
+    }
+
+    private struct Wait {
+        let waiter: Waiter
+        let sequence: Int64
+        let deadline: Int64
+    }
+
+    private static var maximumWritesInFlight: Int { Threshold.shareStateWrites.isSmall ? 1 : 4 }
+    /// Large states are written at no more than this rate.
+    private static var bytesPerMillisecond: Int { Threshold.shareStateWrites.isSmall ? 16 : 4 << 10 }
+    private static var backoffMs: Int64 { 100 }
+    private static var missingGroupBackoffMs: Int64 { 1_000 }
+
+    public private(set) var state = State.unclaimed
+    public private(set) var writeState = WriteState.idle
+    /// Whether a write has failed or is overdue, and none has succeeded since. Nothing may be delivered meanwhile.
+    public private(set) var isFailing = false
+    /// Whether the last claim failed because the group's id belongs to a group that is no share group.
+    public private(set) var isGroupOfOtherKind = false
+    /// When the last write was sent.
+    public private(set) var lastWriteTime: Int64 = 0
+
+    /// Whether the present attempt to claim creates the group if there is none.
+    private var createsGroup = false
+    /// Chosen only once: a second look at the log's end would skip what was produced while the coordinator was away.
+    private var startOffset: Int64?
+    /// The claimed state without its ranges. Each write repeats its token.
+    private var claimedValue = SharePartitionValue()
+    /// The last `InFlightRecords.revision` for which a write was requested.
+    private var requestedRevision = 0
+    private var writesInFlight = 0
+    /// The oldest first.
+    private var waits: [Wait] = []
+
+    /// The write that has, or will have, all changes so far. It is the last that was sent, or the next.
+    private var requestedSequence: Int64 = 0
+    private var sentSequence: Int64 = 0
+    private var committedSequence: Int64 = 0
+    /// The write that new deliveries wait for.
+    private var claimCheckSequence: Int64 = 0
+
+    public init() {}
+
+    /// Whether closing would interrupt no claim and lose no change.
+    public var isIdle: Bool {
+        switch state {
+        case .unclaimed, .closed: true
+        case .findingStartOffset, .claiming, .claimBackoff: false
+        case .claimed: writeState == .idle && committedSequence >= requestedSequence
+        }
+    }
+
+    // MARK: Claiming
+
+    /// Begins to claim the state, if it is `unclaimed`.
+    public mutating func claim(createsGroup: Bool) -> [Effect] {
+        guard state == .unclaimed else { return [] }
+        self.createsGroup = createsGroup
+        if let startOffset { return startOffsetFound(startOffset) }
+        state = .findingStartOffset
+        return [.findStartOffset]
+    }
+
+    public mutating func startOffsetFound(_ offset: Int64) -> [Effect] {
+        startOffset = offset
+        if state != .closed { state = .claiming }
+        return [.sendClaim(startOffset: offset, createsGroup: createsGroup)]
+    }
+
+    public mutating func startOffsetSearchFailed() -> [Effect] {
+        if state != .closed { state = .claimBackoff(retries: false) }
+        return [.startClaimBackoff(milliseconds: Self.backoffMs)]
+    }
+
+    /// Loads the state with which the coordinator has responded, or backs off if there is no readable one.
+    public mutating func claimEnded(
+        with value: SharePartitionValue?, error: ErrorCode, log: some LeaderLog, now: Int64, wall: Int64
+    ) -> [Effect] {
+        guard state == .claiming else { return [] }
+        isGroupOfOtherKind = createsGroup && error == .groupIdNotFound
+        guard let value, var records = try? InFlightRecords(value, now: now, wall: wall) else {
+            return claimFailed(error)
+        }
+        state = .claimed
+        claimedValue = value
+        claimedValue.ranges = []
+        sentSequence = value.sequence
+
+        var effects: [Effect] = []
+        // One comparison for each claim is enough. A leader never truncates committed records, and a new leader epoch
+        // closes the partition.
+        if let offset = value.effectiveLogHistory.divergingOffset(in: log) {
+            effects.append(.warnOfRewind(from: records.nextOffset, to: offset))
+            records.rewind(to: offset)
+        }
+        effects.append(.beginDeliveries(records))
+        return effects
+    }
+
+    /// Repeats a failed claim, as long as members fetch from the partition.
+    public mutating func claimBackoffEnded(hasMembers: Bool) -> [Effect] {
+        guard case .claimBackoff(let retries) = state else { return [] }
+        state = .unclaimed
+        guard retries, hasMembers else { return [] }
+        return claim(createsGroup: createsGroup)
+    }
+
+    private mutating func claimFailed(_ error: ErrorCode) -> [Effect] {
+        state = .claimBackoff(retries: true)
+        var effects: [Effect] = []
+        if error == .none {
+            let message = "a stored state of a share group cannot be read: reset the group's offsets"
+            effects.append(.warn(message, .corruptMessage))
+        } else if error == .fencedLeaderEpoch {
+            let message = "the state of a share group belongs to a newer leader: it gets no records here"
+            effects.append(.warn(message, error))
+        }
+        if isGroupOfOtherKind { effects.append(.wakeFetches) }
+        let delay = error == .groupIdNotFound ? Self.missingGroupBackoffMs : Self.backoffMs
+        effects.append(.startClaimBackoff(milliseconds: delay))
+        return effects
+    }
+
+    // MARK: Writing
+
+    /// Requests a write, unless one was requested for this `InFlightRecords.revision` already.
+    public mutating func store(revision: Int) -> [Effect] {
+        guard state == .claimed, revision != requestedRevision else { return [] }
+        requestedRevision = revision
+        return requestWrite()
+    }
+
+    /// Requests a write for `waitUntilClaimIsChecked`. Its success proves that this leader still holds the claim.
+    ///
+    /// 1. Leader A is cut off, and does not know it.
+    /// 2. B becomes leader, claims the state, delivers offset 5 and stores its accept.
+    /// 3. A acquires offset 5 from its memory. Its write fails with FENCED_STATE_EPOCH, so it delivers nothing.
+    ///
+    /// A read would not do: it could come from a deposed coordinator.
+    public mutating func checkClaim() -> [Effect] {
+        guard state == .claimed else { return [] }
+        let effects = requestWrite()
+        claimCheckSequence = requestedSequence
+        return effects
+    }
+
+    /// Sends the records as they are now, with all changes since the write was requested.
+    public mutating func beginWrite(of records: InFlightRecords, log: some LeaderLog, now: Int64, wall: Int64)
+        -> [Effect]
+    {
+        guard state == .claimed else { return [] }
+        sentSequence += 1
+        writesInFlight += 1
+        lastWriteTime = now
+        let value = snapshot(of: records, log: log, now: now, wall: wall)
+        let throttleMs = Int64(value.ranges.count / Self.bytesPerMillisecond)
+        guard throttleMs > 0 else {
+            writeState = .idle
+            return [.sendWrite(value)]
+        }
+        writeState = .throttled
+        return [.startThrottle(milliseconds: throttleMs), .sendWrite(value)]
+    }
+
+    public mutating func throttleEnded() -> [Effect] {
+        writeState = .idle
+        return scheduleWriteIfNeeded()
+    }
+
+    /// Takes the outcome of a write. Outcomes may arrive in any order.
+    public mutating func writeEnded(sequence: Int64, error: ErrorCode) -> [Effect] {
+        writesInFlight -= 1
+        guard state == .claimed else { return [] }
+        guard error != .fencedStateEpoch else { return close() }
+        // If a later write is committed, so are this one's changes, even if it has failed.
+        guard sequence > committedSequence else { return scheduleWriteIfNeeded() }
+        guard error == .none else {
+            isFailing = true
+            return requestWrite()
+        }
+        let wasFailing = isFailing
+        isFailing = false
+        committedSequence = sequence
+        var effects = scheduleWriteIfNeeded()
+        let satisfied = removeWaiters { $0.sequence <= sequence }
+        effects.append(.complete(satisfied, .none))
+        if wasFailing { effects.append(.resumeDeliveries) }
+        return effects
+    }
+
+    /// Returns the stored form of the records, with this leader's token and the sequence of its last write.
+    public func snapshot(of records: InFlightRecords, log: some LeaderLog, now: Int64, wall: Int64)
+        -> SharePartitionValue
+    {
+        var value = claimedValue
+        value.sequence = sentSequence
+        records.store(in: &value, now: now, wall: wall)
+        value.logHistory = ShareLogHistory(of: log, below: records.nextOffset)
+        return value
+    }
+
+    private mutating func requestWrite() -> [Effect] {
+        requestedSequence = sentSequence + 1
+        return scheduleWriteIfNeeded()
+    }
+
+    private mutating func scheduleWriteIfNeeded() -> [Effect] {
+        guard writeState == .idle, requestedSequence > sentSequence, writesInFlight < Self.maximumWritesInFlight else {
+            return []
+        }
+        if isFailing {
+            writeState = .backingOff
+            return [.startWriteBackoff(milliseconds: Self.backoffMs)]
+        }
+        writeState = .waitingForTickEnd
+        return [.awaitTickEnd]
+    }
+
+    // MARK: Waiting
+
+    /// Completes the waiter once all writes that were requested so far are committed.
+    public mutating func waitUntilStored(_ waiter: Waiter, deadline: Int64) -> [Effect] {
+        add(Wait(waiter: waiter, sequence: requestedSequence, deadline: deadline))
+    }
+
+    /// Completes the waiter once the write of the last `checkClaim`, if there was any, is committed.
+    public mutating func waitUntilClaimIsChecked(_ waiter: Waiter, deadline: Int64) -> [Effect] {
+        add(Wait(waiter: waiter, sequence: claimCheckSequence, deadline: deadline))
+    }
+
+    /// Fails overdue waiters with COORDINATOR_NOT_AVAILABLE. Their changes stay, and may yet be stored.
+    public mutating func expireWaiters(now: Int64) -> [Effect] {
+        guard let oldest = waits.first, oldest.deadline <= now else { return [] }
+        isFailing = true
+        let overdue = removeWaiters { $0.deadline <= now }
+        return [
+            .warn("the state of a share group cannot be stored: it gets no records meanwhile", .requestTimedOut),
+            .complete(overdue, .coordinatorNotAvailable),
+        ]
+    }
+
+    /// Gives up the claim without a last write, and fails all waiters with NOT_LEADER_OR_FOLLOWER.
+    public mutating func close() -> [Effect] {
+        guard state != .closed else { return [] }
+        state = .closed
+        let waiters = removeWaiters { _ in true }
+        return [.endDeliveries, .complete(waiters, .notLeaderOrFollower)]
+    }
+
+    private mutating func add(_ wait: Wait) -> [Effect] {
+        if state == .closed { return [.complete([wait.waiter], .notLeaderOrFollower)] }
+        if wait.sequence <= committedSequence { return [.complete([wait.waiter], .none)] }
+        waits.append(wait)
+        return []
+    }
+
+    private mutating func removeWaiters(where isDue: (Wait) -> Bool) -> [Waiter] {
+        var due: [Waiter] = []
+        for wait in waits where isDue(wait) { due.append(wait.waiter) }
+        waits.removeAll(where: isDue)
+        return due
+    }
+}
+
+extension ShareStateStorage.Effect: Equatable where Waiter: Equatable {}

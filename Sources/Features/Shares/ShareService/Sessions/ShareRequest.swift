@@ -1,0 +1,40 @@
+import BrokerCore
+import Bytes
+import Partitions
+import Runtime
+import ShareDelivery
+
+/// A ShareFetch or a ShareAcknowledge.
+struct ShareRequest {
+    struct Partition {
+        let key: PartitionKey
+        let acknowledgements: [AcknowledgementRun.Batch]
+    }
+
+    /// What only a ShareFetch has.
+    struct Fetch {
+        let demand: Acquisition.Demand
+        let maxBytes: Int
+        let maxWait: Interval
+        /// The partitions that it removes from its session.
+        let forgotten: [PartitionKey]
+        let skipsGaps: Bool
+    }
+
+    let group: Name
+    let member: Name
+    let sessionEpoch: Int32
+    /// Martlet's own: the locks outlast the connection, and the session epoch is not checked.
+    let isSessionless: Bool
+    let mayRenew: Bool
+    let partitions: [Partition]
+    let fetch: Fetch?
+
+    var opensSession: Bool { sessionEpoch == 0 }
+    var closesSession: Bool { sessionEpoch == -1 }
+}
+
+extension RequestLimits {
+    /// The most elements of a share request. It may have a batch and a type for each record of some fetches.
+    var acknowledgements: Int { 2 * partitions + 8 * InFlightRecords.maximumRanges }
+}
