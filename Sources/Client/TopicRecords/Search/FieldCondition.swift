@@ -19,7 +19,8 @@ package struct FieldCondition {
             parts[1].first != UInt8(ascii: "="), !text.hasPrefix("$."), !text.hasPrefix("$["),
             Array(parts[0]).withUnsafeBytes(Self.isWellFormed)
         else { return nil }
-        (path, value) = (Array(parts[0]), Needle(bytes: Array(parts[1])))
+        path = Array(parts[0])
+        value = Needle(bytes: Array(parts[1]))
         number = if case .number(let digits)? = try? JSON(value.bytes) { Double(digits) } else { nil }
         isInteger = !value.bytes.contains(where: ".eE".utf8.contains)
     }
@@ -37,13 +38,17 @@ package struct FieldCondition {
 
     /// Splits `[N]` off the start of a path; nil if it does not begin so.
     private static func leadingIndex(of path: UnsafeRawBufferPointer) -> (index: Int, rest: UnsafeRawBufferPointer)? {
-        guard path.first == UInt8(ascii: "[") else { return nil }
-        let digits = path.dropFirst().prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
-        guard path[digits.endIndex...].first == UInt8(ascii: "]"),
-            let index = Int(String(decoding: digits, as: UTF8.self)),
-            let rest = remainder(of: path, afterCount: digits.endIndex + 1)
+        guard path.first == UInt8(ascii: "["), let number = decimalNumber(in: path, at: 1),
+            path[number.end...].first == UInt8(ascii: "]"), let rest = remainder(of: path, afterCount: number.end + 1)
         else { return nil }
-        return (index, rest)
+        return (number.value, rest)
+    }
+
+    /// Parses the digits that begin at `start`; nil if there are none, or too many for an `Int`.
+    private static func decimalNumber(in path: UnsafeRawBufferPointer, at start: Int) -> (value: Int, end: Int)? {
+        let digits = path[start...].prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
+        guard !digits.isEmpty, let value = Int(String(decoding: digits, as: UTF8.self)) else { return nil }
+        return (value, digits.endIndex)
     }
 
     /// The steps after the first `count` bytes; nil if no step ends there.
@@ -97,11 +102,9 @@ package struct FieldCondition {
 
     /// Splits a step that has only digits off the start of a path; nil if it does not begin so.
     private static func leadingNumber(of path: UnsafeRawBufferPointer) -> (index: Int, rest: UnsafeRawBufferPointer)? {
-        let digits = path.prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
-        guard !digits.isEmpty, let index = Int(String(decoding: digits, as: UTF8.self)),
-            let rest = remainder(of: path, afterCount: digits.count)
+        guard let number = decimalNumber(in: path, at: 0), let rest = remainder(of: path, afterCount: number.end)
         else { return nil }
-        return (index, rest)
+        return (number.value, rest)
     }
 
     private func remainder(of path: UnsafeRawBufferPointer, after name: UnsafeRawBufferPointer)
