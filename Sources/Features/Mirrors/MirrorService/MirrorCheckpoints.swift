@@ -11,29 +11,33 @@ import Runtime
 
 /// Logs the state changes of one shard's mirrored partitions and stores them in the metadata, in one decision per tick.
 final class MirrorCheckpoints {
-    /// How many gaps of a partition are remembered. The log has them all.
-    private static let gapCount = 16
+    /// How many gaps of a partition the metadata keeps.
+    private static let maximumGaps = 16
+    /// So many failures in a row, with their backoffs, outlast an election at the source.
+    private static let failuresBeforeWarning = 6
 
     private let loop: EventLoop
     private let controllerChannel: ControllerChannel
     private var log = LimitedLogger(Logger(label: "mirror"), limit: 20)
-    private var pending: [(partition: MirroredPartition, finding: MirroredPartitionUpdate)] = []
+    private var pending: [(partition: MirroredPartition, update: MirroredPartitionUpdate)] = []
 
-    init(_ loop: EventLoop, _ controllerChannel: ControllerChannel) {
-        (self.loop, self.controllerChannel) = (loop, controllerChannel)
+    init(loop: EventLoop, controllerChannel: ControllerChannel) {
+        self.loop = loop
+        self.controllerChannel = controllerChannel
     }
 
-    /// Something that may pass is in the way. That is logged once it has outlasted an election.
-    func failed(_ partition: MirroredPartition, _ reason: String) {
+    /// Makes a partition back off after a failure that may pass. It is logged once if it lasts, and never stored.
+    func retryLater(_ partition: MirroredPartition, reason: String) {
         partition.fail(reason, at: loop.now)
-        guard partition.failures == 6 else { return }
+        guard partition.failures == Self.failuresBeforeWarning else { return }
         log.warning(
             "cannot mirror a partition, trying again", at: loop.nowMs,
             metadata: partition.logFields(["reason": "\(reason)"]))
     }
 
-    func halt(_ partition: MirroredPartition, _ reason: String) {
-        guard partition.notes.halt == nil else { return }
+    /// Stops the mirroring of a partition, also under later leaders, until an operator acts.
+    func halt(_ partition: MirroredPartition, reason: String) {
+        guard partition.checkpoint.halt == nil else { return }
         partition.fail(reason, at: loop.now)
         let advice = "martlet mirror status \(partition.topic.mirror) says how to go on"
         log.error(
@@ -42,16 +46,20 @@ final class MirrorCheckpoints {
         change(partition) { $0.halt = reason }
     }
 
-    func note(gap: Range<Int64>, of partition: MirroredPartition) {
+    /// Stores offsets that the source has deleted before they were mirrored.
+    func storeGap(_ gap: Range<Int64>, of partition: MirroredPartition) {
         log.warning(
             "the source has deleted records before they were mirrored", at: loop.nowMs,
             metadata: partition.logFields(["first": .init(gap.lowerBound), "end": .init(gap.upperBound)]))
-        change(partition) {
-            $0.gaps = ($0.gaps.filter { $0.lowerBound < gap.lowerBound } + [gap]).suffix(MirrorCheckpoints.gapCount)
+        change(partition) { checkpoint in
+            // A gap that has grown since it was stored replaces its earlier entry.
+            let earlierGaps = checkpoint.gaps.filter { $0.lowerBound < gap.lowerBound }
+            checkpoint.gaps = (earlierGaps + [gap]).suffix(Self.maximumGaps)
         }
     }
 
-    func noteEnd(of partition: MirroredPartition) {
+    /// Stores where the mirrored records of a promoted partition end, and which transactions are open there.
+    func storeEnd(of partition: MirroredPartition) {
         let end = MirrorEnd(
             offset: partition.hosted.log.logEndOffset, sourceEndOffset: partition.progress.sourceEnd ?? -1,
             openTransactions: partition.openTransactions)
@@ -61,28 +69,28 @@ final class MirrorCheckpoints {
         change(partition) { $0.end = end }
     }
 
-    /// If the change is not stored, the partition comes to the same finding again.
-    private func change(_ partition: MirroredPartition, _ body: (inout MirroredPartitionState) -> Void) {
+    /// Queues a change of a partition's checkpoint. It takes effect when it comes back with the metadata.
+    ///
+    /// A change that is dropped or not stored needs no retry here: the partition comes to the same conclusion again.
+    private func change(_ partition: MirroredPartition, body: (inout MirroredPartitionState) -> Void) {
         guard !partition.isChanging else { return }
-        var notes = partition.notes
-        body(&notes)
+        var checkpoint = partition.checkpoint
+        body(&checkpoint)
         let hosted = partition.hosted
+        let update = MirroredPartitionUpdate(
+            checkpoint, topicID: hosted.topicID, partition: hosted.id.partition, leaderEpoch: hosted.replica.leaderEpoch
+        )
         partition.isChanging = true
-        pending.append(
-            (
-                partition,
-                MirroredPartitionUpdate(
-                    notes, topicID: hosted.topicID, partition: hosted.id.partition,
-                    leaderEpoch: hosted.replica.leaderEpoch)
-            ))
+        pending.append((partition, update))
         if pending.count == 1 { loop.perform { [self] in propose() } }
     }
 
     private func propose() {
-        let (partitions, findings) = (pending.map(\.partition), pending.map(\.finding))
+        let partitions = pending.map(\.partition)
+        let updates = pending.map(\.update)
         pending = []
         controllerChannel.decide { controller, _ in
-            controller.note(findings)
+            controller.note(updates)
         } then: { _, _ in
             for partition in partitions { partition.isChanging = false }
         }

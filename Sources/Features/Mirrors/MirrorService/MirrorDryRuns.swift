@@ -13,57 +13,61 @@ struct MirrorDryRun {
 
 /// Predicts what a new mirror would do. Its first round runs on the code of a real one, so that the two cannot differ.
 final class MirrorDryRuns {
-    /// Each has the source's schemas in memory.
+    /// How many dry runs may be under way. Each has the source's schemas in memory.
     private static let maximumRunning = 4
 
     private unowned let supervisor: MirrorSupervisor
     private var running: [Int: MirrorReconciler] = [:]
-    private var count = 0
+    private var lastID = 0
 
     init(_ supervisor: MirrorSupervisor) { self.supervisor = supervisor }
 
+    /// Runs the first round of the mirror that the command would create.
+    ///
     /// The response has the mirror's status, with a `problem` if the mirror would be refused or could not begin.
-    func begin(_ command: MirrorCommand, then: @escaping (ManageMirrorsResponse) -> Void) {
+    func begin(_ command: MirrorCommand, completion: @escaping (ManageMirrorsResponse) -> Void) {
         var creation = command
         creation.action = MirrorAction.create.rawValue
         supervisor.manager.controllerChannel.decide { [creation] controller, _ in
+            // The decision's records are dropped, so nothing is created.
             ControllerResult(reply: controller.changeMirror(creation).reply)
-        } then: { [weak self] refusal, _ in
+        } then: { [weak self] reply, _ in
             guard let self, !supervisor.manager.hasEnded else { return }
-            guard case let refusal?? = refusal else { return run(command, over: [:], then: then) }
-            var status = MirrorStatus()
-            status.problem = refusal.message ?? "\(refusal.code)"
-            then(MirrorDryRuns.response(status))
+            if let reply, let refusal = reply {
+                let status = MirrorStatus(problem: refusal.message ?? "\(refusal.code)")
+                completion(ManageMirrorsResponse(mirrors: [status]))
+            } else {
+                run(command, over: [:], completion: completion)
+            }
         }
     }
 
-    private static func response(_ status: MirrorStatus) -> ManageMirrorsResponse {
-        var response = ManageMirrorsResponse()
-        response.mirrors = [status]
-        return response
-    }
-
-    /// - Parameter texts: the settings that the command changes.
+    /// Starts a reconciler with the settings that the command makes of `texts`.
     private func run(
-        _ command: MirrorCommand, over texts: [String: String], then: @escaping (ManageMirrorsResponse) -> Void
+        _ command: MirrorCommand, over texts: [String: String], completion: @escaping (ManageMirrorsResponse) -> Void
     ) {
-        guard running.count < MirrorDryRuns.maximumRunning else {
-            return then(
-                ManageMirrorsResponse(
-                    ControllerError(.policyViolation, "Other dry runs are under way: try again later.")))
+        guard running.count < Self.maximumRunning else {
+            let refusal = ControllerError(.policyViolation, "Other dry runs are under way: try again later.")
+            return completion(ManageMirrorsResponse(refusal))
         }
         let settings: MirrorSettings
-        do { settings = try command.applied(to: texts) } catch { return then(ManageMirrorsResponse(error)) }
-        count += 1
-        let number = count
-        let dryRun = MirrorDryRun { [unowned self] change in
-            running.removeValue(forKey: number)?.end()
-            run(change, over: settings.texts, then: then)
-        } ended: { [unowned self] status in
-            running.removeValue(forKey: number)?.end()
-            then(MirrorDryRuns.response(status))
+        do {
+            settings = try command.applied(to: texts)
+        } catch {
+            return completion(ManageMirrorsResponse(error))
         }
-        running[number] = MirrorReconciler(command.name, settings, supervisor, dryRun: dryRun)
+        lastID += 1
+        let id = lastID
+        let dryRun = MirrorDryRun(
+            wouldAlter: { [unowned self] change in
+                running.removeValue(forKey: id)?.end()
+                run(change, over: settings.texts, completion: completion)
+            },
+            ended: { [unowned self] status in
+                running.removeValue(forKey: id)?.end()
+                completion(ManageMirrorsResponse(mirrors: [status]))
+            })
+        running[id] = MirrorReconciler(name: command.name, settings: settings, supervisor: supervisor, dryRun: dryRun)
     }
 
     func end() {

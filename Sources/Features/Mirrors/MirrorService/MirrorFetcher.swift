@@ -26,6 +26,26 @@ final class MirrorFetcher {
         let scratch = CodecScratch()
     }
 
+    /// One partition of a fetch request.
+    private struct PartitionFetch {
+        let partition: MirroredPartition
+        let offset: Int64
+    }
+
+    /// The requests that one step finds necessary.
+    private struct Plan {
+        var needingBounds: [MirroredPartition] = []
+        var fetchesByBroker: [Int32: [PartitionFetch]] = [:]
+        /// The source brokers with a partition that is left out until the verifier has caught up.
+        var brokersAwaitingVerifier: Set<Int32> = []
+        /// When the next step is due, if no response comes before.
+        var wakeTime = MonotonicTime.distantFuture
+    }
+
+    private typealias ListedOffsets = [TopicPartition: Result<ListedOffset, ClientError>]
+
+    /// How much unused time of the rate limit a fetcher may make up for.
+    private static let burstNanoseconds: Int64 = 100_000_000
     private static let responseBytes: Int64 = 4 << 20
     private static var partitionBytes: Int32 { Threshold.mirrorFetch.isSmall ? 2_048 : 1 << 20 }
     /// Nothing is fetched while more bytes wait for the disk.
@@ -39,17 +59,19 @@ final class MirrorFetcher {
 
     private let client: Client
     private let environment: Environment
+    /// Whether the mirrored topics have the source's `delete.retention.ms`.
     private let hasSourceRetention: Bool
+    /// The source brokers with a fetch in flight.
     private var busyBrokers: Set<Int32> = []
     private var unstoredBytes = 0
-    private var pausedUntil = MonotonicTime(nanoseconds: 0)
-    private var isStepDue = false
-    private var alarm: DeadlineToken?
-    private var isShut = false
+    private var throttledUntil = MonotonicTime(nanoseconds: 0)
+    private var isStepScheduled = false
+    private var wakeTimer: DeadlineToken?
+    private var isClosed = false
 
-    init(_ settings: MirrorSettings, of mirror: String, node: NodeID, _ environment: Environment) throws(InvalidMirror)
-    {
-        (self.settings, self.environment) = (settings, environment)
+    init(_ settings: MirrorSettings, of mirror: String, node: NodeID, environment: Environment) throws(InvalidMirror) {
+        self.settings = settings
+        self.environment = environment
         hasSourceRetention = settings.topicOverrides[TopicKey.deleteRetentionMs.name] == nil
         client = try Client(source: settings, of: mirror, node: node, callTimeout: .seconds(2), on: environment.links)
         client.observeMetadata(for: self) { [weak self] in self?.scheduleStep() }
@@ -66,162 +88,208 @@ final class MirrorFetcher {
         return partition.position(now: loop.wallClockMs, hasSourceRetention: hasSourceRetention)
     }
 
-    func shut() {
-        isShut = true
+    /// Stops fetching. Responses in flight are ignored, and the partitions' next fetcher checks the source again.
+    func close() {
+        isClosed = true
         client.close()
-        if let alarm { loop.cancel(alarm) }
+        if let wakeTimer { loop.cancel(wakeTimer) }
         for partition in partitions {
             partition.mirroring.distrust()
             partition.hasRequestInFlight = false
         }
     }
 
-    // MARK: Requests
+    // MARK: Steps
 
+    /// Sends the requests that the partitions need, once, at the end of this tick.
     func scheduleStep() {
-        guard !isStepDue, !isShut else { return }
-        isStepDue = true
+        guard !isStepScheduled, !isClosed else { return }
+        isStepScheduled = true
         environment.links.atEndOfTick { [self] in
-            isStepDue = false
-            if !isShut { step() }
+            isStepScheduled = false
+            if !isClosed { step() }
         }
     }
 
     private func step() {
-        var (unchecked, wake) = ([MirroredPartition](), pausedUntil > loop.now ? pausedUntil : .distantFuture)
-        var ready: [Int32: [(MirroredPartition, from: Int64)]] = [:]
-        var hurried: Set<Int32> = []
-        for partition in partitions
-        where partition.isMirroring && !partition.hasRequestInFlight && !partition.isChanging {
-            switch partition.retryAt > loop.now ? nil : need(of: partition) {
-            case nil: wake = min(wake, max(partition.retryAt, loop.now + .milliseconds(1)))
-            case .bounds: unchecked.append(partition)
-            case .lastBatch: readLastBatch(of: partition)
-            case .records(let offset):
-                guard let leader = client.metadata.leader(of: partition.source)?.nodeId else { continue }
-                if partition.unverifiedBytes > MirrorVerifier.backlog {
-                    hurried.insert(leader)
-                } else if !busyBrokers.contains(leader) {
-                    ready[leader, default: []].append((partition, offset))
-                }
+        let isThrottled = throttledUntil > loop.now
+        var plan = Plan()
+        if isThrottled { plan.wakeTime = throttledUntil }
+        for partition in partitions where partition.isReadyForRequest { add(partition, to: &plan) }
+
+        if !plan.needingBounds.isEmpty { requestBounds(of: plan.needingBounds) }
+        if !isThrottled, unstoredBytes < Self.unstoredLimit {
+            for (broker, fetches) in plan.fetchesByBroker {
+                send(fetches, to: broker, isOtherPartitionWaiting: plan.brokersAwaitingVerifier.contains(broker))
             }
         }
-        if !unchecked.isEmpty { requestBounds(of: unchecked) }
-        if pausedUntil <= loop.now, unstoredBytes < MirrorFetcher.unstoredLimit {
-            for (leader, wanted) in ready { fetch(wanted, from: leader, isHurried: hurried.contains(leader)) }
+        if let wakeTimer { loop.cancel(wakeTimer) }
+        wakeTimer = nil
+        if plan.wakeTime != .distantFuture {
+            wakeTimer = loop.schedule(at: plan.wakeTime) { [weak self] in self?.scheduleStep() }
         }
-        if let alarm { loop.cancel(alarm) }
-        alarm = wake == .distantFuture ? nil : loop.schedule(at: wake) { [weak self] in self?.scheduleStep() }
     }
 
-    /// nil if the partition cannot go on now.
-    private func need(of partition: MirroredPartition) -> PartitionMirror.Need? {
-        let (source, known) = (partition.source, partition.topic.sourceID)
-        if let id = client.metadata.topics[source.topic]?.id, !id.isZero, !known.isZero, id != known {
-            checkpoints.halt(partition, "the source's topic was deleted and made anew")
-            return nil
+    /// Adds the request that a partition needs to the plan. A read of the local log begins at once.
+    private func add(_ partition: MirroredPartition, to plan: inout Plan) {
+        let isBackingOff = partition.retryAt > loop.now
+        let canContinue = isBackingOff ? false : revalidate(partition)
+        guard canContinue else {
+            let retryAt = max(partition.retryAt, loop.now + .milliseconds(1))
+            plan.wakeTime = min(plan.wakeTime, retryAt)
+            return
+        }
+        switch partition.mirroring.need(at: position(of: partition)) {
+        case .bounds: plan.needingBounds.append(partition)
+        case .lastBatch: readLastBatch(of: partition)
+        case .records(let offset):
+            guard let leader = client.metadata.leader(of: partition.source)?.nodeId else { return }
+            if partition.unverifiedBytes > MirrorVerifier.backlog {
+                plan.brokersAwaitingVerifier.insert(leader)
+            } else if !busyBrokers.contains(leader) {
+                plan.fetchesByBroker[leader, default: []].append(PartitionFetch(partition: partition, offset: offset))
+            }
+        }
+    }
+
+    /// Reacts to changes of the source's metadata and of the local log. Returns false if that halts or fails the
+    /// partition.
+    private func revalidate(_ partition: MirroredPartition) -> Bool {
+        let source = partition.source
+        let mirroredID = partition.topic.sourceID
+        // An id is zero if the source is too old to have topic ids.
+        if let id = client.metadata.topics[source.topic]?.id, !id.isZero, !mirroredID.isZero, id != mirroredID {
+            checkpoints.halt(partition, reason: "the source's topic was deleted and made anew")
+            return false
         }
         if let obstacle = partition.hosted.mirrorAppender.obstacle {
-            checkpoints.failed(partition, "this cluster takes no records: \(obstacle)")
-            return nil
+            checkpoints.retryLater(partition, reason: "this cluster takes no records: \(obstacle)")
+            return false
         }
-        if client.metadata.leader(of: source) == nil
-            || client.metadata.partition(source)?.leaderEpoch != partition.sourceEpoch
-        {
+        // After an unclean election, the source's new leader may have other records at offsets that were mirrored.
+        let hasLeader = client.metadata.leader(of: source) != nil
+        if !hasLeader || client.metadata.partition(source)?.leaderEpoch != partition.sourceEpoch {
             partition.mirroring.distrust()
         }
-        return partition.mirroring.need(at: position(of: partition))
+        return true
     }
 
+    // MARK: Checking the source
+
+    /// Requests the offsets at which the source's logs start, and then those at which they end.
     private func requestBounds(of unchecked: [MirroredPartition]) {
-        func list(_ place: StartPosition, then: @escaping ([TopicPartition: Result<ListedOffset, ClientError>]) -> Void)
-        {
-            let wanted = Dictionary(unchecked.map { ($0.source, place) }) { first, _ in first }
-            client.listOffsets(wanted, waitsForPartitions: false) { [self] in if !isShut { then($0) } }
-        }
         for partition in unchecked { partition.hasRequestInFlight = true }
-        list(.earliest) { [self] starts in
-            list(.latest) { [self] ends in
+        listOffsets(at: .earliest, of: unchecked) { [self] starts in
+            listOffsets(at: .latest, of: unchecked) { [self] ends in
                 for partition in unchecked {
                     partition.hasRequestInFlight = false
                     guard partition.isMirroring, let start = starts[partition.source], let end = ends[partition.source]
                     else { continue }
-                    handle(start.flatMap { start in end.map { (start.offset, $0.offset) } }, of: partition)
+                    do throws(ClientError) {
+                        try handleBounds(start: start.get().offset, end: end.get().offset, of: partition)
+                    } catch {
+                        // The client would ignore lower leader epochs, which a source has after it was restored from a
+                        // backup.
+                        if error.code == .broker(.unknownLeaderEpoch) { client.forget(topic: partition.source.topic) }
+                        checkpoints.retryLater(partition, reason: "\(error)")
+                    }
                 }
                 scheduleStep()
             }
         }
     }
 
-    private func handle(_ bounds: Result<(start: Int64, end: Int64), ClientError>, of partition: MirroredPartition) {
-        switch bounds {
-        case .failure(let error):
-            // The client would ignore lower leader epochs, which a source has after it was restored from a backup.
-            if error.code == .broker(.unknownLeaderEpoch) { client.forget(topic: partition.source.topic) }
-            checkpoints.failed(partition, "\(error)")
-        case .success(let (start, end)):
-            partition.sourceEpoch = client.metadata.partition(partition.source)?.leaderEpoch ?? -1
-            partition.progress.sourceResponded(end: end, now: loop.nowMs)
-            guard need(of: partition) != nil else { return }
-            carryOut(
-                partition.mirroring.receive(
-                    sourceStart: start, end: end, at: position(of: partition), now: loop.nowMs), partition)
+    private func listOffsets(
+        at position: StartPosition, of partitions: [MirroredPartition], completion: @escaping (ListedOffsets) -> Void
+    ) {
+        let positions = Dictionary(partitions.map { ($0.source, position) }) { first, _ in first }
+        client.listOffsets(positions, waitsForPartitions: false) { [self] offsets in
+            if !isClosed { completion(offsets) }
         }
     }
 
+    private func handleBounds(start: Int64, end: Int64, of partition: MirroredPartition) {
+        partition.sourceEpoch = client.metadata.partition(partition.source)?.leaderEpoch ?? -1
+        partition.progress.sourceResponded(end: end, now: loop.nowMs)
+        let canContinue = revalidate(partition)
+        guard canContinue else { return }
+        let verdict = partition.mirroring.receive(
+            sourceStart: start, end: end, at: position(of: partition), now: loop.nowMs)
+        apply(verdict, to: partition)
+    }
+
+    /// Reads the last batch of the local log, which the next fetch compares with the source's.
     private func readLastBatch(of partition: MirroredPartition) {
-        let (hosted, end) = (partition.hosted, partition.hosted.log.logEndOffset)
-        let finish = { [self] (bytes: [UInt8]?) in
-            guard !isShut else { return }
-            partition.hasRequestInFlight = false
-            scheduleStep()
-            let batch = bytes?.withUnsafeBytes { bytes in
-                (try? RecordBatchView(bytes)).flatMap { batch in
-                    partition.progress.newestTimestamp = batch.header.maxTimestamp
-                    return BatchFingerprint(batch, scratch: environment.scratch)
-                }
-            }
-            guard let batch, hosted.log.logEndOffset == end else {
-                return checkpoints.failed(partition, "the last batch of the mirrored partition cannot be read")
-            }
-            partition.mirroring.receive(lastBatch: batch)
-        }
+        let hosted = partition.hosted
+        let end = hosted.log.logEndOffset
         partition.hasRequestInFlight = true
         hosted.consult(hosted.log.read(from: end - 1, maximumBytes: 1, upTo: end)) { [self] found in
-            guard case .success(.bytes(let read)) = found else { return finish(nil) }
-            loop.run(
-                patientlyOn: environment.writer.pool,
-                job: { try? read.segment.file.withStoredBytes(at: read.position, count: read.count) { Array($0) } },
-                then: finish)
+            guard case .success(.bytes(let read)) = found else {
+                handleLastBatch(nil, of: partition, logEndOffset: end)
+                return
+            }
+            loop.run(patientlyOn: environment.writer.pool) {
+                try? read.segment.file.withStoredBytes(at: read.position, count: read.count) { Array($0) }
+            } then: { [self] bytes in
+                handleLastBatch(bytes, of: partition, logEndOffset: end)
+            }
         }
     }
 
-    /// - Parameter isHurried: whether another partition of this broker is about to be fetched, and must not wait for long.
-    private func fetch(_ requested: [(MirroredPartition, from: Int64)], from broker: Int32, isHurried: Bool) {
-        var parameters = FetchParameters()
-        parameters.maxWaitMs = isHurried || !requested.allSatisfy(\.0.mirroring.isFollowing) ? 5 : 500
-        parameters.minBytes = 1
-        parameters.maxBytes = Int32(max(min((bytesPerSecond ?? .max) / 10, MirrorFetcher.responseBytes), 1))
-        let ends = requested.map(\.0.hosted.log.logEndOffset)
-        let wanted = requested.map { partition, offset in
-            partition.hasRequestInFlight = true
-            let id = client.metadata.topics[partition.source.topic]?.id ?? .zero
-            return WantedRecords(partition.source, topicId: id, offset: offset, leaderEpoch: partition.sourceEpoch)
+    /// Passes the batch on, unless the read has failed, or the log no longer ends at `logEndOffset`.
+    private func handleLastBatch(_ bytes: [UInt8]?, of partition: MirroredPartition, logEndOffset: Int64) {
+        guard !isClosed else { return }
+        partition.hasRequestInFlight = false
+        scheduleStep()
+        let fingerprint = bytes?.withUnsafeBytes { bytes -> BatchFingerprint? in
+            guard let batch = try? RecordBatchView(bytes) else { return nil }
+            partition.progress.newestTimestamp = batch.header.maxTimestamp
+            return BatchFingerprint(batch, scratch: environment.scratch)
         }
+        guard let fingerprint, partition.hosted.log.logEndOffset == logEndOffset else {
+            checkpoints.retryLater(partition, reason: "the last batch of the mirrored partition cannot be read")
+            return
+        }
+        partition.mirroring.receive(lastBatch: fingerprint)
+    }
+
+    // MARK: Fetching
+
+    /// Sends one fetch request.
+    ///
+    /// - Parameter isOtherPartitionWaiting: whether another partition of this broker is about to be fetched. A long
+    ///   poll would hold it up.
+    private func send(_ fetches: [PartitionFetch], to broker: Int32, isOtherPartitionWaiting: Bool) {
+        let isLongPoll = !isOtherPartitionWaiting && fetches.allSatisfy(\.partition.mirroring.isFollowing)
+        var parameters = FetchParameters()
+        parameters.maxWaitMs = isLongPoll ? 500 : 5
+        parameters.minBytes = 1
+        parameters.maxBytes = maximumResponseBytes
+        let logEndOffsets = fetches.map(\.partition.hosted.log.logEndOffset)
+        let requested = fetches.map { fetch in
+            let source = fetch.partition.source
+            let id = client.metadata.topics[source.topic]?.id ?? .zero
+            return WantedRecords(source, topicId: id, offset: fetch.offset, leaderEpoch: fetch.partition.sourceEpoch)
+        }
+        for fetch in fetches { fetch.partition.hasRequestInFlight = true }
         busyBrokers.insert(broker)
-        client.fetch(wanted, from: broker, parameters, partitionMaximumBytes: MirrorFetcher.partitionBytes) {
-            [self] result in
-            guard !isShut else { return }
+        client.fetch(requested, from: broker, parameters, partitionMaximumBytes: Self.partitionBytes) { [self] result in
+            guard !isClosed else { return }
             busyBrokers.remove(broker)
             var served: Set<TopicPartition> = []
-            for ((partition, _), end) in zip(requested, ends) {
+            for (fetch, end) in zip(fetches, logEndOffsets) {
+                let partition = fetch.partition
                 partition.hasRequestInFlight = false
-                // After a failed write the log ends earlier than when the fetch was sent.
+                // The response is useless if the log's end has moved:
+                // 1. Offsets 10 to 19 are appended, and this fetch is sent for offset 20.
+                // 2. Their write fails, so the log ends at 10 again.
+                // 3. Appending offset 20 would leave a gap that looks like the source's compaction.
                 guard partition.isMirroring, partition.hosted.log.logEndOffset == end else { continue }
                 switch result.map({ $0[partition.source] }) {
-                case .success(let row?): handle(row, partition)
-                case .success(nil): checkpoints.failed(partition, "the source's response leaves the partition out")
-                case .failure(let error): checkpoints.failed(partition, "\(error)")
+                case .success(let fetched?): handle(fetched, of: partition)
+                case .success(nil):
+                    checkpoints.retryLater(partition, reason: "the source's response leaves the partition out")
+                case .failure(let error): checkpoints.retryLater(partition, reason: "\(error)")
                 }
                 if partition.hosted.log.logEndOffset > end { served.insert(partition.source) }
             }
@@ -229,97 +297,133 @@ final class MirrorFetcher {
         }
     }
 
-    /// A request has the partitions of a topic together, so the whole topic moves.
-    private func moveToBack(_ served: Set<TopicPartition>) {
-        let topics = Set(served.map(\.topic))
-        let ranks = Dictionary(grouping: partitions) {
-            served.contains($0.source) ? 2 : topics.contains($0.source.topic) ? 1 : 0
-        }
-        partitions = (0...2).flatMap { ranks[$0] ?? [] }
+    /// Under a rate limit, a response holds what is allowed in a tenth of a second.
+    private var maximumResponseBytes: Int32 {
+        guard let bytesPerSecond else { return Int32(Self.responseBytes) }
+        let allowed = max(bytesPerSecond / 10, 1)
+        return Int32(min(allowed, Self.responseBytes))
     }
 
-    // MARK: Responses
+    /// Lets other partitions come first in the next request, so that a busy one cannot starve them. A request has the
+    /// partitions of a topic together, so the whole topic moves.
+    private func moveToBack(_ served: Set<TopicPartition>) {
+        let servedTopics = Set(served.map(\.topic))
+        var front: [MirroredPartition] = []
+        var middle: [MirroredPartition] = []
+        var back: [MirroredPartition] = []
+        for partition in partitions {
+            if served.contains(partition.source) {
+                back.append(partition)
+            } else if servedTopics.contains(partition.source.topic) {
+                middle.append(partition)
+            } else {
+                front.append(partition)
+            }
+        }
+        // This also schedules the next step.
+        partitions = front + middle + back
+    }
 
-    private func handle(_ row: FetchResponseView.Partition, _ partition: MirroredPartition) {
-        let header = row.header
+    private func handle(_ fetched: FetchResponseView.Partition, of partition: MirroredPartition) {
+        let header = fetched.header
         guard header.errorCode == .none else {
             client.findLeader(of: partition.source, after: header)
-            return checkpoints.failed(
-                partition, "\(ClientError(header.errorCode, doing: "fetching \(partition.source)"))")
+            let error = ClientError(header.errorCode, doing: "fetching \(partition.source)")
+            checkpoints.retryLater(partition, reason: "\(error)")
+            return
         }
+        // The batches are not copied. They get this cluster's leader epoch in the response's own memory.
         var records = UnsafeMutableRawBufferPointer(
-            mutating: row.records ?? UnsafeRawBufferPointer(start: nil, count: 0))
-        if let bytesPerSecond {
-            let cost = Interval.nanoseconds(Int64(records.count) * 1_000_000_000 / bytesPerSecond)
-            pausedUntil = max(pausedUntil, MonotonicTime(nanoseconds: loop.now.nanoseconds - 100_000_000)) + cost
-        }
+            mutating: fetched.records ?? UnsafeRawBufferPointer(start: nil, count: 0))
+        chargeRateLimit(bytes: records.count)
         do throws(DamagedLegacyMessage) {
             let upgraded = try LegacyMessages.upgrade(
                 UnsafeRawBufferPointer(records), scratch: environment.scratch,
                 limit: BatchFingerprint.maximumUnpackedBytes)
             if let upgraded { records = partition.hosted.mirrorAppender.keep(upgraded) }
         } catch {
-            return checkpoints.failed(partition, "the source sends a damaged message at offset \(error.offset)")
+            checkpoints.retryLater(partition, reason: "the source sends a damaged message at offset \(error.offset)")
+            return
         }
         partition.progress.sourceResponded(end: header.highWatermark, now: loop.nowMs)
         let verdict = partition.mirroring.judge(
             header, UnsafeRawBufferPointer(records), at: position(of: partition), scratch: environment.scratch)
         let isEmpty = partition.hosted.log.logStartOffset == partition.hosted.log.logEndOffset
-        if isEmpty || settings.followsDeletions && partition.mirroring.isFollowing {
-            partition.wantedStart = header.logStartOffset
-        }
-        if verdict == .goOn { partition.succeed() }
-        carryOut(verdict, partition, records)
+        // A source that is not known to have the same records yet must not make this cluster delete its own.
+        let followsDeletions = settings.followsDeletions && partition.mirroring.isFollowing
+        if isEmpty || followsDeletions { partition.targetStartOffset = header.logStartOffset }
+        if verdict == .goOn { partition.clearFailures() }
+        apply(verdict, to: partition, records: records)
     }
 
-    private func carryOut(
-        _ verdict: PartitionMirror.Verdict, _ partition: MirroredPartition,
-        _ records: UnsafeMutableRawBufferPointer = .init(start: nil, count: 0)
+    /// Delays the next fetch by the time that these bytes take at the rate limit.
+    private func chargeRateLimit(bytes: Int) {
+        guard let bytesPerSecond else { return }
+        let cost = Interval.nanoseconds(Int64(bytes) * 1_000_000_000 / bytesPerSecond)
+        let earliestStart = MonotonicTime(nanoseconds: loop.now.nanoseconds - Self.burstNanoseconds)
+        throttledUntil = max(throttledUntil, earliestStart) + cost
+    }
+
+    // MARK: Changing the log
+
+    private func apply(
+        _ verdict: PartitionMirror.Verdict, to partition: MirroredPartition,
+        records: UnsafeMutableRawBufferPointer = .init(start: nil, count: 0)
     ) {
         let mirrorAppender = partition.hosted.mirrorAppender
         do throws(FollowRefusal) {
             switch verdict {
             case .goOn: break
             case .append:
-                try mirrorAppender.append(records) { tokens(for: $0, newestTimestamp: $1, of: partition) }
-                partition.succeed()
+                try mirrorAppender.append(records) { bytes, newestTimestamp in
+                    trackAppend(bytes: bytes, newestTimestamp: newestTimestamp, to: partition)
+                }
+                partition.clearFailures()
             case .begin(let offset):
                 partition.isChanging = true
                 mirrorAppender.begin(at: offset) { [self] _ in
                     partition.isChanging = false
                     scheduleStep()
                 }
-            case .skip(let gap) where partition.notes.gaps.last?.upperBound == gap.upperBound:
-                try mirrorAppender.skip(to: gap.upperBound)
-            case .skip(let gap): checkpoints.note(gap: gap, of: partition)
-            case .retry(let reason): checkpoints.failed(partition, reason)
-            case .halt(let reason): checkpoints.halt(partition, reason)
+            case .skip(let gap):
+                // The gap is stored first, and skipped when the next fetch finds it again. In the other order, a crash
+                // in between would leave lost records that no status reports.
+                let isStored = partition.checkpoint.gaps.last?.upperBound == gap.upperBound
+                if isStored {
+                    try mirrorAppender.skip(to: gap.upperBound)
+                } else {
+                    checkpoints.storeGap(gap, of: partition)
+                }
+            case .retry(let reason): checkpoints.retryLater(partition, reason: reason)
+            case .halt(let reason): checkpoints.halt(partition, reason: reason)
             }
         } catch .corrupt {
-            checkpoints.failed(
-                partition, "the source sends a damaged batch at offset \(partition.hosted.log.logEndOffset)")
+            checkpoints.retryLater(
+                partition, reason: "the source sends a damaged batch at offset \(partition.hosted.log.logEndOffset)")
         } catch {
-            checkpoints.failed(
-                partition, "this cluster takes no records: \(mirrorAppender.obstacle ?? .kafkaStorageError)")
+            checkpoints.retryLater(
+                partition, reason: "this cluster takes no records: \(mirrorAppender.obstacle ?? .kafkaStorageError)")
         }
     }
 
-    private func tokens(for bytes: Int, newestTimestamp: Int64, of partition: MirroredPartition) -> [(
-        AcknowledgementToken, CommitLevel
-    )] {
+    /// Counts appended bytes, and returns the tokens by which the log reports that they are stored, and committed.
+    private func trackAppend(
+        bytes: Int, newestTimestamp: Int64, to partition: MirroredPartition
+    ) -> [(AcknowledgementToken, CommitLevel)] {
         unstoredBytes += bytes
         partition.unverifiedBytes += Int64(bytes)
         partition.progress.copiedBytes += Int64(bytes)
         partition.progress.newestTimestamp = newestTimestamp
         let stored = environment.writer.token { [self] outcome in
-            if unstoredBytes >= MirrorFetcher.unstoredLimit { scheduleStep() }
+            let wasWaitingForDisk = unstoredBytes >= Self.unstoredLimit
+            if wasWaitingForDisk { scheduleStep() }
             unstoredBytes -= bytes
             if case .failed(let failure) = outcome, partition.isMirroring {
-                checkpoints.failed(partition, "this cluster takes no records: \(failure.errorCode)")
+                checkpoints.retryLater(partition, reason: "this cluster takes no records: \(failure.errorCode)")
             }
         }
         let committed = environment.writer.token { [verifier = environment.verifier] _ in
-            if partition.unverifiedBytes >= MirrorVerifier.readBytes / 2 { verifier.verify(partition) }
+            verifier.verifyIfWorthARead(partition)
         }
         return [(stored, .leader), (committed, .allInSync)]
     }

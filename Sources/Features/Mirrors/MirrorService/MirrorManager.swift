@@ -15,7 +15,7 @@ import Runtime
 
 /// The mirrored partitions that one shard leads, from their first fetch to their first own record.
 package final class MirrorManager: ShardService {
-    private static let lookInterval = Interval.milliseconds(250)
+    private static let maintenanceInterval = Interval.milliseconds(250)
 
     let view: ClusterView
     let host: PartitionHost
@@ -26,19 +26,25 @@ package final class MirrorManager: ShardService {
     let audit: AuditLogger
     let peers: Peers<MirrorManager>
     private(set) var partitions: [PartitionKey: MirroredPartition] = [:]
+    /// One for each running mirror that has partitions here, by the mirror's name.
     private var fetchers: [String: MirrorFetcher] = [:]
-    private var isRegroupingDue = false
-    private var isLookDue = false
+    private var isRegroupingScheduled = false
+    private var isMaintenanceScheduled = false
     private(set) var hasEnded = false
     /// Only shard 0 has one, from its first use on.
-    var supervisor: MirrorSupervisor?
+    private var supervisor: MirrorSupervisor?
     /// Made when the first mirror needs it, because its loop takes part in every tick.
     private(set) lazy var environment = makeEnvironment()
 
     package init(_ shard: ShardContext, _: Void, _ peers: Peers<MirrorManager>) {
-        (view, host, writer, controllerChannel) = (shard.view, shard.partitions, shard.writer, shard.controllerChannel)
-        (groups, schemas) = (shard.service(GroupManager.self), shard.service(SchemaManager.self))
-        (audit, self.peers) = (shard.environment.access.audit, peers)
+        view = shard.view
+        host = shard.partitions
+        writer = shard.writer
+        controllerChannel = shard.controllerChannel
+        groups = shard.service(GroupManager.self)
+        schemas = shard.service(SchemaManager.self)
+        audit = shard.environment.access.audit
+        self.peers = peers
     }
 
     package var apis: [ServedApi] { [ServedApi(.manageMirrors, self, ManageMirrorsHandler.handle)] }
@@ -46,10 +52,9 @@ package final class MirrorManager: ShardService {
     var loop: EventLoop { writer.loop }
 
     private func makeEnvironment() -> MirrorFetcher.Environment {
-        let checkpoints = MirrorCheckpoints(loop, controllerChannel)
-        let verifier = MirrorVerifier(loop, view.context.pool, checkpoints)
-        verifier.advanced = { [unowned self, unowned verifier] partition in
-            if partition.unverifiedBytes >= MirrorVerifier.readBytes / 2 { verifier.verify(partition) }
+        let checkpoints = MirrorCheckpoints(loop: loop, controllerChannel: controllerChannel)
+        let verifier = MirrorVerifier(loop: loop, pool: view.context.pool, checkpoints: checkpoints)
+        verifier.onAdvance = { [unowned self] partition in
             fetchers[partition.topic.mirror]?.scheduleStep()
         }
         return .init(
@@ -57,43 +62,68 @@ package final class MirrorManager: ShardService {
             verifier: verifier)
     }
 
+    // MARK: The supervisor
+
+    /// Has shard 0 serve a command that changes no metadata.
+    func serve(_ command: MirrorCommand, completion: @escaping (ManageMirrorsResponse) -> Void) {
+        peers.call(
+            0, { manager, reply in manager.startedSupervisor().serve(command, completion: reply) }, then: completion)
+    }
+
+    private func startedSupervisor() -> MirrorSupervisor {
+        if let supervisor { return supervisor }
+        precondition(peers.index == 0, "the supervisor belongs to shard 0")
+        let started = MirrorSupervisor(self)
+        supervisor = started
+        return started
+    }
+
     // MARK: Partitions
 
     package func becameLeader(_ hosted: HostedPartition) {
+        // What was known in an earlier leader epoch is dropped.
         resigned(hosted)
         let mirrors = view.image.mirrors
         guard hosted.isReadOnly, let topic = mirrors.topics[hosted.topicID] else { return }
-        partitions[hosted.key] = MirroredPartition(
-            hosted, topic, mirrors.notes(of: hosted.topicID, hosted.id.partition))
+        let checkpoint = mirrors.notes(of: hosted.topicID, hosted.id.partition)
+        partitions[hosted.key] = MirroredPartition(hosted, topic: topic, checkpoint: checkpoint)
         regroupSoon()
     }
 
     package func resigned(_ hosted: HostedPartition) {
-        guard !partitions.isEmpty, let partition = partitions.removeValue(forKey: hosted.key) else { return }
+        guard let partition = partitions[hosted.key] else { return }
+        partitions.removeValue(forKey: hosted.key)
         partition.hasEnded = true
         regroupSoon()
     }
 
     package func metadataChanged(_ delta: ClusterDelta) {
         let mirrors = delta.image.mirrors
-        if peers.index == 0, !hasEnded, supervisor != nil || !mirrors.settings.isEmpty { ownSupervisor.update() }
+        let needsSupervisor = supervisor != nil || !mirrors.settings.isEmpty
+        if peers.index == 0, !hasEnded, needsSupervisor { startedSupervisor().update() }
         guard delta.mirrorsChanged else { return }
         for (key, partition) in partitions {
             partition.topic = mirrors.topics[key.topicID] ?? partition.topic
-            partition.notes = mirrors.notes(of: key.topicID, key.partition)
+            partition.checkpoint = mirrors.notes(of: key.topicID, key.partition)
         }
         regroup()
     }
 
-    package func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
-        peers.callAll({ $0.report() }, then: { then(.success(MetricsSection($0.write))) })
+    package func collectMetrics(then completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
+        peers.callAll { manager in
+            manager.report()
+        } then: { reports in
+            completion(.success(MetricsSection(reports.write)))
+        }
     }
 
     private func report() -> MirrorsReport {
-        var report = MirrorsReport(isFailing: supervisor?.reconcilers.mapValues { $0.status.problem != nil } ?? [:])
+        var report = MirrorsReport()
+        if let supervisor { report.isFailing = supervisor.reconcilers.mapValues { $0.status.problem != nil } }
         for (key, partition) in partitions {
-            report.partitions[partition.topic.mirror, default: []].append(
-                MirroredPartitionStatus(key, reported: partition.status(on: loop), partition.topic, in: view.image))
+            let status = MirroredPartitionStatus(
+                key, reported: partition.status(on: loop), topic: partition.topic, in: view.image)
+            report.partitions[partition.topic.mirror, default: []].append(status)
         }
         return report
     }
@@ -108,11 +138,12 @@ package final class MirrorManager: ShardService {
 
     // MARK: Fetchers
 
+    /// Regroups once for all the partitions whose leadership changes together.
     private func regroupSoon() {
-        guard !isRegroupingDue else { return }
-        isRegroupingDue = true
+        guard !isRegroupingScheduled else { return }
+        isRegroupingScheduled = true
         loop.perform { [self] in
-            isRegroupingDue = false
+            isRegroupingScheduled = false
             regroup()
         }
     }
@@ -123,69 +154,90 @@ package final class MirrorManager: ShardService {
         let byMirror = Dictionary(grouping: partitions.values.filter(\.isMirroring), by: \.topic.mirror)
         for (name, fetcher) in fetchers
         where byMirror[name] == nil || fetcher.settings.texts != image.mirrors.settings[name] {
-            fetcher.shut()
+            fetcher.close()
             fetchers[name] = nil
         }
-        for (name, own) in byMirror {
-            do throws(InvalidMirror) {
-                let settings = try MirrorSettings(image.mirrors.settings[name] ?? [:])
-                guard settings.state == .running else { continue }
-                let fetcher =
-                    if let known = fetchers[name] { known } else {
-                        try MirrorFetcher(settings, of: name, node: view.nodeID, environment)
-                    }
-                fetchers[name] = fetcher
-                fetcher.partitions = own
-                fetcher.bytesPerSecond = settings.bytesPerSecond.map { limit in
-                    let all = image.mirroredTopics(of: name).filter { !$0.mirrored.isPromoted }.map(
-                        \.topic.partitions.count
-                    )
-                    .reduce(0, +)
-                    return max(limit / Int64(max(all, own.count)) * Int64(own.count), 1)
-                }
+        for (name, ledPartitions) in byMirror {
+            do {
+                try assign(ledPartitions, toFetcherOf: name)
             } catch {
-                for partition in own { partition.fail(error.description, at: loop.now) }
+                for partition in ledPartitions { partition.fail(error.description, at: loop.now) }
             }
         }
         if !partitions.isEmpty {
-            writer.beforeWrites { [self] in for partition in partitions.values { promote(partition) } }
+            writer.beforeWrites { [self] in
+                for partition in partitions.values { advancePromotion(of: partition) }
+            }
         }
-        scheduleLook()
+        scheduleMaintenance()
     }
 
-    // MARK: Regular work
+    private func assign(_ ledPartitions: [MirroredPartition], toFetcherOf mirror: String) throws(InvalidMirror) {
+        let settings = try MirrorSettings(view.image.mirrors.settings[mirror] ?? [:])
+        guard settings.state == .running else { return }
+        let fetcher: MirrorFetcher
+        if let running = fetchers[mirror] {
+            fetcher = running
+        } else {
+            fetcher = try MirrorFetcher(settings, of: mirror, node: view.nodeID, environment: environment)
+            fetchers[mirror] = fetcher
+        }
+        fetcher.partitions = ledPartitions
+        fetcher.bytesPerSecond = settings.bytesPerSecond.map { limit in
+            share(of: limit, mirror: mirror, ledCount: ledPartitions.count)
+        }
+    }
 
-    private func scheduleLook() {
-        guard !isLookDue, !partitions.isEmpty else { return }
-        isLookDue = true
-        loop.schedule(after: MirrorManager.lookInterval) { [self] in
+    /// Returns this shard's part of a mirror's rate limit. All partitions count the same, so shards need not
+    /// coordinate.
+    private func share(of bytesPerSecond: Int64, mirror: String, ledCount: Int) -> Int64 {
+        var totalCount = 0
+        for (topic, mirrored) in view.image.mirroredTopics(of: mirror) where !mirrored.isPromoted {
+            totalCount += topic.partitions.count
+        }
+        let perPartition = bytesPerSecond / Int64(max(totalCount, ledCount))
+        return max(perPartition * Int64(ledCount), 1)
+    }
+
+    // MARK: Maintenance
+
+    private func scheduleMaintenance() {
+        guard !isMaintenanceScheduled, !partitions.isEmpty else { return }
+        isMaintenanceScheduled = true
+        loop.schedule(after: Self.maintenanceInterval) { [self] in
+            // A promotion appends markers, and a batch must be staged before the writes of its tick.
             writer.beforeWrites { [self] in
-                isLookDue = false
-                look()
-                scheduleLook()
+                isMaintenanceScheduled = false
+                maintainPartitions()
+                scheduleMaintenance()
             }
         }
     }
 
-    private func look() {
+    private func maintainPartitions() {
         for partition in partitions.values {
-            promote(partition)
+            advancePromotion(of: partition)
             guard partition.isMirroring else { continue }
             environment.verifier.verify(partition)
-            partition.hosted.mirrorAppender.deleteRecords(
-                before: min(partition.wantedStart, partition.progress.verified ?? 0))
+            let newStart = min(partition.targetStartOffset, partition.progress.verified ?? 0)
+            partition.hosted.mirrorAppender.deleteRecords(before: newStart)
         }
         for fetcher in fetchers.values { fetcher.scheduleStep() }
     }
 
-    /// Advances a promotion: records where the mirrored records end, writes the markers there, or releases the
-    /// partition.
-    private func promote(_ partition: MirroredPartition) {
+    /// Takes the next step of a promotion, if the partition's topic is promoted.
+    ///
+    /// 1. The offset at which the mirrored records end is stored in the metadata, with the transactions open there.
+    /// 2. Markers that abort those transactions are appended.
+    /// 3. When the markers are committed, this manager lets go of the partition.
+    ///
+    /// The next step follows from the metadata and the log alone, so a new leader continues after a crash.
+    private func advancePromotion(of partition: MirroredPartition) {
         guard partition.topic.isPromoted, !partition.isChanging else { return }
         let hosted = partition.hosted
-        guard let end = partition.notes.end else {
+        guard let end = partition.checkpoint.end else {
             // Every broker that can become the leader must have the same end.
-            if hosted.replica.isFullyReplicated { environment.checkpoints.noteEnd(of: partition) }
+            if hosted.replica.isFullyReplicated { environment.checkpoints.storeEnd(of: partition) }
             return
         }
         // A write that fails takes the markers back, so this is repeated until they are committed.

@@ -12,11 +12,28 @@ import Partitions
 import Runtime
 import ServerAdmin
 
-/// Keeps all of a mirror but its records in line with the source, in *rounds*: it surveys the source, mirrors the
-/// schemas, has the controller align topics and rules, and hands the groups' offsets to their coordinators. A round
-/// needs nothing of the one before, so another broker can take over at any time.
+/// Keeps all of a mirror but its records in line with the source, in *rounds* of these steps:
+///
+/// 1. Survey the source: its topics, the offsets of its groups, its ACLs and its quotas.
+/// 2. Mirror the schemas.
+/// 3. Have the controller align this cluster's topics and rules with the survey.
+/// 4. Send the groups' offsets to their coordinators.
+///
+/// Each step calls the next one, or `finish` with a problem. A round needs nothing of the one before, so after a crash
+/// in any step the next controller simply begins a new one.
 final class MirrorReconciler {
+    private enum State {
+        /// The timer begins the next round.
+        case betweenRounds(timer: DeadlineToken)
+        case inRound
+        /// Responses that still arrive are ignored.
+        case ended
+    }
+
     private static let interval = Interval.seconds(3)
+    /// The pause after a problem that is expected to pass at once, such as a coordinator that is loading.
+    private static let retryInterval = Interval.milliseconds(500)
+    private static let maximumRemarks = 100
     /// An attended mirror is paused when its command has been silent for this long.
     private static let attendanceTimeout = Interval.seconds(15)
 
@@ -24,14 +41,18 @@ final class MirrorReconciler {
     private final class Round {
         let began: MonotonicTime
         var survey: SourceSnapshot
+        /// The source's committed offsets, by group.
         var offsets: [String: [TopicPartition: GroupOffset]] = [:]
         /// The first reason why offsets were not committed, if trying again may help.
         var offsetsFailure: String?
         var status = MirrorStatus()
-        var isAwaited = false
+        /// Whether a command waits for this round, which therefore must find every change.
+        let isRequested: Bool
 
-        init(began: MonotonicTime, targetCluster: String) {
-            (self.began, survey) = (began, SourceSnapshot(sourceCluster: "", targetCluster: targetCluster))
+        init(began: MonotonicTime, targetCluster: String, isRequested: Bool) {
+            self.began = began
+            self.isRequested = isRequested
+            survey = SourceSnapshot(sourceCluster: "", targetCluster: targetCluster)
         }
     }
 
@@ -41,22 +62,21 @@ final class MirrorReconciler {
     private let client: Result<Client, InvalidMirror>
     private let log = Logger(label: "mirror")
     private var schemas: SchemaMirror?
-    /// Whether a command waits for the next round, which therefore must find every change.
-    private var isAwaited = false
-    private var last: Round?
-    /// Set between rounds.
-    private var timer: DeadlineToken?
-    /// True if a caller waits for a round that has not begun yet.
-    private var isHurried = false
-    /// True if the last round started after all pending requests.
-    private var isCurrent = false
+    private var state = State.inRound
+    private var lastRound: Round?
+    /// Whether a command waits for a round that has not begun yet.
+    private var isRoundRequested = false
+    /// Whether `lastRound` began after the last call of `requestRound`.
+    private var isLastRoundCurrent = false
     private var attendedAt: MonotonicTime
-    private var hasEnded = false
     /// Set if the mirror does not exist: there is one round then, which stores nothing.
     private let dryRun: MirrorDryRun?
 
-    init(_ name: String, _ settings: MirrorSettings, _ supervisor: MirrorSupervisor, dryRun: MirrorDryRun? = nil) {
-        (self.name, self.settings, self.supervisor, self.dryRun) = (name, settings, supervisor, dryRun)
+    init(name: String, settings: MirrorSettings, supervisor: MirrorSupervisor, dryRun: MirrorDryRun? = nil) {
+        self.name = name
+        self.settings = settings
+        self.supervisor = supervisor
+        self.dryRun = dryRun
         let manager = supervisor.manager
         client = Result { () throws(InvalidMirror) in
             try Client(
@@ -64,270 +84,349 @@ final class MirrorReconciler {
                 on: manager.environment.links)
         }
         attendedAt = manager.loop.now
-        schemas = (try? client.get()).flatMap { SchemaMirror(name, settings, $0, manager) }
-        schemas?.changed = { [weak self] in self?.audit([$0], isConfirmed: $1) }
-        schemas?.dryRun = dryRun
-        schedule(after: .zero)
+        if case .success(let client) = client {
+            schemas = SchemaMirror(name: name, settings: settings, client: client, manager: manager, dryRun: dryRun)
+            schemas?.onChange = { [weak self] change, isConfirmed in self?.audit([change], isConfirmed: isConfirmed) }
+        }
+        scheduleRound(after: .zero)
     }
 
     private var manager: MirrorManager { supervisor.manager }
     private var loop: EventLoop { manager.loop }
 
+    private var hasEnded: Bool {
+        if case .ended = state { true } else { false }
+    }
+
     /// The status from the last round.
     var status: MirrorStatus {
-        var status = last?.status ?? MirrorStatus()
-        if let last, isCurrent { status.roundAgeMs = (loop.now - last.began).milliseconds }
+        guard let lastRound else { return MirrorStatus() }
+        var status = lastRound.status
+        if isLastRoundCurrent { status.roundAgeMs = (loop.now - lastRound.began).milliseconds }
         return status
     }
 
-    func attended() { attendedAt = loop.now }
+    /// Records that the command that runs an attended mirror is still there.
+    func renewAttendance() { attendedAt = loop.now }
 
     /// Starts a round as soon as possible. Until that has ended, the status has no round's age.
-    func hurry() {
-        (isCurrent, isAwaited) = (false, true)
-        if timer == nil { isHurried = true } else { schedule(after: .zero) }
+    ///
+    /// A round that is under way does not count:
+    ///
+    /// 1. It reads a group's offsets at the source.
+    /// 2. The group commits once more and stops, and a command requests a round before the group moves here.
+    /// 3. If the first round satisfied the command, the group would continue at its older offsets.
+    func requestRound() {
+        isLastRoundCurrent = false
+        isRoundRequested = true
+        if case .betweenRounds = state { scheduleRound(after: .zero) }
     }
 
     func end() {
-        hasEnded = true
-        if let timer { loop.cancel(timer) }
+        if case .betweenRounds(let timer) = state { loop.cancel(timer) }
+        state = .ended
         schemas?.end()
-        try? client.get().close()
+        if case .success(let client) = client { client.close() }
     }
 
-    private func schedule(after wait: Interval) {
-        if let timer { loop.cancel(timer) }
-        isHurried = false
-        timer = loop.schedule(after: wait) { [self] in
-            timer = nil
-            begin()
-        }
+    private func scheduleRound(after pause: Interval) {
+        guard !hasEnded else { return }
+        if case .betweenRounds(let timer) = state { loop.cancel(timer) }
+        let timer = loop.schedule(after: pause) { [self] in beginRound() }
+        state = .betweenRounds(timer: timer)
     }
 
-    // MARK: A round
-
-    private func begin() {
-        let round = Round(began: loop.now, targetCluster: manager.view.clusterID)
-        (round.isAwaited, isAwaited) = (isAwaited, false)
-        if settings.isAttended, dryRun == nil, loop.now - attendedAt > MirrorReconciler.attendanceTimeout {
-            log.warning("a mirror is paused, because the command that ran it is gone", metadata: ["mirror": "\(name)"])
-            let pause = MirrorCommand(name, becomes: .paused)
-            manager.controllerChannel.decide { controller, _ in
-                controller.changeMirror(pause)
-            } then: { _, _ in
-            }
-        }
+    private func beginRound() {
+        state = .inRound
+        let round = Round(began: loop.now, targetCluster: manager.view.clusterID, isRequested: isRoundRequested)
+        isRoundRequested = false
+        pauseIfAbandoned()
         switch client {
         case .failure(let error): finish(round, problem: error.description)
-        case .success(let client): surveyTopics(round, client)
+        case .success(let client): surveyTopics(round, client: client)
         }
     }
 
-    /// Returns a completion that goes on with the round, or ends it.
-    private func orFinish<Value>(_ round: Round, _ next: @escaping (Value) -> Void) -> (Result<Value, ClientError>) ->
-        Void
-    {
+    private func pauseIfAbandoned() {
+        guard settings.isAttended, dryRun == nil, loop.now - attendedAt > Self.attendanceTimeout else { return }
+        log.warning("a mirror is paused, because the command that ran it is gone", metadata: ["mirror": "\(name)"])
+        let pause = MirrorCommand(name, becomes: .paused)
+        manager.controllerChannel.decide { controller, _ in
+            controller.changeMirror(pause)
+        } then: { _, _ in
+            // The changed settings end this reconciler. If they were not stored, the next round tries again.
+        }
+    }
+
+    // MARK: 1. The survey
+
+    /// Returns a completion that continues the round with `next`, or finishes it with the source's error.
+    private func continuing<Value>(_ round: Round, next: @escaping (Value) -> Void) -> AdminCompletion<Value> {
         { [self] result in
             guard !hasEnded else { return }
             switch result {
             case .success(let value): next(value)
-            case .failure(let error): finish(round, problem: "the source \(settings.source): \(error)")
+            case .failure(let error): finish(round, problem: sourceProblem(error))
             }
         }
     }
 
-    /// The same for optional data: `next` receives nil if the source does not have it or does not disclose it.
-    private func ifReceived<Value>(_ round: Round, _ what: String, _ next: @escaping (Value?) -> Void) -> (
-        Result<Value, ClientError>
-    ) -> Void {
+    /// Returns such a completion for optional data: `next` gets nil if the source lacks it, or does not disclose it.
+    private func continuing<Value>(
+        _ round: Round, evenWithout subject: String, next: @escaping (Value?) -> Void
+    ) -> AdminCompletion<Value> {
         { [self] result in
-            if case .failure(let error) = result,
-                [.broker(.securityDisabled), .broker(.clusterAuthorizationFailed), .unsupportedVersion].contains(
-                    error.code)
-            {
-                if error.code != .broker(.securityDisabled) {
-                    round.status.remarks.append("\(what) are not mirrored: \(error)")
+            guard !hasEnded else { return }
+            switch result {
+            case .success(let value): next(value)
+            case .failure(let error):
+                switch error.code {
+                case .broker(.securityDisabled): next(nil)
+                case .broker(.clusterAuthorizationFailed), .unsupportedVersion:
+                    round.status.remarks.append("\(subject) are not mirrored: \(error)")
+                    next(nil)
+                default: finish(round, problem: sourceProblem(error))
                 }
-                return orFinish(round, next)(.success(nil))
             }
-            orFinish(round, next)(result.map { $0 })
         }
     }
 
-    private func surveyTopics(_ round: Round, _ client: Client) {
-        let mirroredNames = manager.view.image.mirroredTopics(of: name).filter { !$0.mirrored.isPromoted }.map(
-            \.mirrored.sourceName)
+    private func sourceProblem(_ error: ClientError) -> String { "the source \(settings.source): \(error)" }
+
+    /// Describes the topics that the settings select, and those that are mirrored already.
+    private func surveyTopics(_ round: Round, client: Client) {
+        let unpromoted = manager.view.image.mirroredTopics(of: name).filter { !$0.mirrored.isPromoted }
+        let mirroredNames = Set(unpromoted.map(\.mirrored.sourceName))
         client.admin.survey.topics(
-            where: { [settings, mirroredNames = Set(mirroredNames)] in
-                settings.topics.selects($0) || mirroredNames.contains($0)
-            },
-            completion: orFinish(round) { [self] cluster, topics in
-                (round.survey.sourceCluster, round.survey.topics) = (cluster.clusterId ?? "", topics)
+            where: { [settings] topic in settings.topics.selects(topic) || mirroredNames.contains(topic) },
+            completion: continuing(round) { [self] cluster, topics in
+                round.survey.sourceCluster = cluster.clusterId ?? ""
+                round.survey.topics = topics
                 guard round.survey.sourceCluster != round.survey.targetCluster else {
-                    return finish(round, problem: "\(settings.source) is this cluster itself")
+                    finish(round, problem: "\(settings.source) is this cluster itself")
+                    return
                 }
-                let known = Set(topics.map(\.name))
-                round.status.remarks += settings.topics.remarks(on: cluster.topics.keys.filter { !known.contains($0) })
-                surveyGroups(round, client)
+                let surveyed = Set(topics.map(\.name))
+                let leftOut = cluster.topics.keys.filter { !surveyed.contains($0) }
+                round.status.remarks += settings.topics.remarks(on: leftOut)
+                surveyGroups(round, client: client)
             })
     }
 
-    private func surveyGroups(_ round: Round, _ client: Client) {
-        let selected = Set(round.survey.topics.map(\.name))
+    private func surveyGroups(_ round: Round, client: Client) {
+        let surveyedTopics = Set(round.survey.topics.map(\.name))
         client.admin.survey.committedOffsets(
             matching: settings.groups,
-            completion: orFinish(round) { [self] groups in
+            completion: continuing(round) { [self] groups in
                 for (group, result) in groups.sorted(by: { $0.key < $1.key }) {
-                    switch result.map({ $0.filter { selected.contains($0.key.topic) } }) {
-                    case .success(let offsets) where offsets.isEmpty: continue
-                    case .success(let offsets): round.offsets[group] = offsets
+                    switch result {
+                    case .success(let allOffsets):
+                        let offsets = allOffsets.filter { surveyedTopics.contains($0.key.topic) }
+                        if offsets.isEmpty { continue }
+                        round.offsets[group] = offsets
                     case .failure(let error) where error.isRetriable:
-                        round.status.problem = "the source \(settings.source): \(error)"
+                        round.status.problem = sourceProblem(error)
                     case .failure(let error):
                         round.status.remarks.append("the offsets of group \(group) are not mirrored: \(error)")
                     }
                     round.survey.groups.append(group)
                 }
-                surveyRules(round, client)
+                surveyACLs(round, client: client)
             })
     }
 
-    private func surveyRules(_ round: Round, _ client: Client) {
+    private func surveyACLs(_ round: Round, client: Client) {
         guard settings.rules != .none else { return mirrorSchemas(round) }
         client.admin.survey.acls(
-            completion: ifReceived(round, "ACLs") { [self] found in
-                (round.survey.acls, round.survey.origins) = (found?.acls, found?.origins ?? [:])
-                guard settings.rules == .all else { return mirrorSchemas(round) }
-                client.admin.survey.quotas(
-                    completion: ifReceived(round, "quotas") { [self] found in
-                        round.survey.quotas = found?.quotas
-                        round.survey.origins.merge(found?.origins ?? [:]) { $1 }
-                        mirrorSchemas(round)
-                    })
+            completion: continuing(round, evenWithout: "ACLs") { [self] found in
+                round.survey.acls = found?.acls
+                round.survey.origins = found?.origins ?? [:]
+                surveyQuotas(round, client: client)
             })
     }
 
-    /// Comes after the survey of topics, so that a new topic finds the schemas that were registered before it.
+    private func surveyQuotas(_ round: Round, client: Client) {
+        guard settings.rules == .all else { return mirrorSchemas(round) }
+        client.admin.survey.quotas(
+            completion: continuing(round, evenWithout: "quotas") { [self] found in
+                round.survey.quotas = found?.quotas
+                round.survey.origins.merge(found?.origins ?? [:]) { _, new in new }
+                mirrorSchemas(round)
+            })
+    }
+
+    // MARK: 2. Schemas
+
+    /// Mirrors the schemas. That follows the survey of topics, so that a new topic finds those registered before it.
     private func mirrorSchemas(_ round: Round) {
         guard let schemas else { return align(round) }
-        let (image, selection) = (manager.view.image, settings.topics)
+        let image = manager.view.image
+        let selection = settings.topics
         let mirroredTopics = Set(image.mirroredTopics(of: name).map(\.topic.name))
-        let topics = round.survey.topics.map { selection.targetName(of: $0.name) }
-            .filter { mirroredTopics.contains($0) || image.topics[$0] == nil }
-        schemas.mirror(for: topics, isThorough: round.isAwaited) { [self] outcome in
+        let targetNames = round.survey.topics.map { selection.targetName(of: $0.name) }
+        // A name that another topic of this cluster has will not become this mirror's.
+        let topics = targetNames.filter { mirroredTopics.contains($0) || image.topics[$0] == nil }
+        schemas.mirror(for: topics, isThorough: round.isRequested) { [self] outcome in
             guard !hasEnded else { return }
             round.status.schemas = Int32(clamping: outcome.count)
             if let remark = outcome.remark { round.status.remarks.append(remark) }
             round.status.remarks += outcome.limitations
-            guard let problem = outcome.problem else { return align(round) }
-            guard !mirroredTopics.isEmpty else { return finish(round, problem: problem) }
-            // Existing mirrored topics keep their rules and offsets current, but no new one is created.
-            round.status.problem = problem
-            round.survey.topics.removeAll { !mirroredTopics.contains(selection.targetName(of: $0.name)) }
+            if let problem = outcome.problem {
+                guard !mirroredTopics.isEmpty else {
+                    finish(round, problem: problem)
+                    return
+                }
+                // Existing mirrored topics keep their rules and offsets current, but no new one is created.
+                round.status.problem = problem
+                round.survey.topics.removeAll { !mirroredTopics.contains(selection.targetName(of: $0.name)) }
+            }
             align(round)
         }
     }
 
+    // MARK: 3. Topics and rules
+
     private func align(_ round: Round) {
-        guard dryRun == nil else { return predict(round) }
+        guard dryRun == nil else { return predictAlignment(round) }
         manager.controllerChannel.decide { [name, survey = round.survey] controller, random in
             controller.align(mirror: name, with: survey, using: &random)
         } then: { [self] remarks, change in
             guard !hasEnded else { return }
             audit(change.auditTexts, isConfirmed: change.isConfirmed)
-            guard let remarks else { return finish(round, problem: "the metadata of this cluster cannot be changed") }
-            round.status.remarks += remarks
-            guard !round.offsets.isEmpty else { return finish(round) }
-            supervisor.describe(name) { [self] in
-                if !hasEnded { storeOffsets(round, mirroredTopics: $0.first?.topics ?? []) }
+            guard let remarks else {
+                finish(round, problem: "the metadata of this cluster cannot be changed")
+                return
             }
+            round.status.remarks += remarks
+            mirrorOffsets(round)
         }
     }
 
-    private func predict(_ round: Round) {
+    /// Finishes the round of a dry run with what the controller would do.
+    private func predictAlignment(_ round: Round) {
         manager.controllerChannel.decide { [name, settings, survey = round.survey] controller, random in
             ControllerResult(reply: controller.dryRun(mirror: name, settings, with: survey, using: &random))
         } then: { [self] predicted, _ in
             guard !hasEnded else { return }
-            guard let predicted else { return finish(round, problem: "the metadata of this cluster cannot be changed") }
+            guard let predicted else {
+                finish(round, problem: "the metadata of this cluster cannot be changed")
+                return
+            }
             round.status.topics = predicted.topics
             round.status.remarks += predicted.remarks
             finish(round, problem: predicted.problem)
         }
     }
 
+    /// Audits changes as those of the principal `Mirror:NAME`, since no user has requested them.
     private func audit(_ changes: @autoclosure () -> [String], isConfirmed: Bool) {
         guard manager.audit.isComplete else { return }
+        let principal = Principal(type: "Mirror", name: Name(name))
         manager.audit.write(
             changes().map { .changed($0, request: "mirror", [], isConfirmed: isConfirmed) },
-            by: AuditedClient(
-                principal: Principal(type: "Mirror", name: Name(name)), host: settings.source, listener: ""))
+            by: AuditedClient(principal: principal, host: settings.source, listener: ""))
     }
 
-    private func storeOffsets(_ round: Round, mirroredTopics: [MirroredTopicStatus]) {
-        let mirroredTopics = Dictionary(mirroredTopics.map { ($0.sourceName, $0) }) { first, _ in first }
-        var groups: [NodeID: [String]] = [:]
+    // MARK: 4. Offsets
+
+    /// Finds out how far each partition is mirrored, because no offset beyond that is committed, and sends the offsets.
+    private func mirrorOffsets(_ round: Round) {
+        guard !round.offsets.isEmpty else { return finish(round) }
+        supervisor.describe(name) { [self] statuses in
+            guard !hasEnded else { return }
+            let topics = statuses.first?.topics ?? []
+            let bySourceName = Dictionary(topics.map { ($0.sourceName, $0) }) { first, _ in first }
+            sendOffsets(round, topics: bySourceName)
+        }
+    }
+
+    private func sendOffsets(_ round: Round, topics: [String: MirroredTopicStatus]) {
+        var groupsByCoordinator: [NodeID: [String]] = [:]
         for group in round.offsets.keys {
             guard let coordinator = CoordinatorTopic.groups.locate(group, in: manager.host.topics)?.route.leader else {
                 manager.controllerChannel.create(CoordinatorTopic.groups.name)
-                return finish(round, problem: "the topic for the offsets of groups is being created", retriesSoon: true)
+                finish(round, problem: "the topic for the offsets of groups is being created", retriesSoon: true)
+                return
             }
-            groups[coordinator, default: []].append(group)
+            groupsByCoordinator[coordinator, default: []].append(group)
         }
         round.status.groups = Int32(clamping: round.offsets.count)
-        let gathered = ResultCollector<Void>(count: groups.count) { [self] _ in
+        let collector = ResultCollector<Void>(count: groupsByCoordinator.count) { [self] _ in
             guard !hasEnded else { return }
-            finish(
-                round, problem: round.offsetsFailure.map { "offsets cannot be committed here: \($0)" },
-                retriesSoon: round.offsetsFailure != nil)
+            if let failure = round.offsetsFailure {
+                finish(round, problem: "offsets cannot be committed here: \(failure)", retriesSoon: true)
+            } else {
+                finish(round)
+            }
         }
-        for (place, (broker, own)) in groups.enumerated() {
-            send(OffsetRequests(of: name, groups: own), to: broker, round, mirroredTopics) {
-                gathered.put((), at: place)
+        for (index, (broker, groups)) in groupsByCoordinator.enumerated() {
+            send(OffsetRequests(of: name, groups: groups), to: broker, round: round, topics: topics) {
+                collector.put((), at: index)
             }
         }
     }
 
     /// Sends each request after the response to the one before.
     private func send(
-        _ requests: OffsetRequests, to broker: NodeID, _ round: Round,
-        _ mirroredTopics: [String: MirroredTopicStatus], then: @escaping () -> Void
+        _ requests: OffsetRequests, to broker: NodeID, round: Round, topics: [String: MirroredTopicStatus],
+        completion: @escaping () -> Void
     ) {
-        var requests = requests
-        let command = requests.next { group in
+        var remaining = requests
+        let command = remaining.next { group in
             round.offsets[group, default: [:]].compactMap { partition, offset in
-                mirroredTopics[partition.topic]?.offset(
+                topics[partition.topic]?.offset(
                     offset.offset, of: group, in: partition.partition, metadata: offset.metadata)
             }
         }
-        guard let command else { return then() }
-        supervisor.call(broker, command, within: .seconds(10)) { [self, requests] response in
-            guard !hasEnded else { return then() }
+        guard let command else { return completion() }
+        let hasMore = MirrorAction(rawValue: command.action) == .storeSomeOffsets
+        supervisor.send(command, to: broker, timeout: .seconds(10)) { [self, remaining] response in
+            guard !hasEnded else { return completion() }
             round.status.remarks += response.mirrors.flatMap(\.remarks)
-            if response.errorCode != .none { round.offsetsFailure = round.offsetsFailure ?? response.errorMessage }
-            guard MirrorAction(rawValue: command.action) == .storeSomeOffsets else { return then() }
-            // Without a status the broker may not have seen these groups, and would drop their ledgers at the round's end.
-            guard !response.mirrors.isEmpty else { return then() }
-            // This broker's own response may come in the same tick.
+            if response.errorCode != .none, round.offsetsFailure == nil { round.offsetsFailure = response.errorMessage }
+            guard hasMore else { return completion() }
+            // Without a status the broker may not have seen these groups, and would drop their ledgers at the round's
+            // end.
+            guard !response.mirrors.isEmpty else { return completion() }
+            // This broker's own response may come at once. Waiting for the next tick lets the shard serve others.
             loop.schedule(after: .nanoseconds(1)) { [self] in
-                hasEnded ? then() : send(requests, to: broker, round, mirroredTopics, then: then)
+                guard !hasEnded else { return completion() }
+                send(remaining, to: broker, round: round, topics: topics, completion: completion)
             }
         }
     }
 
+    // MARK: The end of a round
+
+    /// Publishes a round's status, and schedules the next round.
+    ///
+    /// - Parameter retriesSoon: whether the problem is expected to pass at once. It is not logged then.
     private func finish(_ round: Round, problem: String? = nil, retriesSoon: Bool = false) {
-        round.status.problem = problem ?? round.status.problem
-        if let dryRun { return dryRun.ended(round.status) }
-        let remarks = round.status.remarks
-        if remarks.count > 100 { round.status.remarks = remarks.prefix(100) + ["and \(remarks.count - 100) more"] }
-        if let problem = round.status.problem, problem != last?.status.problem, !retriesSoon {
+        if let problem { round.status.problem = problem }
+        if let dryRun {
+            dryRun.ended(round.status)
+            return
+        }
+        let excessRemarks = round.status.remarks.count - Self.maximumRemarks
+        if excessRemarks > 0 {
+            round.status.remarks = round.status.remarks.dropLast(excessRemarks) + ["and \(excessRemarks) more"]
+        }
+        if let problem = round.status.problem, problem != lastRound?.status.problem, !retriesSoon {
             log.warning(
                 "a mirror cannot follow its source, trying again",
                 metadata: ["mirror": "\(name)", "reason": "\(problem)"])
         }
-        (last, isCurrent) = (round, !isHurried)
+        lastRound = round
+        isLastRoundCurrent = !isRoundRequested
+        scheduleRound(after: pause(after: round, retriesSoon: retriesSoon))
+    }
+
+    private func pause(after round: Round, retriesSoon: Bool) -> Interval {
+        if isRoundRequested { return .zero }
+        if retriesSoon { return Self.retryInterval }
+        // The duration of a failed round may be that of a timeout, and says nothing about the source's size.
+        guard round.status.problem == nil else { return Self.interval }
         let pauseMs = RoundPause.milliseconds(afterRoundOf: (loop.now - round.began).milliseconds)
-        let rest = round.status.problem == nil ? Interval.milliseconds(pauseMs) : .zero
-        schedule(after: isHurried ? .zero : retriesSoon ? .milliseconds(500) : max(MirrorReconciler.interval, rest))
+        return max(Self.interval, .milliseconds(pauseMs))
     }
 }

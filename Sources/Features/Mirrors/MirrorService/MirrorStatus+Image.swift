@@ -6,74 +6,84 @@ import Partitions
 import Runtime
 
 extension MirrorStatus {
+    /// What one broker knows of a mirror beyond the metadata.
+    typealias Report = (broker: NodeID, status: MirrorStatus)
+
     /// Combines a mirror's metadata with the brokers' reports.
-    init(_ name: String, in image: ClusterImage, reports: [(broker: NodeID, status: MirrorStatus)]) {
-        self = reports.first { $0.broker == image.controllerID }?.status ?? MirrorStatus()
+    init(_ name: String, in image: ClusterImage, reports: [Report]) {
+        // Only the controller has the outcome of the last round.
+        let controllerReport = reports.first { $0.broker == image.controllerID }
+        self = controllerReport?.status ?? MirrorStatus()
         self.name = name
+        // DESCRIBE on the cluster is enough to see a status, so it must not have the credentials for the source.
         let texts = image.mirrors.settings[name] ?? [:]
-        settings = texts.filter { !MirrorSettings.isSecret($0.key) }.sorted { $0.key < $1.key }.map { key, value in
-            var setting = ManageMirrorsResponse.MirrorSetting()
-            (setting.name, setting.value) = (key, value)
-            return setting
+        let shown = texts.filter { !MirrorSettings.isSecret($0.key) }.sorted { $0.key < $1.key }
+        settings = shown.map { ManageMirrorsResponse.MirrorSetting(name: $0.key, valueBytes: Array($0.value.utf8)) }
+
+        let reported = Self.partitionsReportedByLeaders(reports, in: image)
+        topics = image.mirroredTopics(of: name).map { topic, mirrored in
+            // Partitions that were added after a promotion were never mirrored.
+            let count = min(Int32(topic.partitions.count), mirrored.promotedPartitions ?? .max)
+            let partitions = (0..<count).map { index in
+                MirroredPartitionStatus(
+                    PartitionKey(topicID: topic.id, partition: index),
+                    reported: reported[TopicPartition(topic: topic.name, partition: index)], topic: mirrored, in: image)
+            }
+            return MirroredTopicStatus(name: topic.name, sourceName: mirrored.sourceName, partitions: partitions)
         }
+    }
+
+    /// Returns what the current leaders report. A deposed leader may still report a partition too.
+    private static func partitionsReportedByLeaders(
+        _ reports: [Report], in image: ClusterImage
+    ) -> [TopicPartition: MirroredPartitionStatus] {
         var reported: [TopicPartition: MirroredPartitionStatus] = [:]
         for (broker, status) in reports {
             for topic in status.topics {
                 let states = image.topics[topic.name]?.partitions ?? []
-                for partition in topic.partitions
-                where states.indices.contains(Int(partition.index)) && states[Int(partition.index)].leader == broker {
+                for partition in topic.partitions {
+                    let index = Int(partition.index)
+                    guard states.indices.contains(index), states[index].leader == broker else { continue }
                     reported[TopicPartition(topic: topic.name, partition: partition.index)] = partition
                 }
             }
         }
-        topics = image.mirroredTopics(of: name).map { topic, mirrored in
-            var status = MirroredTopicStatus()
-            (status.name, status.sourceName) = (topic.name, mirrored.sourceName)
-            status.partitions = (0..<min(Int32(topic.partitions.count), mirrored.promotedPartitions ?? .max)).map {
-                index in
-                MirroredPartitionStatus(
-                    PartitionKey(topicID: topic.id, partition: index),
-                    reported: reported[TopicPartition(topic: topic.name, partition: index)], mirrored, in: image)
-            }
-            return status
-        }
+        return reported
     }
 }
 
 extension MirroredPartitionStatus {
-    /// Combines the leader's report with the metadata.
-    init(_ key: PartitionKey, reported: MirroredPartitionStatus?, _ mirrored: MirroredTopic, in image: ClusterImage) {
-        let notes = image.mirrors.notes(of: key.topicID, key.partition)
-        self = reported ?? MirroredPartitionStatus()
+    /// Combines the leader's report with the metadata, which takes precedence.
+    init(_ key: PartitionKey, reported: MirroredPartitionStatus?, topic: MirroredTopic, in image: ClusterImage) {
+        let checkpoint = image.mirrors.notes(of: key.topicID, key.partition)
+        let mirrorState = image.mirrors.settings[topic.mirror]?[MirrorSettings.Key.state.rawValue]
+        self = reported ?? MirroredPartitionStatus(problem: "its leader here is missing, or does not respond")
         index = key.partition
-        if reported == nil { problem = "its leader here is missing, or does not respond" }
-        gaps = notes.gaps.map { offsets in
-            var gap = ManageMirrorsResponse.MirrorGap()
-            (gap.start, gap.end) = (offsets.lowerBound, offsets.upperBound)
-            return gap
-        }
-        if let end = notes.end {
+        gaps = checkpoint.gaps.map { ManageMirrorsResponse.MirrorGap(start: $0.lowerBound, end: $0.upperBound) }
+        if let end = checkpoint.end {
             // A leader reports a partition until its markers are committed.
-            (mirroringState, problem) = (reported == nil ? .promoted : .promoting, notes.halt)
-            (committedOffset, verifiedOffset, sourceEndOffset) = (end.offset, end.offset, end.sourceEndOffset)
+            mirroringState = reported == nil ? .promoted : .promoting
+            problem = checkpoint.halt
+            committedOffset = end.offset
+            verifiedOffset = end.offset
+            sourceEndOffset = end.sourceEndOffset
             transactions = end.openTransactions.map { .init($0) }
-        } else if mirrored.isPromoted {
+        } else if topic.isPromoted {
             mirroringState = .promoting
-        } else if let halt = notes.halt {
-            (mirroringState, problem) = (.halted, halt)
-        } else if image.mirrors.settings[mirrored.mirror]?[MirrorSettings.Key.state.rawValue]
-            == MirrorSettings.State.paused.rawValue
-        {
-            (mirroringState, problem) = (.paused, nil)
+        } else if let halt = checkpoint.halt {
+            mirroringState = .halted
+            problem = halt
+        } else if mirrorState == MirrorSettings.State.paused.rawValue {
+            mirroringState = .paused
+            problem = nil
         }
     }
 }
 
 extension ManageMirrorsResponse.UnfinishedTransaction {
     init(_ transaction: MirrorEnd.Transaction) {
-        self.init()
-        (producerId, producerEpoch, firstOffset) = (
-            transaction.producerID, transaction.producerEpoch, transaction.firstOffset
-        )
+        self.init(
+            producerId: transaction.producerID, producerEpoch: transaction.producerEpoch,
+            firstOffset: transaction.firstOffset)
     }
 }

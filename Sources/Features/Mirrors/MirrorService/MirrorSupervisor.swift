@@ -9,49 +9,43 @@ import Mirroring
 import Partitions
 import Runtime
 
-extension MirrorManager {
-    /// Serves on shard 0 a command that changes no metadata.
-    func serve(_ command: MirrorCommand, then: @escaping (ManageMirrorsResponse) -> Void) {
-        peers.call(0, { $0.ownSupervisor.serve(command, then: $1) }, then: then)
-    }
-
-    var ownSupervisor: MirrorSupervisor {
-        if let supervisor { return supervisor }
-        precondition(peers.index == 0, "the supervisor belongs to shard 0")
-        let started = MirrorSupervisor(self)
-        supervisor = started
-        return started
-    }
-}
-
 /// A broker's part in mirrors beyond single partitions: it gathers their status from all brokers, and commits mirrored
 /// offsets. On the controller it also has a `MirrorReconciler` for each mirror that runs.
 final class MirrorSupervisor {
+    private struct PartitionReport: Sendable {
+        let mirror: String
+        let topic: String
+        let status: MirroredPartitionStatus
+    }
+
     unowned let manager: MirrorManager
     private let offsets: OffsetCommitter
     private(set) var reconcilers: [String: MirrorReconciler] = [:]
     private lazy var dryRuns = MirrorDryRuns(self)
-    /// To other brokers, by their addresses.
+    /// The connections to other brokers of this cluster.
     private var connections: [BrokerAddress: BrokerConnection] = [:]
 
     init(_ manager: MirrorManager) {
         self.manager = manager
-        offsets = OffsetCommitter(manager.groups, manager.view)
+        offsets = OffsetCommitter(coordinators: manager.groups, view: manager.view)
     }
 
     private var view: ClusterView { manager.view }
 
+    /// Starts and ends reconcilers after a change of the metadata. A mirror whose settings have changed gets a new one.
     func update() {
         let image = view.image
+        // The image may name another process with this broker's id as the controller.
         let isRegistered = image.brokers[view.nodeID]?.registration.incarnationId == view.context.incarnationID
-        let wanted = isRegistered && image.controllerID == view.nodeID ? image.mirrors.settings : [:]
-        for (name, reconciler) in reconcilers where wanted[name] != reconciler.settings.texts {
+        let isController = isRegistered && image.controllerID == view.nodeID
+        let supervised = isController ? image.mirrors.settings : [:]
+        for (name, reconciler) in reconcilers where supervised[name] != reconciler.settings.texts {
             reconciler.end()
             reconcilers[name] = nil
         }
-        for (name, texts) in wanted where reconcilers[name] == nil {
+        for (name, texts) in supervised where reconcilers[name] == nil {
             guard let settings = try? MirrorSettings(texts), settings.state == .running else { continue }
-            reconcilers[name] = MirrorReconciler(name, settings, self)
+            reconcilers[name] = MirrorReconciler(name: name, settings: settings, supervisor: self)
         }
         offsets.keep(only: image.mirrors.settings.keys)
     }
@@ -60,92 +54,119 @@ final class MirrorSupervisor {
         for reconciler in reconcilers.values { reconciler.end() }
         dryRuns.end()
         for connection in connections.values { connection.shut() }
-        (reconcilers, connections) = ([:], [:])
+        reconcilers = [:]
+        connections = [:]
     }
 
-    func serve(_ command: MirrorCommand, then: @escaping (ManageMirrorsResponse) -> Void) {
-        let (name, action) = (command.name, MirrorAction(rawValue: command.action))
-        if action == .dryRun { return dryRuns.begin(command, then: then) }
-        if action == .report { return report(name, then: then) }
-        guard view.image.mirrors.settings[name] != nil || name.isEmpty && action == .describe else {
-            return then(ManageMirrorsResponse(.noMirror(name)))
+    /// Serves a command that changes no metadata. Its permission has been checked.
+    func serve(_ command: MirrorCommand, completion: @escaping (ManageMirrorsResponse) -> Void) {
+        let name = command.name
+        let action = MirrorAction(rawValue: command.action)
+        let describesAll = action == .describe && name.isEmpty
+        let needsMirror = action != .dryRun && action != .report && !describesAll
+        if needsMirror, view.image.mirrors.settings[name] == nil {
+            return completion(ManageMirrorsResponse(.noMirror(name)))
         }
+        let respondWithStatus = { (mirrors: [MirrorStatus]) in completion(ManageMirrorsResponse(mirrors: mirrors)) }
         switch action {
+        case .dryRun: dryRuns.begin(command, completion: completion)
+        case .report: report(name, completion: respondWithStatus)
         case .storeOffsets, .storeSomeOffsets:
-            return offsets.commit(command.offsets, of: name, endsRound: action == .storeOffsets, then: then)
+            offsets.commit(command.offsets, of: name, endsRound: action == .storeOffsets, completion: completion)
         case .synchronize, .attend:
             guard view.image.controllerID == view.nodeID else {
-                return then(ManageMirrorsResponse(.init(.notController, nil)))
+                return completion(ManageMirrorsResponse(ControllerError(.notController, nil)))
             }
-            if action == .attend { reconcilers[name]?.attended() } else { reconcilers[name]?.hurry() }
-        default: break
-        }
-        describe(name) { mirrors in
-            var response = ManageMirrorsResponse()
-            response.mirrors = mirrors
-            then(response)
+            if action == .attend {
+                reconcilers[name]?.renewAttendance()
+            } else {
+                reconcilers[name]?.requestRound()
+            }
+            describe(name, completion: respondWithStatus)
+        default: describe(name, completion: respondWithStatus)
         }
     }
 
     // MARK: Status
 
+    /// Gathers the status from all brokers that are not fenced. One that does not respond in time is left out.
+    ///
     /// - Parameter name: empty for all mirrors.
-    func describe(_ name: String, then: @escaping ([MirrorStatus]) -> Void) {
-        let brokers = Set(view.image.brokers.values.filter { !$0.isFenced }.map(\.id) + [view.nodeID]).sorted()
-        let gathered = ResultCollector<[MirrorStatus]>(count: brokers.count) { [view] responses in
-            let reports = zip(brokers, responses).flatMap { broker, mirrors in
-                mirrors.map { (broker: broker, status: $0) }
+    func describe(_ name: String, completion: @escaping ([MirrorStatus]) -> Void) {
+        let unfenced = view.image.brokers.values.filter { !$0.isFenced }.map(\.id)
+        let brokers = Set(unfenced + [view.nodeID]).sorted()
+        let collector = ResultCollector<[MirrorStatus]>(count: brokers.count) { [view] responses in
+            var reports: [String: [MirrorStatus.Report]] = [:]
+            for (broker, statuses) in zip(brokers, responses) {
+                for status in statuses { reports[status.name, default: []].append((broker, status)) }
             }
-            then(
-                view.image.mirrors.settings.keys.filter { name.isEmpty || $0 == name }.sorted().map { name in
-                    MirrorStatus(name, in: view.image, reports: reports.filter { $0.status.name == name })
-                })
+            let mirrors = Self.mirrors(named: name, in: view.image).sorted()
+            completion(mirrors.map { MirrorStatus($0, in: view.image, reports: reports[$0] ?? []) })
         }
-        for (place, broker) in brokers.enumerated() {
-            call(broker, MirrorCommand(.report, name), within: .seconds(2)) { gathered.put($0.mirrors, at: place) }
+        for (index, broker) in brokers.enumerated() {
+            send(MirrorCommand(.report, name), to: broker, timeout: .seconds(2)) { response in
+                collector.put(response.mirrors, at: index)
+            }
         }
     }
 
-    /// This broker's part of the status that is not in the metadata.
-    private func report(_ name: String, then: @escaping (ManageMirrorsResponse) -> Void) {
+    private static func mirrors(named name: String, in image: ClusterImage) -> [String] {
+        image.mirrors.settings.keys.filter { name.isEmpty || $0 == name }
+    }
+
+    /// Gathers from this broker's shards the part of the status that is not in the metadata.
+    private func report(_ name: String, completion: @escaping ([MirrorStatus]) -> Void) {
         manager.peers.callAll { manager in
-            manager.partitions.values.filter { name.isEmpty || $0.topic.mirror == name }.map {
-                (mirror: $0.topic.mirror, topic: $0.hosted.id.topic, status: $0.status(on: manager.loop))
+            let partitions = manager.partitions.values.filter { name.isEmpty || $0.topic.mirror == name }
+            return partitions.map {
+                PartitionReport(mirror: $0.topic.mirror, topic: $0.hosted.id.topic, status: $0.status(on: manager.loop))
             }
-        } then: { [self] shards in
+        } then: { [self] (shards: [[PartitionReport]]) in
             let byMirror = Dictionary(grouping: shards.joined(), by: \.mirror)
-            var response = ManageMirrorsResponse()
-            response.mirrors = view.image.mirrors.settings.keys.filter { name.isEmpty || $0 == name }.map { mirror in
-                var status = reconcilers[mirror]?.status ?? MirrorStatus()
-                status.name = mirror
-                status.topics = Dictionary(grouping: byMirror[mirror] ?? [], by: \.topic).map { topic, rows in
-                    var mirrored = MirroredTopicStatus()
-                    (mirrored.name, mirrored.partitions) = (topic, rows.map(\.status))
-                    return mirrored
-                }
-                return status
-            }
-            then(response)
+            let mirrors = Self.mirrors(named: name, in: view.image)
+            completion(mirrors.map { localStatus(of: $0, partitions: byMirror[$0] ?? []) })
         }
     }
+
+    private func localStatus(of mirror: String, partitions: [PartitionReport]) -> MirrorStatus {
+        var status = reconcilers[mirror]?.status ?? MirrorStatus()
+        status.name = mirror
+        status.topics = Dictionary(grouping: partitions, by: \.topic).map { topic, reports in
+            MirroredTopicStatus(name: topic, partitions: reports.map(\.status))
+        }
+        return status
+    }
+
+    // MARK: Other brokers
 
     /// Sends a command to a broker, which may be this one. Without a response the error is NETWORK_EXCEPTION.
-    func call(
-        _ broker: NodeID, _ command: MirrorCommand, within time: Interval,
-        then: @escaping (ManageMirrorsResponse) -> Void
+    func send(
+        _ command: MirrorCommand, to broker: NodeID, timeout: Interval,
+        completion: @escaping (ManageMirrorsResponse) -> Void
     ) {
-        guard broker != view.nodeID else { return serve(command, then: then) }
-        let silence = ManageMirrorsResponse(.init(.networkException, "broker \(broker) does not respond"))
+        if broker == view.nodeID {
+            serve(command, completion: completion)
+            return
+        }
+        let unreachable = ManageMirrorsResponse(ControllerError(.networkException, "broker \(broker) does not respond"))
         let listeners = InterBrokerListeners(view.context.configuration)
         guard !manager.hasEnded, let address = view.image.brokers[broker].flatMap(listeners.address) else {
-            return then(silence)
+            return completion(unreachable)
         }
-        let connection =
-            connections[address]
-            ?? BrokerConnection(
-                endpoint: address, loop: manager.environment.links,
-                configuration: .init(clientId: "broker-\(view.nodeID)-mirrors"), seed: 0)
+        connection(to: address).send(command, deadline: manager.loop.now + timeout) { result in
+            switch result {
+            case .success(let response): completion(response)
+            case .failure: completion(unreachable)
+            }
+        }
+    }
+
+    private func connection(to address: BrokerAddress) -> BrokerConnection {
+        if let known = connections[address] { return known }
+        let connection = BrokerConnection(
+            endpoint: address, loop: manager.environment.links,
+            configuration: .init(clientId: "broker-\(view.nodeID)-mirrors"), seed: 0)
         connections[address] = connection
-        connection.send(command, deadline: manager.loop.now + time) { then((try? $0.get()) ?? silence) }
+        return connection
     }
 }

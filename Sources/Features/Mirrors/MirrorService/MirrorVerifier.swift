@@ -11,92 +11,116 @@ import Runtime
 final class MirrorVerifier {
     /// Nothing is fetched for a partition that has more bytes to read back.
     static var backlog: Int64 { Threshold.mirrorVerification.isSmall ? 8_192 : 2 << 20 }
-    /// So a new leader, which does not know how far the last one came, finds all of them among this many bytes at the log's end.
+    /// How many bytes at the log's end a new leader verifies. It does not know how far the last one came, but `backlog`
+    /// has kept all unverified bytes within this window.
     static var window: Int64 { 2 * backlog }
-    /// A direct read keeps writers of the file waiting, so it is short.
-    static var readBytes: Int { Threshold.mirrorVerification.isSmall ? 4_096 : 1 << 20 }
-    private static let readsAtOnce = 2
+    /// The size of one read. It is short, because a direct read keeps the file's writers waiting.
+    private static var readBytes: Int { Threshold.mirrorVerification.isSmall ? 4_096 : 1 << 20 }
+    private static let maximumRunningReads = 2
 
     private let loop: EventLoop
     private let pool: BlockingPool
     private let checkpoints: MirrorCheckpoints
     private var queue: Deque<MirroredPartition> = []
-    private var running = 0
+    private var runningReads = 0
     /// Called when a partition's verified offset advances.
-    var advanced: (MirroredPartition) -> Void = { _ in }
+    var onAdvance: (MirroredPartition) -> Void = { _ in }
 
-    init(_ loop: EventLoop, _ pool: BlockingPool, _ checkpoints: MirrorCheckpoints) {
-        (self.loop, self.pool, self.checkpoints) = (loop, pool, checkpoints)
+    init(loop: EventLoop, pool: BlockingPool, checkpoints: MirrorCheckpoints) {
+        self.loop = loop
+        self.pool = pool
+        self.checkpoints = checkpoints
     }
 
+    /// Calls `verify` if at least half a read is waiting. Less is left to the manager's regular maintenance.
+    func verifyIfWorthARead(_ partition: MirroredPartition) {
+        if partition.unverifiedBytes >= Self.readBytes / 2 { verify(partition) }
+    }
+
+    /// Queues one read of the partition, if it has committed records that are not verified.
     func verify(_ partition: MirroredPartition) {
-        let (verified, hosted) = (partition.progress.verified ?? -1, partition.hosted)
+        let hosted = partition.hosted
+        let verified = partition.progress.verified ?? -1
+        // The count is an estimate. An error that stayed in it would add up until it stopped the fetcher.
         if verified >= hosted.log.logEndOffset { partition.unverifiedBytes = 0 }
         guard !partition.isVerifying, partition.isMirroring, verified < hosted.replica.highWatermark else { return }
         partition.isVerifying = true
         queue.append(partition)
-        loop.perform { [self] in goOn() }
+        loop.perform { [self] in startQueuedReads() }
     }
 
-    private func goOn() {
-        while running < MirrorVerifier.readsAtOnce, let partition = queue.popFirst() {
-            running += 1
+    private func startQueuedReads() {
+        while runningReads < Self.maximumRunningReads, let partition = queue.popFirst() {
+            runningReads += 1
             read(partition) { [self] hasAdvanced in
-                running -= 1
+                runningReads -= 1
                 partition.isVerifying = false
-                if hasAdvanced { advanced(partition) }
-                loop.perform { [self] in goOn() }
+                if hasAdvanced {
+                    verifyIfWorthARead(partition)
+                    onAdvance(partition)
+                }
+                loop.perform { [self] in startQueuedReads() }
             }
         }
     }
 
-    private func read(_ partition: MirroredPartition, then: @escaping (_ hasAdvanced: Bool) -> Void) {
-        let (hosted, log) = (partition.hosted, partition.hosted.log)
-        guard partition.isMirroring else { return then(false) }
+    private func read(_ partition: MirroredPartition, completion: @escaping (_ hasAdvanced: Bool) -> Void) {
+        guard partition.isMirroring else { return completion(false) }
         guard let verified = partition.progress.verified else {
-            return hosted.consult(log.offset(bytesBeforeEnd: MirrorVerifier.window)) { found in
-                guard case .success(let offset) = found else { return then(false) }
-                partition.progress.verified(upTo: min(offset, hosted.replica.highWatermark))
-                then(true)
-            }
+            findStartOfWindow(of: partition, completion: completion)
+            return
         }
-        let (start, end) = (max(verified, log.logStartOffset), hosted.replica.highWatermark)
-        hosted.consult(log.read(from: start, maximumBytes: MirrorVerifier.readBytes, upTo: end)) { [self] found in
+        let hosted = partition.hosted
+        let start = max(verified, hosted.log.logStartOffset)
+        let end = hosted.replica.highWatermark
+        hosted.consult(hosted.log.read(from: start, maximumBytes: Self.readBytes, upTo: end)) { [self] found in
             switch found {
-            case .success(.bytes(let read)): compare(read, of: partition, then: then)
+            case .success(.bytes(let read)): compare(read, of: partition, completion: completion)
             case .success(.empty):
                 partition.progress.verified(upTo: max(start, end))
-                then(true)
+                completion(true)
             // Damage that a read has met is repaired from another replica, if there is one.
             case .success(.corrupt(let offsets)):
-                checkpoints.failed(partition, "offset \(offsets.lowerBound) is damaged on this broker's disk")
-                then(false)
-            case .success(.offsetOutOfRange): then(false)
+                checkpoints.retryLater(
+                    partition, reason: "offset \(offsets.lowerBound) is damaged on this broker's disk")
+                completion(false)
+            case .success(.offsetOutOfRange): completion(false)
             case .failure(let error):
-                checkpoints.failed(partition, "\(error)")
-                then(false)
+                checkpoints.retryLater(partition, reason: "\(error)")
+                completion(false)
             }
         }
     }
 
-    private func compare(_ read: LogRead, of partition: MirroredPartition, then: @escaping (Bool) -> Void) {
+    /// Finds the offset at which a new leader begins to verify.
+    private func findStartOfWindow(of partition: MirroredPartition, completion: @escaping (Bool) -> Void) {
+        let hosted = partition.hosted
+        hosted.consult(hosted.log.offset(bytesBeforeEnd: Self.window)) { found in
+            guard case .success(let offset) = found else { return completion(false) }
+            partition.progress.verified(upTo: min(offset, hosted.replica.highWatermark))
+            completion(true)
+        }
+    }
+
+    private func compare(_ read: LogRead, of partition: MirroredPartition, completion: @escaping (Bool) -> Void) {
         loop.run(patientlyOn: pool) {
             Result { try read.readBack() }
         } then: { [self] result in
-            // The log of a broker that does not lead any more may have been cut meanwhile.
-            guard partition.isMirroring else { return then(false) }
+            // A broker that no longer leads may have truncated its log meanwhile, which must not be taken for damage.
+            guard partition.isMirroring else { return completion(false) }
             switch result {
             case .success(nil):
                 partition.progress.verified(upTo: read.nextOffset)
                 partition.unverifiedBytes = max(partition.unverifiedBytes - Int64(read.count), 0)
-                return then(true)
-            case .success(let position?):
-                checkpoints.halt(
-                    partition, "the disk has other bytes than were written, at \(position) of \(read.segment.file.path)"
-                )
-            case .failure(let error): checkpoints.failed(partition, "\(error)")
+                completion(true)
+            case .success(let damagedPosition?):
+                let location = "\(damagedPosition) of \(read.segment.file.path)"
+                checkpoints.halt(partition, reason: "the disk has other bytes than were written, at \(location)")
+                completion(false)
+            case .failure(let error):
+                checkpoints.retryLater(partition, reason: "\(error)")
+                completion(false)
             }
-            then(false)
         }
     }
 }

@@ -13,38 +13,48 @@ import Runtime
 /// A partition that this broker leads, and that does not take this cluster's records yet.
 final class MirroredPartition {
     let hosted: HostedPartition
-    /// From the newest metadata.
+    /// The topic's entry in the newest metadata.
     var topic: MirroredTopic
-    var notes: MirroredPartitionState
+    /// What the newest metadata has on this partition: a halt, gaps, and where the mirrored records end.
+    var checkpoint: MirroredPartitionState
     var mirroring = PartitionMirror()
     var progress = MirrorProgress()
     /// The leader epoch at the source in which `mirroring` has checked the source's log.
     var sourceEpoch: Int32 = -1
-    /// Records before this offset are deleted as soon as they are committed.
-    var wantedStart: Int64 = 0
+    /// Records before this offset are deleted as soon as they are verified.
+    var targetStartOffset: Int64 = 0
     /// About how many bytes of the log were not read back yet.
     var unverifiedBytes: Int64
     /// Whether a request to the source, or a read of the log, is pending for `mirroring`.
     var hasRequestInFlight = false
-    /// Whether notes are being stored, or the log is being begun anew.
+    /// Whether a checkpoint is being stored, or the empty log is being moved to the source's start offset.
     var isChanging = false
+    /// Whether the verifier has the partition in its queue, or reads it.
     var isVerifying = false
     /// Set when this broker does not lead the partition any more.
     var hasEnded = false
+    /// The reason of the last failure; nil after a success.
     private(set) var problem: String?
+    /// How many failures have followed the last success.
     private(set) var failures = 0
     private(set) var retryAt = MonotonicTime(nanoseconds: 0)
 
-    init(_ hosted: HostedPartition, _ topic: MirroredTopic, _ notes: MirroredPartitionState) {
-        (self.hosted, self.topic, self.notes) = (hosted, topic, notes)
+    init(_ hosted: HostedPartition, topic: MirroredTopic, checkpoint: MirroredPartitionState) {
+        self.hosted = hosted
+        self.topic = topic
+        self.checkpoint = checkpoint
         unverifiedBytes = min(hosted.log.size, MirrorVerifier.window)
     }
 
     var source: TopicPartition { TopicPartition(topic: topic.sourceName, partition: hosted.id.partition) }
 
     /// Whether records are still to be fetched.
-    var isMirroring: Bool { !hasEnded && !topic.isPromoted && notes.halt == nil }
+    var isMirroring: Bool { !hasEnded && !topic.isPromoted && checkpoint.halt == nil }
 
+    var isReadyForRequest: Bool { isMirroring && !hasRequestInFlight && !isChanging }
+
+    /// Describes the local log for `mirroring`.
+    ///
     /// - Parameters:
     ///   - now: milliseconds since 1970.
     ///   - hasSourceRetention: whether the mirrored topic's `delete.retention.ms` is the source's.
@@ -64,14 +74,20 @@ final class MirroredPartition {
         }
     }
 
-    /// The source is checked anew, after a wait that doubles up to a second.
+    /// Counts a failure. The source is checked again after a backoff, which doubles from 20 ms up to a second.
     func fail(_ reason: String, at now: MonotonicTime) {
         mirroring.distrust()
-        retryAt = now + .milliseconds(min(20 << Int64(min(failures, 6)), 1_000))
-        (problem, failures) = (reason, failures + 1)
+        let doublings = min(failures, 6)
+        let backoffMs = min(Int64(20) << doublings, 1_000)
+        retryAt = now + .milliseconds(backoffMs)
+        problem = reason
+        failures += 1
     }
 
-    func succeed() { (problem, failures) = (nil, 0) }
+    func clearFailures() {
+        problem = nil
+        failures = 0
+    }
 
     func logFields(_ rest: LogMetadata) -> LogMetadata {
         let own: LogMetadata = [
@@ -80,13 +96,12 @@ final class MirroredPartition {
         return LogMetadata(own.elements + rest.elements)
     }
 
-    /// The part of the status that only the leader knows; `MirrorStatus.init(_:in:)` has the rest.
+    /// Returns the part of the status that only the leader knows. `MirrorStatus.init(_:in:reports:)` adds the rest.
     func status(on loop: EventLoop) -> MirroredPartitionStatus {
-        var status = MirroredPartitionStatus()
-        (status.index, status.problem) = (hosted.id.partition, problem)
+        var status = MirroredPartitionStatus(
+            index: hosted.id.partition, problem: problem, startOffset: hosted.log.logStartOffset,
+            committedOffset: hosted.replica.highWatermark, transactions: openTransactions.prefix(100).map { .init($0) })
         status.mirroringState = problem == nil ? .copying : .waiting
-        (status.startOffset, status.committedOffset) = (hosted.log.logStartOffset, hosted.replica.highWatermark)
-        status.transactions = openTransactions.prefix(100).map { .init($0) }
         progress.describe(into: &status, now: loop.nowMs, wallClockMs: loop.wallClockMs)
         return status
     }

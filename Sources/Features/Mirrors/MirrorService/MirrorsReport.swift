@@ -11,10 +11,11 @@ struct MirrorsReport: Sendable {
 }
 
 extension [MirrorsReport] {
+    /// Writes the metrics of all shards, summed up by mirror.
     func write(to writer: inout ExpositionWriter) {
-        let mirrors = reduce(into: [String: [MirroredPartitionStatus]]()) {
-            $0.merge($1.partitions, uniquingKeysWith: +)
-        }.sorted { $0.key < $1.key }
+        var byMirror: [String: [MirroredPartitionStatus]] = [:]
+        for report in self { byMirror.merge(report.partitions, uniquingKeysWith: +) }
+        let mirrors = byMirror.sorted { $0.key < $1.key }
         writer.begin("martlet_mirror_partitions", .gauge, "Mirrored partitions that this broker leads, by state.")
         for (name, partitions) in mirrors {
             for state in [MirroringState.copying, .paused, .waiting, .halted, .promoting] {
@@ -26,13 +27,16 @@ extension [MirrorsReport] {
         writer.begin(
             "martlet_mirror_lag_offsets", .gauge, "Offsets of the source that these partitions have not verified.")
         for (name, partitions) in mirrors {
-            writer.sample(partitions.compactMap(\.lag).reduce(0, &+), [Dimension("mirror", name)])
+            // The sum wraps, because the offsets that a source reports must not make this broker trap.
+            let lag = partitions.compactMap(\.lag).reduce(0, &+)
+            writer.sample(lag, [Dimension("mirror", name)])
         }
         writer.begin(
             "martlet_mirror_behind_seconds", .gauge, "How long ago the slowest of them had all that the source had.")
         for (name, partitions) in mirrors {
-            let longest = partitions.filter { $0.mirroringState != .paused }.map(\.behindMs).max() ?? 0
-            writer.sample(Double(Swift.max(longest, 0)) / 1_000, [Dimension("mirror", name)])
+            let active = partitions.filter { $0.mirroringState != .paused }
+            let longestMs = active.map(\.behindMs).max() ?? 0
+            writer.sample(Double(Swift.max(longestMs, 0)) / 1_000, [Dimension("mirror", name)])
         }
         writer.begin(
             "martlet_mirror_failing", .gauge,

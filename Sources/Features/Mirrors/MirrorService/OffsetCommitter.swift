@@ -15,56 +15,73 @@ import Runtime
 final class OffsetCommitter {
     typealias Offset = ManageMirrorsRequest.SourceOffset
 
+    /// What a status says about a group whose commit has ended with one of these errors.
     private static let reasons: [ErrorCode: String] = [
         .unknownMemberId: "it has members here", .offsetOutOfRange: "it is further here than at the source",
     ]
 
     private let coordinators: GroupManager
     private let view: ClusterView
-    /// By mirror.
+    /// What this broker has committed, by mirror. That tells a mirror's offsets from those of consumers here.
     private var ledgers: [String: OffsetLedgers] = [:]
 
-    init(_ coordinators: GroupManager, _ view: ClusterView) { (self.coordinators, self.view) = (coordinators, view) }
+    init(coordinators: GroupManager, view: ClusterView) {
+        self.coordinators = coordinators
+        self.view = view
+    }
 
     private var now: Int64 { coordinators.writer.loop.nowMs }
 
+    /// Drops the ledgers of deleted mirrors.
     func keep(only mirrors: some Collection<String>) { ledgers = ledgers.filter { mirrors.contains($0.key) } }
 
+    /// Commits those of the source's offsets that the groups' ledgers find due.
+    ///
     /// The response has an error if trying again may help, and a remark for each group that is left as it is.
     ///
     /// - Parameters:
     ///   - offsets: all those of some groups of the mirror that this broker coordinates.
     ///   - endsRound: whether these are the last groups of their round.
     func commit(
-        _ offsets: [Offset], of mirror: String, endsRound: Bool, then: @escaping (ManageMirrorsResponse) -> Void
+        _ offsets: [Offset], of mirror: String, endsRound: Bool, completion: @escaping (ManageMirrorsResponse) -> Void
     ) {
         let byGroup = Dictionary(grouping: offsets, by: \.group)
         let groups = byGroup.keys.sorted()
         ledgers[mirror, default: OffsetLedgers()].receive(groups, endsRound: endsRound)
-        let gathered = ResultCollector<ErrorCode>(count: groups.count) { errors in
-            let failed = zip(groups, errors).filter { $1 != .none }
-            var response = ManageMirrorsResponse(
-                failed.first { $1.isRetriable }.map { ControllerError($1, "group \($0): \($1)") })
-            var status = MirrorStatus()
-            status.remarks = failed.filter { !$1.isRetriable }.map { group, error in
-                "the offsets of group \(group) are not mirrored: "
-                    + (OffsetCommitter.reasons[error] ?? "\(error)")
-            }
-            response.mirrors = [status]
-            then(response)
+        let collector = ResultCollector<ErrorCode>(count: groups.count) { errors in
+            completion(Self.response(groups: groups, errors: errors))
         }
-        for (place, group) in groups.enumerated() {
-            commit(byGroup[group] ?? [], for: group, of: mirror) { gathered.put($0, at: place) }
+        for (index, group) in groups.enumerated() {
+            commit(byGroup[group] ?? [], for: group, of: mirror) { error in collector.put(error, at: index) }
         }
     }
 
-    private func commit(_ offsets: [Offset], for group: String, of mirror: String, then: @escaping (ErrorCode) -> Void)
-    {
-        var fetch = OffsetFetchRequest.OffsetFetchRequestGroup()
-        (fetch.groupId, fetch.topics) = (group, nil)
+    private static func response(groups: [String], errors: [ErrorCode]) -> ManageMirrorsResponse {
+        var firstRetriable: ControllerError?
+        var remarks: [String] = []
+        for (group, error) in zip(groups, errors) where error != .none {
+            if !error.isRetriable {
+                let reason = reasons[error] ?? "\(error)"
+                remarks.append("the offsets of group \(group) are not mirrored: \(reason)")
+            } else if firstRetriable == nil {
+                firstRetriable = ControllerError(error, "group \(group): \(error)")
+            }
+        }
+        var response = ManageMirrorsResponse(firstRetriable)
+        response.mirrors = [MirrorStatus(remarks: remarks)]
+        return response
+    }
+
+    /// Reads a group's offsets in this cluster, and then writes those of the source that are due.
+    ///
+    /// - Parameter completion: gets OFFSET_OUT_OF_RANGE if the group stays ahead of the source in a partition.
+    private func commit(
+        _ offsets: [Offset], for group: String, of mirror: String, completion: @escaping (ErrorCode) -> Void
+    ) {
+        let fetch = OffsetFetchRequest.OffsetFetchRequestGroup(groupId: group, topics: nil)
         coordinators.call(group, .fetchOffsets(fetch, requiresStable: false)) { [self] outcome in
-            guard case .success(.fetchOffsets(let row)) = outcome else { return then(.coordinatorNotAvailable) }
-            guard row.errorCode == .none else { return then(row.errorCode) }
+            guard case .success(.fetchOffsets(let row)) = outcome else { return completion(.coordinatorNotAvailable) }
+            guard row.errorCode == .none else { return completion(row.errorCode) }
             var present: [TopicPartition: Int64] = [:]
             for topic in row.topics {
                 for each in topic.partitions {
@@ -74,50 +91,61 @@ final class OffsetCommitter {
             let ledger = ledgers[mirror]?[group] ?? OffsetLedger()
             let minutes = view.liveSettings.text(of: "offsets.retention.minutes").flatMap { Int32($0) } ?? 1
             let due = offsets.filter { offset in
-                view.image.topics[offset.topic]?.partitions.indices.contains(Int(offset.partition)) == true
-                    && ledger.isDue(
-                        offset.offset, in: offset.place, present: present[offset.place],
-                        renewalMs: Int64(minutes) * 60_000 / 4, now: now)
+                guard let topic = view.image.topics[offset.topic],
+                    topic.partitions.indices.contains(Int(offset.partition))
+                else { return false }
+                // An unchanged offset is committed again after a quarter of its retention, so that it does not expire.
+                let renewalMs = Int64(minutes) * 60_000 / 4
+                let partition = offset.topicPartition
+                return ledger.isDue(
+                    offset.offset, in: partition, present: present[partition], renewalMs: renewalMs, now: now)
             }
-            let moved = Set(due.map(\.place))
-            let isAhead = offsets.contains { !moved.contains($0.place) && present[$0.place] ?? .min > $0.offset }
-            let finish = { (error: ErrorCode) in then(error == .none && isAhead ? .offsetOutOfRange : error) }
-            if due.isEmpty { finish(.none) } else { write(due, for: group, of: mirror, then: finish) }
+            let moved = Set(due.map(\.topicPartition))
+            let isAhead = offsets.contains { offset in
+                guard !moved.contains(offset.topicPartition), let local = present[offset.topicPartition] else {
+                    return false
+                }
+                return local > offset.offset
+            }
+            write(due, for: group, of: mirror) { error in
+                completion(error == .none && isAhead ? .offsetOutOfRange : error)
+            }
         }
     }
 
-    /// A coordinator refuses offsets from outside while the group has a member. The source's leader epochs mean nothing here, and
-    /// would make Java's consumer wait for an epoch that never comes, so they are left out.
-    private func write(_ offsets: [Offset], for group: String, of mirror: String, then: @escaping (ErrorCode) -> Void) {
-        var request = OffsetCommitRequest()
-        request.groupId = group
-        request.topics = Dictionary(grouping: offsets, by: \.topic).map { name, offsets in
-            var topic = OffsetCommitRequest.OffsetCommitRequestTopic()
-            topic.name = name
-            topic.partitions = offsets.map { offset in
-                var row = OffsetCommitRequest.OffsetCommitRequestPartition()
-                (row.partitionIndex, row.committedOffset, row.committedMetadata) = (
-                    offset.partition, offset.offset, offset.metadata
-                )
-                return row
+    /// Commits offsets as a client outside the group, which a coordinator refuses while the group has a member.
+    ///
+    /// The source's leader epochs are left out. They mean nothing here, and would make Java's consumer wait for an
+    /// epoch that never comes.
+    private func write(
+        _ offsets: [Offset], for group: String, of mirror: String, completion: @escaping (ErrorCode) -> Void
+    ) {
+        guard !offsets.isEmpty else { return completion(.none) }
+        let topics = Dictionary(grouping: offsets, by: \.topic).map { name, offsets in
+            let partitions = offsets.map {
+                OffsetCommitRequest.OffsetCommitRequestPartition(
+                    partitionIndex: $0.partition, committedOffset: $0.offset, committedMetadata: $0.metadata)
             }
-            return topic
+            return OffsetCommitRequest.OffsetCommitRequestTopic(name: name, partitions: partitions)
         }
+        let request = OffsetCommitRequest(groupId: group, topics: topics)
         let client = GroupClient(version: 9, clientID: "martlet-mirror-\(mirror)", host: "")
         coordinators.call(group, .commitOffsets(request, client)) { [self] outcome in
-            guard case .success(.commitOffsets(let response)) = outcome else { return then(.coordinatorNotAvailable) }
+            guard case .success(.commitOffsets(let response)) = outcome else {
+                return completion(.coordinatorNotAvailable)
+            }
             if let error = response.topics.flatMap(\.partitions).first(where: { $0.errorCode != .none }) {
-                return then(error.errorCode)
+                return completion(error.errorCode)
             }
             for offset in offsets {
                 ledgers[mirror, default: OffsetLedgers()][group].committed(
-                    offset.offset, in: offset.place, now: now)
+                    offset.offset, in: offset.topicPartition, now: now)
             }
-            then(.none)
+            completion(.none)
         }
     }
 }
 
 extension ManageMirrorsRequest.SourceOffset {
-    fileprivate var place: TopicPartition { TopicPartition(topic: topic, partition: partition) }
+    fileprivate var topicPartition: TopicPartition { TopicPartition(topic: topic, partition: partition) }
 }

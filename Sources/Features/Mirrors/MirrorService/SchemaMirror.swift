@@ -13,6 +13,10 @@ import ServerAdmin
 import TextFormats
 
 /// The step of a reconciler's round that brings the source's schemas into this cluster's registry.
+///
+/// It reads the source's registry, checks its origins, compares it with this cluster's, and writes what differs. The
+/// first time, it only chooses a context: `.` takes the schemas as they are, and `.NAME` keeps them apart from this
+/// cluster's.
 final class SchemaMirror {
     struct Outcome {
         var count = 0
@@ -22,37 +26,51 @@ final class SchemaMirror {
         var limitations: [String] = []
     }
 
-    /// All that the last comparison depended on.
-    private struct Compared: Equatable {
+    private typealias Completion = (_ problem: String?) -> Void
+
+    private enum OriginCheck {
+        case passed(sourceMirrorsThisCluster: Bool)
+        case failed(String)
+    }
+
+    /// All that a comparison depends on. While it stays the same, the comparison is not repeated.
+    private struct ComparisonInputs: Equatable {
         let sourceRevision: Int64
         let targetOffset: Int64
         let topics: [String]
         let promoted: [String]
     }
 
+    private static let defaultContext = "."
+
     /// Called for each change of the registry.
-    var changed: RegistryServer.Changed = { _, _ in }
+    var onChange: RegistryServer.Changed = { _, _ in }
     private let name: String
     private let settings: MirrorSettings
     private let client: Client
     private let source: any SchemaSource
     private unowned let manager: MirrorManager
     /// The last comparison that left nothing to write.
-    private var last: (compared: Compared, conflict: String?)?
+    private var lastComparison: (inputs: ComparisonInputs, conflict: String?)?
     private var hasEnded = false
     /// Set for a dry run, in which nothing is stored.
-    var dryRun: MirrorDryRun?
+    private let dryRun: MirrorDryRun?
 
-    /// nil if the mirror includes no schemas.
-    init?(_ name: String, _ settings: MirrorSettings, _ client: Client, _ manager: MirrorManager) {
-        let context = manager.view.context
+    /// Returns nil if the mirror includes no schemas.
+    init?(name: String, settings: MirrorSettings, client: Client, manager: MirrorManager, dryRun: MirrorDryRun?) {
         switch settings.schemas {
         case .none: return nil
-        case .topic: source = SchemasTopicSource(client, on: manager.loop, manager.schemas.workers)
+        case .topic: source = SchemasTopicSource(client, on: manager.loop, workers: manager.schemas.workers)
         case .registry(let url):
-            source = SchemasRESTSource(url, settings, on: manager.loop, manager.schemas.workers, context.pool)
+            source = SchemasRESTSource(
+                url: url, settings: settings, on: manager.loop, workers: manager.schemas.workers,
+                pool: manager.view.context.pool)
         }
-        (self.name, self.settings, self.client, self.manager) = (name, settings, client, manager)
+        self.name = name
+        self.settings = settings
+        self.client = client
+        self.manager = manager
+        self.dryRun = dryRun
     }
 
     private var workers: RegistryWorkers { manager.schemas.workers }
@@ -62,134 +80,175 @@ final class SchemaMirror {
         source.close()
     }
 
+    /// Mirrors the schemas once.
+    ///
     /// - Parameter topics: the mirrored topics that exist or are about to be made, by their names here.
-    func mirror(for topics: [String], isThorough: Bool, then: @escaping (Outcome) -> Void) {
+    func mirror(for topics: [String], isThorough: Bool, completion: @escaping (Outcome) -> Void) {
         source.read(isThorough: isThorough) { [self] found in
             guard !hasEnded else { return }
             switch found {
-            case .absent(let remark): then(Outcome(remark: remark))
-            case .failed(let reason): then(Outcome(problem: "schemas cannot be read: \(reason)"))
+            case .absent(let remark): completion(Outcome(remark: remark))
+            case .failed(let reason): completion(Outcome(problem: "schemas cannot be read: \(reason)"))
             case .read(let image, _) where image.schemaCount == 0:
-                then(
-                    Outcome(remark: image.skippedRecords == 0 ? nil : "no record of the source's _schemas can be read"))
+                let remark = image.skippedRecords == 0 ? nil : "no record of the source's _schemas can be read"
+                completion(Outcome(remark: remark))
             case .read(let image, let revision):
-                let then = dryRun == nil ? then : addingLimitations(of: image, to: then)
-                let skipped = image.skippedRecords
-                let remark = skipped == 0 ? nil : "damaged records of the source's _schemas were skipped: \(skipped)"
-                let finish = { (problem: String?) in
-                    then(
-                        Outcome(
-                            count: image.schemaCount, remark: remark,
-                            problem: problem.map { "schemas cannot be mirrored: \($0)" }))
-                }
-                checkOrigins(failed: finish) { [self] in
-                    compare(image, revision, topics, mirrorsThisCluster: $0, then: finish)
+                copy(image, revision: revision, topics: topics) { [self] problem in
+                    report(on: image, problem: problem, completion: completion)
                 }
             }
         }
     }
 
-    /// Two registries that mirror each other unchanged would undo each other's changes. So a mirror stores its origins
-    /// before its first schema, and requests the source's after it has read the source's schemas.
+    private func copy(_ image: RegistryImage, revision: Int64, topics: [String], completion: @escaping Completion) {
+        checkOrigins { [self] check in
+            switch check {
+            case .failed(let problem): completion(problem)
+            case .passed(let sourceMirrorsThisCluster):
+                let reader = manager.schemas.registry.reader
+                reader.catchUp(within: .seconds(8)) { [self] isCurrent in
+                    guard !hasEnded else { return }
+                    guard isCurrent, let target = reader.replay else {
+                        let obstacle = reader.obstacle ?? "it is being loaded"
+                        return completion("this cluster's _schemas cannot be read: \(obstacle)")
+                    }
+                    if let context = settings.schemaContext {
+                        writeDifferences(
+                            from: image, revision: revision, to: target, context: context, topics: topics,
+                            completion: completion)
+                    } else {
+                        chooseContext(
+                            for: image, in: target.image, sourceMirrorsThisCluster: sourceMirrorsThisCluster,
+                            completion: completion)
+                    }
+                }
+            }
+        }
+    }
+
+    private func report(on image: RegistryImage, problem: String?, completion: @escaping (Outcome) -> Void) {
+        var outcome = Outcome(count: image.schemaCount)
+        if image.skippedRecords != 0 {
+            outcome.remark = "damaged records of the source's _schemas were skipped: \(image.skippedRecords)"
+        }
+        if let problem { outcome.problem = "schemas cannot be mirrored: \(problem)" }
+        guard dryRun != nil else { return completion(outcome) }
+        workers.run(on: manager.loop) {
+            image.mirroringLimitations()
+        } then: { limitations in
+            outcome.limitations = limitations
+            completion(outcome)
+        }
+    }
+
+    // MARK: Origins
+
+    /// Keeps two registries from mirroring each other unchanged, in which case each would undo the other's changes.
     ///
-    /// - Parameter then: receives whether the source's registry is a mirror of this cluster's.
-    private func checkOrigins(failed: @escaping (String?) -> Void, then: @escaping (Bool) -> Void) {
-        guard settings.schemaContext ?? "." == "." else { return then(false) }
+    /// A mirror stores its origins before its first schema, and requests the source's origins after it has read the
+    /// source's schemas. So if those schemas have come from this cluster, the origins already say so.
+    private func checkOrigins(completion: @escaping (OriginCheck) -> Void) {
+        if let context = settings.schemaContext, context != Self.defaultContext {
+            return completion(.passed(sourceMirrorsThisCluster: false))
+        }
         client.admin.survey.registryOrigins { [self] result in
             guard !hasEnded else { return }
-            let origins: Origins
-            do { origins = try result.get() } catch { return failed("\(error)") }
-            let mirrorsThisCluster = origins.contains(manager.view.clusterID)
-            guard settings.schemaContext != nil else { return then(mirrorsThisCluster) }
-            guard !mirrorsThisCluster else {
-                return failed(
-                    "the source mirrors this cluster's schemas as they are, and each mirror would undo the other cluster's changes; "
-                        + "--schema-context NAME keeps the source's schemas apart")
-            }
-            guard dryRun == nil, manager.view.image.mirrors.schemaOrigins[name] != origins.text else {
-                return then(false)
-            }
-            manager.controllerChannel.decide { [name] controller, _ in
-                controller.note(schemaOrigins: origins, of: name)
-            } then: { [self] stored, _ in
-                guard !hasEnded else { return }
-                if stored == nil { failed("the metadata cannot be changed") } else { then(false) }
+            switch result {
+            case .failure(let error): completion(.failed("\(error)"))
+            case .success(let origins):
+                let isCycle = origins.contains(manager.view.clusterID)
+                if settings.schemaContext == nil {
+                    // The context is still to be chosen, and can avoid the cycle.
+                    completion(.passed(sourceMirrorsThisCluster: isCycle))
+                } else if isCycle {
+                    let problem = """
+                        the source mirrors this cluster's schemas as they are, and each mirror would undo the other \
+                        cluster's changes; --schema-context NAME keeps the source's schemas apart
+                        """
+                    completion(.failed(problem))
+                } else {
+                    store(origins, completion: completion)
+                }
             }
         }
     }
 
-    private func compare(
-        _ image: RegistryImage, _ revision: Int64, _ topics: [String], mirrorsThisCluster: Bool,
-        then: @escaping (String?) -> Void
-    ) {
-        let reader = manager.schemas.registry.reader
-        reader.catchUp(within: .seconds(8)) { [self] isCurrent in
+    private func store(_ origins: Origins, completion: @escaping (OriginCheck) -> Void) {
+        let passed = OriginCheck.passed(sourceMirrorsThisCluster: false)
+        let isStored = manager.view.image.mirrors.schemaOrigins[name] == origins.text
+        guard dryRun == nil, !isStored else { return completion(passed) }
+        manager.controllerChannel.decide { [name] controller, _ in
+            controller.note(schemaOrigins: origins, of: name)
+        } then: { [self] reply, _ in
             guard !hasEnded else { return }
-            guard isCurrent, let target = reader.replay else {
-                return then("this cluster's _schemas cannot be read: \(reader.obstacle ?? "it is being loaded")")
-            }
-            guard let context = settings.schemaContext else {
-                return chooseContext(image, target.image, mirrorsThisCluster: mirrorsThisCluster, then: then)
-            }
-            let promoted = manager.view.image.mirroredTopics(of: name).filter(\.mirrored.isPromoted).map(\.topic.name)
-            let compared = Compared(
-                sourceRevision: revision, targetOffset: target.nextOffset, topics: topics, promoted: promoted)
-            if let last, last.compared == compared { return then(last.conflict) }
-            workers.run(on: manager.loop) { [selection = settings.topics] in
-                Result { () throws(RegistryError) in
-                    try RegistryMirror(of: image, into: context, topicName: selection.nameInSubjects)
-                        .requests(for: target.image, topics: topics, promoted: promoted)
-                }
-            } then: { [self] result in
-                switch result {
-                case .success(let requests):
-                    last = requests.isEmpty ? (compared, nil) : nil
-                    write(requests[...], then: then)
-                case .failure(let conflict):
-                    last = (compared, conflict.message)
-                    then(conflict.message)
-                }
-            }
+            completion(reply == nil ? .failed("the metadata cannot be changed") : passed)
         }
     }
 
-    /// The choice is stored before the first schema. The changed settings end this reconciler, and the next one goes on.
+    // MARK: Writing
+
+    /// Chooses the context, and stores it in the mirror's settings before the first schema is written.
     private func chooseContext(
-        _ image: RegistryImage, _ target: RegistryImage, mirrorsThisCluster: Bool, then: @escaping (String?) -> Void
+        for image: RegistryImage, in target: RegistryImage, sourceMirrorsThisCluster: Bool,
+        completion: @escaping Completion
     ) {
         workers.run(on: manager.loop) {
-            !mirrorsThisCluster && RegistryMirror.fitsAsItIs(image, into: target)
+            !sourceMirrorsThisCluster && RegistryMirror.fitsAsItIs(image, into: target)
         } then: { [self] fits in
             guard !hasEnded else { return }
-            let choice = MirrorCommand(
-                .alter, name, settings: [MirrorSettings.Key.schemaContext.rawValue: fits ? "." : "." + name])
-            if let dryRun { return dryRun.wouldAlter(choice) }
+            let context = fits ? Self.defaultContext : "." + name
+            let choice = MirrorCommand(.alter, name, settings: [MirrorSettings.Key.schemaContext.rawValue: context])
+            if let dryRun {
+                dryRun.wouldAlter(choice)
+                return
+            }
             manager.controllerChannel.decide { controller, _ in
                 controller.changeMirror(choice)
             } then: { refusal, _ in
-                then("their context cannot be noted: \(refusal??.message ?? "the metadata cannot be changed")")
+                // After a success nobody sees this problem: the changed settings have ended this reconciler, and its
+                // successor writes the schemas.
+                let reason = refusal??.message ?? "the metadata cannot be changed"
+                completion("their context cannot be noted: \(reason)")
             }
         }
     }
 
-    private func addingLimitations(of image: RegistryImage, to then: @escaping (Outcome) -> Void) -> (Outcome) -> Void {
-        { [self] outcome in
-            workers.run(on: manager.loop) {
-                image.mirroringLimitations()
-            } then: { limitations in
-                var outcome = outcome
-                outcome.limitations = limitations
-                then(outcome)
+    private func writeDifferences(
+        from image: RegistryImage, revision: Int64, to target: RegistryReplay, context: String, topics: [String],
+        completion: @escaping Completion
+    ) {
+        let promoted = manager.view.image.mirroredTopics(of: name).filter(\.mirrored.isPromoted).map(\.topic.name)
+        let inputs = ComparisonInputs(
+            sourceRevision: revision, targetOffset: target.nextOffset, topics: topics, promoted: promoted)
+        if let lastComparison, lastComparison.inputs == inputs { return completion(lastComparison.conflict) }
+        workers.run(on: manager.loop) { [selection = settings.topics] in
+            Result { () throws(RegistryError) in
+                try RegistryMirror(of: image, into: context, topicName: selection.nameInSubjects)
+                    .requests(for: target.image, topics: topics, promoted: promoted)
+            }
+        } then: { [self] result in
+            switch result {
+            case .success(let requests):
+                lastComparison = requests.isEmpty ? (inputs, conflict: nil) : nil
+                write(requests[...], completion: completion)
+            case .failure(let conflict):
+                lastComparison = (inputs, conflict.message)
+                completion(conflict.message)
             }
         }
     }
 
-    private func write(_ requests: ArraySlice<RegistryRequest>, then: @escaping (String?) -> Void) {
-        guard !hasEnded, dryRun == nil, let request = requests.first else { return then(nil) }
+    /// Has this cluster's registry serve the requests one after the other, until one fails.
+    private func write(_ requests: ArraySlice<RegistryRequest>, completion: @escaping Completion) {
+        guard !hasEnded, dryRun == nil, let request = requests.first else { return completion(nil) }
         guard let operation = try? RegistryOperation(request) else { preconditionFailure("a route serves a copy") }
-        manager.schemas.registry.serve(operation, changed: changed) { [self] response in
-            if response.isSuccess { return write(requests.dropFirst(), then: then) }
-            then((try? JSON(response.body))?["message"]?.stringValue ?? "status \(response.status)")
+        manager.schemas.registry.serve(operation, changed: onChange) { [self] response in
+            if response.isSuccess {
+                write(requests.dropFirst(), completion: completion)
+            } else {
+                let body = try? JSON(response.body)
+                completion(body?["message"]?.stringValue ?? "status \(response.status)")
+            }
         }
     }
 }

@@ -20,9 +20,12 @@ enum SourceSchemas {
     case failed(String)
 }
 
+/// A way to read the schema registry of a mirror's source.
 protocol SchemaSource: AnyObject {
+    /// Reads the current schemas.
+    ///
     /// - Parameter isThorough: whether every change must be found now, even if that costs more.
-    func read(isThorough: Bool, then: @escaping (SourceSchemas) -> Void)
+    func read(isThorough: Bool, completion: @escaping (SourceSchemas) -> Void)
     func close()
 }
 
@@ -35,79 +38,91 @@ final class SchemasTopicSource: SchemaSource {
     private let client: Client
     private let loop: EventLoop
     private let workers: RegistryWorkers
+    /// What was read so far.
     private var known: (topicID: UUID, replay: RegistryReplay)?
     private var revision: Int64 = 0
 
-    init(_ client: Client, on loop: EventLoop, _ workers: RegistryWorkers) {
-        (self.client, self.loop, self.workers) = (client, loop, workers)
+    init(_ client: Client, on loop: EventLoop, workers: RegistryWorkers) {
+        self.client = client
+        self.loop = loop
+        self.workers = workers
     }
 
     func close() { known = nil }
 
-    func read(isThorough: Bool, then: @escaping (SourceSchemas) -> Void) {
-        let name = SchemasTopicSource.partition.topic
+    func read(isThorough: Bool, completion: @escaping (SourceSchemas) -> Void) {
+        let name = Self.partition.topic
         client.describeCluster(topics: [name]) { [self] result in
-            switch result.map({ ($0.topics[name], $0.topicErrors[name] ?? .unknownTopicOrPartition) }) {
-            case .failure(let error): then(outcome(of: error))
-            case .success((nil, .unknownTopicOrPartition)): then(.absent(remark: nil))
-            case .success((nil, let code)): then(outcome(of: ClientError(code, doing: "reading \(name)")))
-            case .success((let topic?, _)): read(topic.id, then)
+            switch result {
+            case .failure(let error): completion(outcome(of: error))
+            case .success(let cluster):
+                if let topic = cluster.topics[name] {
+                    readToEnd(topicID: topic.id, completion: completion)
+                } else if let code = cluster.topicErrors[name], code != .unknownTopicOrPartition {
+                    completion(outcome(of: ClientError(code, doing: "reading \(name)")))
+                } else {
+                    completion(.absent(remark: nil))
+                }
             }
         }
     }
 
     private func outcome(of error: ClientError) -> SourceSchemas {
-        error.code == .broker(.topicAuthorizationFailed)
-            ? .absent(remark: "schemas are not mirrored, if the source has any: \(error)") : .failed("\(error)")
+        guard error.code == .broker(.topicAuthorizationFailed) else { return .failed("\(error)") }
+        // A broker refuses a topic whether or not it exists, and a source without a registry must not fail the mirror.
+        return .absent(remark: "schemas are not mirrored, if the source has any: \(error)")
     }
 
-    private func read(_ topicID: UUID, _ then: @escaping (SourceSchemas) -> Void) {
-        find(.latest, then) { [self] end in
+    private func readToEnd(topicID: UUID, completion: @escaping (SourceSchemas) -> Void) {
+        findOffset(at: .latest, onFailure: completion) { [self] end in
             if let known, known.topicID == topicID, known.replay.nextOffset <= end {
-                return fetch(behind: known.replay, of: topicID, upTo: end, then)
+                fetch(after: known.replay, of: topicID, upTo: end, completion: completion)
+                return
             }
+            // This is the first reading, or the topic was replaced or truncated.
             revision += 1
-            find(.earliest, then) { [self] in fetch(behind: RegistryReplay(from: $0), of: topicID, upTo: end, then) }
-        }
-    }
-
-    private func find(
-        _ place: StartPosition, _ then: @escaping (SourceSchemas) -> Void, next: @escaping (Int64) -> Void
-    ) {
-        client.listOffsets([SchemasTopicSource.partition: place]) { [self] results in
-            switch results[SchemasTopicSource.partition] {
-            case .success(let found)? where found.offset >= 0: next(found.offset)
-            case .failure(let error)?: then(outcome(of: error))
-            default: then(.failed("the source does not report the offsets of _schemas"))
+            findOffset(at: .earliest, onFailure: completion) { [self] start in
+                fetch(after: RegistryReplay(from: start), of: topicID, upTo: end, completion: completion)
             }
         }
     }
 
+    private func findOffset(
+        at position: StartPosition, onFailure: @escaping (SourceSchemas) -> Void, completion: @escaping (Int64) -> Void
+    ) {
+        client.listOffsets([Self.partition: position]) { [self] results in
+            switch results[Self.partition] {
+            case .success(let found)? where found.offset >= 0: completion(found.offset)
+            case .failure(let error)?: onFailure(outcome(of: error))
+            default: onFailure(.failed("the source does not report the offsets of _schemas"))
+            }
+        }
+    }
+
+    /// Fetches batches and applies them on a worker thread, until the replay has reached `end`.
     private func fetch(
-        behind replay: RegistryReplay, of topicID: UUID, upTo end: Int64, _ then: @escaping (SourceSchemas) -> Void
+        after replay: RegistryReplay, of topicID: UUID, upTo end: Int64, completion: @escaping (SourceSchemas) -> Void
     ) {
         known = (topicID, replay)
-        guard replay.image.schemaCount <= SchemasTopicSource.maximumSchemas else {
-            return then(.failed("the source has more than \(SchemasTopicSource.maximumSchemas) schemas"))
+        guard replay.image.schemaCount <= Self.maximumSchemas else {
+            return completion(.failed("the source has more than \(Self.maximumSchemas) schemas"))
         }
-        guard replay.nextOffset < end else { return then(.read(replay.image, revision: revision)) }
-        client.batches(
-            of: SchemasTopicSource.partition, from: replay.nextOffset, atMost: SchemasTopicSource.fetchBytes
-        ) { [self] result in
+        guard replay.nextOffset < end else { return completion(.read(replay.image, revision: revision)) }
+        client.batches(of: Self.partition, from: replay.nextOffset, atMost: Self.fetchBytes) { [self] result in
             switch result {
             case .failure(let error):
                 if error.code == .broker(.offsetOutOfRange) { known = nil }
-                then(outcome(of: error))
+                completion(outcome(of: error))
             case .success(let fetched) where fetched.end <= replay.nextOffset:
-                then(.failed("the leader of _schemas at the source is changing"))
+                completion(.failed("the leader of _schemas at the source is changing"))
             case .success(let fetched):
                 workers.run(on: loop) {
-                    var read = replay
-                    fetched.bytes.withUnsafeBytes { read.apply($0, end: fetched.end) }
-                    return read
-                } then: { [self] read in
+                    var advanced = replay
+                    fetched.bytes.withUnsafeBytes { advanced.apply($0, end: fetched.end) }
+                    return advanced
+                } then: { [self] advanced in
                     revision += 1
-                    fetch(behind: read, of: topicID, upTo: end, then)
+                    fetch(after: advanced, of: topicID, upTo: end, completion: completion)
                 }
             }
         }
@@ -125,72 +140,91 @@ final class SchemasRESTSource: SchemaSource {
     private let http: Result<HTTPClient, HTTPClientError>
     private let loop: EventLoop
     private let workers: RegistryWorkers
+    /// The last complete survey. A reading works on a copy, so one that fails leaves nothing half done.
     private var survey = RegistrySurvey()
     private var listedAt: MonotonicTime
 
-    init(
-        _ url: String, _ settings: MirrorSettings, on loop: EventLoop, _ workers: RegistryWorkers, _ pool: BlockingPool
-    ) {
-        (self.url, self.loop, self.workers) = (url.hasSuffix("/") ? String(url.dropLast()) : url, loop, workers)
+    init(url: String, settings: MirrorSettings, on loop: EventLoop, workers: RegistryWorkers, pool: BlockingPool) {
+        self.url = url.hasSuffix("/") ? String(url.dropLast()) : url
+        self.loop = loop
+        self.workers = workers
         authorities = settings[.schemasAuthorities]
-        let own = settings[.schemasLogin].map { text in
-            let user = text.prefix { $0 != ":" }
-            return LoginMethod.password(.plain(user: String(user), password: String(text.dropFirst(user.count + 1))))
-        }
-        // The brokers' password is never sent in the clear.
-        let inherited = url.hasPrefix("https://") ? try? settings.links().security.login : nil
-        login = (own ?? inherited).map { CredentialSource($0, on: loop, pool: pool) }
+        let method = Self.loginMethod(for: url, settings: settings)
+        login = method.map { CredentialSource($0, on: loop, pool: pool) }
         http = Result { () throws(HTTPClientError) in try HTTPClient(on: loop) }
         listedAt = loop.now
     }
 
-    func close() { try? http.get().close() }
+    /// Returns the login that is set for the registry as `USER:PASSWORD`, or else that for the source's brokers.
+    private static func loginMethod(for url: String, settings: MirrorSettings) -> LoginMethod? {
+        if let text = settings[.schemasLogin] {
+            let user = text.prefix { $0 != ":" }
+            let password = text.dropFirst(user.count + 1)
+            return .password(.plain(user: String(user), password: String(password)))
+        }
+        // Without TLS, the header Authorization would show the brokers' password to anybody on the network.
+        guard url.hasPrefix("https://") else { return nil }
+        return try? settings.links().security.login
+    }
 
-    func read(isThorough: Bool, then: @escaping (SourceSchemas) -> Void) {
+    func close() {
+        if case .success(let client) = http { client.close() }
+    }
+
+    func read(isThorough: Bool, completion: @escaping (SourceSchemas) -> Void) {
+        let isListingDue = loop.now - listedAt > Self.listingInterval
         var reading = survey
-        reading.begin(isThorough: isThorough || loop.now - listedAt > SchemasRESTSource.listingInterval)
-        guard let login else { return requestSchemas(reading, authorization: nil, then) }
-        login.get { [self, reading] in
-            switch $0 {
-            case .success(let credentials): requestSchemas(reading, authorization: credentials.httpAuthorization, then)
-            case .failure(let error): then(failure(error))
+        reading.begin(isThorough: isThorough || isListingDue)
+        guard let login else {
+            requestSchemas(reading, authorization: nil, completion: completion)
+            return
+        }
+        login.get { [self, reading] result in
+            switch result {
+            case .success(let credentials):
+                requestSchemas(reading, authorization: credentials.httpAuthorization, completion: completion)
+            case .failure(let error): completion(failure(error))
             }
         }
     }
 
     private func failure(_ error: any Error) -> SourceSchemas { .failed("the registry \(url): \(error)") }
 
+    /// Requests the paths that the survey needs next, all at once, and repeats that until it needs none.
     private func requestSchemas(
-        _ reading: RegistrySurvey, authorization: String?, _ then: @escaping (SourceSchemas) -> Void
+        _ reading: RegistrySurvey, authorization: String?, completion: @escaping (SourceSchemas) -> Void
     ) {
         let paths = reading.paths
         guard !paths.isEmpty else {
             if reading.revision != survey.revision { listedAt = loop.now }
             survey = reading
-            return then(.read(reading.image, revision: reading.revision))
+            return completion(.read(reading.image, revision: reading.revision))
         }
-        let gathered = ResultCollector<Result<HTTPClientResponse, HTTPClientError>>(count: paths.count) {
-            [self] responses in
+        let collector = ResultCollector<Result<HTTPClientResponse, HTTPClientError>>(count: paths.count) {
+            [self] results in
             workers.run(on: loop) {
                 Result {
+                    let responses = try results.map { try $0.get() }
                     var next = reading
-                    try next.receive(responses.map { try $0.get() }.map { ($0.status, $0.body) })
+                    try next.receive(responses.map { ($0.status, $0.body) })
                     return next
                 }
             } then: { [self] result in
                 switch result {
-                case .success(let next): requestSchemas(next, authorization: authorization, then)
-                case .failure(let error): then(failure(error))
+                case .success(let next): requestSchemas(next, authorization: authorization, completion: completion)
+                case .failure(let error): completion(failure(error))
                 }
             }
         }
-        for (place, path) in paths.enumerated() {
+        for (index, path) in paths.enumerated() {
             var request = HTTPClientRequest(url: url + path, timeout: .seconds(30))
-            (request.connectTimeout, request.authorities, request.largestBody) = (.seconds(5), authorities, 64 << 20)
-            request.headers = authorization.map { [("Authorization", $0)] } ?? []
+            request.connectTimeout = .seconds(5)
+            request.authorities = authorities
+            request.largestBody = 64 << 20
+            request.headers = if let authorization { [("Authorization", authorization)] } else { [] }
             switch http {
-            case .success(let client): client.send(request) { gathered.put($0, at: place) }
-            case .failure(let error): gathered.put(.failure(error), at: place)
+            case .success(let client): client.send(request) { result in collector.put(result, at: index) }
+            case .failure(let error): collector.put(.failure(error), at: index)
             }
         }
     }

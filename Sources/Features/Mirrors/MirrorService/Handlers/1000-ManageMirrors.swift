@@ -9,47 +9,70 @@ import Mirroring
 
 /// ManageMirrors, version 0: Martlet's own API for the commands of mirrors.
 enum ManageMirrorsHandler {
-    static func handle(_ context: RequestContext, _ mirrors: MirrorManager) throws {
-        // Only the action is read before the right is checked, because decoding may take forty times the memory of the request.
+    static func handle(_ context: RequestContext, mirrors: MirrorManager) throws {
+        // Only the action is read before the permission is checked. Decoding may take forty times the memory of the
+        // request, and a user without the permission must not be able to cause that.
         var cursor = ByteCursor(UnsafeRawBufferPointer(context.request.body))
         guard let action = MirrorAction(rawValue: try cursor.int8()) else {
-            return context.respond(
-                ManageMirrorsResponse(ControllerError(.invalidRequest, "This broker does not know that command.")))
+            let refusal = ControllerError(.invalidRequest, "This broker does not know that command.")
+            context.respond(ManageMirrorsResponse(refusal))
+            return
         }
-        let operation: AclOperation =
-            switch action {
-            case .describe: .describe
-            case .create, .alter, .delete, .promote, .recopy, .synchronize, .attend, .dryRun: .alter
-            case .report, .storeOffsets, .storeSomeOffsets: .clusterAction
-            }
-        if let denial = context.denial(operation, .cluster) { return context.respond(ManageMirrorsResponse(denial)) }
-        // The last group of a request may have an offset, with its metadata, for every partition.
-        let (hasOffsets, limits) = (action == .storeOffsets || action == .storeSomeOffsets, context.limits)
-        let command = try context.decode(
-            MirrorCommand.self, maximumElements: limits.topics + (hasOffsets ? limits.partitions : 0),
-            maximumBytes: hasOffsets ? .max : nil)
+        if let denial = context.denial(permission(for: action), .cluster) {
+            context.respond(ManageMirrorsResponse(denial))
+            return
+        }
+        let command = try decodeCommand(context, action: action)
         switch action {
-        case .create, .alter, .delete, .promote, .recopy: change(command, action, context)
+        case .create, .alter, .delete, .promote, .recopy: changeMetadata(command, action: action, context: context)
         case .describe, .synchronize, .attend, .report, .storeOffsets, .storeSomeOffsets, .dryRun:
-            mirrors.serve(command, then: context.respondLater())
+            mirrors.serve(command, completion: context.respondLater())
         }
     }
 
-    private static func change(_ command: MirrorCommand, _ action: MirrorAction, _ context: RequestContext) {
-        let present = action == .create ? [:] : context.image.mirrors.settings[command.name]
-        if !command.settings.isEmpty, let present, let settings = try? command.applied(to: present) {
-            do { _ = try settings.links() } catch {
-                return context.respond(ManageMirrorsResponse(ControllerError(.invalidConfig, error.description)))
+    /// Returns the operation on the cluster that an action needs.
+    private static func permission(for action: MirrorAction) -> AclOperation {
+        switch action {
+        case .describe: .describe
+        // A dry run stores nothing, but it makes the broker connect to any address.
+        case .create, .alter, .delete, .promote, .recopy, .synchronize, .attend, .dryRun: .alter
+        // Only brokers send these. Offsets are committed without a check of their groups' ACLs.
+        case .report, .storeOffsets, .storeSomeOffsets: .clusterAction
+        }
+    }
+
+    private static func decodeCommand(_ context: RequestContext, action: MirrorAction) throws -> MirrorCommand {
+        let limits = context.limits
+        guard action == .storeOffsets || action == .storeSomeOffsets else {
+            return try context.decode(MirrorCommand.self, maximumElements: limits.topics, maximumBytes: nil)
+        }
+        // The last group of a request may have an offset, with its metadata, for every partition.
+        return try context.decode(
+            MirrorCommand.self, maximumElements: limits.topics + limits.partitions, maximumBytes: .max)
+    }
+
+    private static func changeMetadata(_ command: MirrorCommand, action: MirrorAction, context: RequestContext) {
+        // The source's addresses and security are checked here. The controller refuses all other invalid settings.
+        let current = action == .create ? [:] : context.image.mirrors.settings[command.name]
+        if !command.settings.isEmpty, let current, let settings = try? command.applied(to: current) {
+            do {
+                _ = try settings.links()
+            } catch {
+                context.respond(ManageMirrorsResponse(ControllerError(.invalidConfig, error.description)))
+                return
             }
         }
         let respond: (ManageMirrorsResponse) -> Void = context.respondLater()
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
         context.shard.controllerChannel.decide { controller, _ in
             controller.changeMirror(command)
-        } then: { refusal, change in
+        } then: { reply, change in
             audit({ change.auditTexts }, change.isConfirmed)
-            respond(
-                ManageMirrorsResponse(refusal ?? ControllerError(.kafkaStorageError, "The change cannot be stored.")))
+            if let reply {
+                respond(ManageMirrorsResponse(reply))
+            } else {
+                respond(ManageMirrorsResponse(ControllerError(.kafkaStorageError, "The change cannot be stored.")))
+            }
         }
     }
 }
