@@ -278,7 +278,7 @@ private struct RedriveOrder {
         while continues: @escaping () -> Bool,
         completion: @escaping AdminCompletion<Redrive.Tally>
     ) {
-        var options = Redrive.Options()
+        var options = RedriveOptions()
         options.filter = filter.recordFilter
         options.lettersPerStep = lettersPerStep
         options.maximumRedrives = .max

@@ -11,19 +11,6 @@ import TextFormats
 /// The offsets of the group `GROUP.redrive` say which letters were sent (see `RedriveProgress`). Each step locks that group and
 /// reads them anew, so runs at the same time do not send a letter twice.
 package final class Redrive {
-    package struct Options {
-        /// Chooses among the letters. It does not see their originals.
-        package var filter = RecordFilter()
-        /// A record that was sent back so often stays dead.
-        package var maximumRedrives = 3
-        /// Whether letters that earlier runs have sent are sent again.
-        package var includesSent = false
-        /// A crash makes the next run repeat at most so many.
-        package var lettersPerStep = 1_000
-
-        package init() {}
-    }
-
     /// What has become of the chosen letters. Records are named like `topic-0@17`. All that were not sent stay for later runs.
     package struct Tally: JSONRepresentable, Sendable {
         package var sent = 0
@@ -55,30 +42,20 @@ package final class Redrive {
         }
     }
 
-    struct ShareGroup {
-        let name: String
-        let deadLetterTopic: String
-        let copiesRecords: Bool
-        /// What it reads, as far as the user may see that. A forged letter must not direct a record anywhere else.
-        let topics: Set<String>
-
-        var progressGroup: String { redriveProgressGroup(of: name) }
-    }
-
     /// What is left to read. Letters that arrive later are not in it, so a redrive ends even if all its records die again.
     ///
     /// It begins at the start of each log, since only a record itself shows whether its offset was given out again.
     package private(set) var rest: RecordSelection
-    let client: Client
-    let group: ShareGroup
-    let options: Options
+    private let client: Client
+    private let group: RedrivenGroup
+    private let options: RedriveOptions
     /// The offsets of the dead-letter topic when the redrive was opened.
-    let logs: OffsetRanges
+    private let logs: OffsetRanges
     /// The progress after the last step. Only a dry run continues from it.
     private var offsets: [TopicPartition: GroupOffset]
 
     private init(
-        group: ShareGroup, letters: RecordSelection, offsets: [TopicPartition: GroupOffset], options: Options,
+        group: RedrivenGroup, letters: RecordSelection, offsets: [TopicPartition: GroupOffset], options: RedriveOptions,
         client: Client
     ) {
         self.group = group
@@ -100,9 +77,9 @@ package final class Redrive {
 
     /// Fails with INVALID_CONFIG if the group has no dead-letter topic.
     package static func open(
-        _ name: String, _ options: Options, client: Client, completion: @escaping AdminCompletion<Redrive>
+        _ name: String, _ options: RedriveOptions, client: Client, completion: @escaping AdminCompletion<Redrive>
     ) {
-        let described = orFail(completion) { (group: ShareGroup) in
+        let described = orFail(completion) { (group: RedrivenGroup) in
             let selected = orFail(completion) { (letters: RecordSelection) in
                 if let partition = letters.unavailable.first {
                     let message = "\(letters.topic)-\(partition) has no leader"
@@ -122,7 +99,7 @@ package final class Redrive {
         describe(name, client: client, completion: described)
     }
 
-    private static func describe(_ name: String, client: Client, completion: @escaping AdminCompletion<ShareGroup>) {
+    private static func describe(_ name: String, client: Client, completion: @escaping AdminCompletion<RedrivenGroup>) {
         let configured = orFail(completion) { (settings: [DescribedSetting]) in
             func setting(_ key: String) -> String { settings.first { $0.name == key }?.value?.trimmed ?? "" }
             let topicKey = "errors.deadletterqueue.topic.name"
@@ -135,7 +112,7 @@ package final class Redrive {
             client.admin.groups.progress(ofShareGroup: name) { result in
                 completion(
                     result.map {
-                        ShareGroup(
+                        RedrivenGroup(
                             name: name, deadLetterTopic: topic, copiesRecords: copiesRecords,
                             topics: Set($0.keys.map(\.topic)))
                     })
@@ -193,7 +170,8 @@ package final class Redrive {
     /// - Parameter producer: nil for a dry run, which writes and stores nothing.
     package func step(by producer: Producer?, completion: @escaping (Tally) -> Void) {
         guard let producer else {
-            return run(RedriveStep(of: self, mode: .dryRun, offsets: offsets), completion: completion)
+            runStep(mode: .dryRun, progress: offsets, completion: completion)
+            return
         }
         GroupLock.acquire(group.progressGroup, client: client) { [self] result in
             switch result {
@@ -202,15 +180,19 @@ package final class Redrive {
                 tally.failure = error
                 completion(tally)
             case .success(let lock):
-                run(RedriveStep(of: self, mode: .execute(producer, lock), offsets: lock.offsets)) { tally in
+                runStep(mode: .execute(producer, lock), progress: lock.offsets) { tally in
                     lock.release { completion(tally) }
                 }
             }
         }
     }
 
-    private func run(_ step: RedriveStep, completion: @escaping (Tally) -> Void) {
-        step.run { [self] result in
+    private func runStep(
+        mode: RedriveStep.Mode, progress: [TopicPartition: GroupOffset], completion: @escaping (Tally) -> Void
+    ) {
+        let step = RedriveStep(
+            mode: mode, group: group, options: options, logs: logs, offsets: progress, client: client)
+        step.run(reading: rest) { [self] result in
             var tally = Tally()
             for letter in step.letters { tally.count(letter) }
             switch result {

@@ -20,21 +20,31 @@ final class RedriveStep {
     private(set) var letters: [DeadLetter] = []
     /// The progress of all partitions; after a success, with this step's.
     private(set) var offsets: [TopicPartition: GroupOffset]
-    private let redrive: Redrive
     private let mode: Mode
+    private let group: RedrivenGroup
+    private let options: RedriveOptions
+    /// The offsets of the dead-letter topic when the redrive was opened.
+    private let logs: OffsetRanges
+    private let client: Client
     private var progress: [TopicPartition: RedriveProgress] = [:]
     private var bytes = 0
 
-    private var client: Client { redrive.client }
-
-    init(of redrive: Redrive, mode: Mode, offsets: [TopicPartition: GroupOffset]) {
-        self.redrive = redrive
+    init(
+        mode: Mode, group: RedrivenGroup, options: RedriveOptions, logs: OffsetRanges,
+        offsets: [TopicPartition: GroupOffset], client: Client
+    ) {
         self.mode = mode
+        self.group = group
+        self.options = options
+        self.logs = logs
         self.offsets = offsets
+        self.client = client
     }
 
+    /// Handles the first letters of `unread`.
+    ///
     /// - Parameter completion: gets what is left to read. Single letters may have failed all the same.
-    func run(completion: @escaping AdminCompletion<RecordSelection>) {
+    func run(reading unread: RecordSelection, completion: @escaping AdminCompletion<RecordSelection>) {
         let searched = orFail(completion) { [self] (coverage: RecordSearch.Coverage) in
             findRecords(
                 completion: orFail(completion) { [self] in
@@ -42,17 +52,16 @@ final class RedriveStep {
                 })
         }
         // The progress has to see every record, so the search itself has no filter.
-        let search = RecordSearch(redrive.rest, RecordFilter(), isolationLevel: .readUncommitted, client: client)
+        let search = RecordSearch(unread, RecordFilter(), isolationLevel: .readUncommitted, client: client)
         search.step(accept: visit, completion: searched)
     }
 
     private func visit(_ record: ConsumedRecord, in partition: TopicPartition) -> Bool {
-        let options = redrive.options
         guard bytes < Self.maximumBytes, letters.count < options.lettersPerStep else { return false }
         let letter = DeadLetter(
-            record, in: partition, of: redrive.group.name, groupCopiesRecords: redrive.group.copiesRecords)
+            record, in: partition, of: group.name, groupCopiesRecords: group.copiesRecords)
         if progress[partition] == nil {
-            progress[partition] = RedriveProgress(stored: offsets[partition], log: redrive.logs[partition] ?? 0..<0)
+            progress[partition] = RedriveProgress(stored: offsets[partition], log: logs[partition] ?? 0..<0)
         }
         let stamp = RedriveProgress.Stamp(
             offset: record.offset, leaderEpoch: record.leaderEpoch, timestamp: record.timestamp)
@@ -72,14 +81,14 @@ final class RedriveStep {
                 let topic = letter.source.topic
                 if let error = cluster.topicErrors[topic], error == .topicAuthorizationFailed {
                     letters[index].state = .failed(ClientError(error, doing: "finding topic \(topic)"))
-                } else if !redrive.group.topics.contains(topic) || cluster.topics[topic] == nil {
+                } else if !group.topics.contains(topic) || cluster.topics[topic] == nil {
                     letters[index].state = .gone
                 }
             }
             let reader = OriginalReader(letters, cluster: cluster, client: client) { [self] completed in
                 letters = completed
                 for (index, letter) in completed.enumerated() {
-                    if case .ready(_, let redrives) = letter.state, redrives >= redrive.options.maximumRedrives {
+                    if case .ready(_, let redrives) = letter.state, redrives >= options.maximumRedrives {
                         letters[index].state = .looping
                     }
                 }

@@ -99,7 +99,7 @@ struct GroupRedriveCommand: ParsableCommand {
     }
 
     private func open(_ body: @escaping (Redrive, ClusterSession) -> Void) throws {
-        var options = Redrive.Options()
+        var options = RedriveOptions()
         options.filter = RecordFilter(key: key.map { Array($0.utf8) }, text: grep, headers: header)
         options.maximumRedrives = maxRedrives
         options.includesSent = again
