@@ -8,54 +8,68 @@ import TextFormats
 
 /// The routes of the console and the API. The HTTP thread serves files itself, and posts other requests to shard 0.
 package final class ConsoleHTTP: Sendable {
-    private static let types: [Substring?: String] = [
-        "html": "text/html; charset=utf-8", "css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8",
-        "svg": "image/svg+xml", "json": "application/json",
+    private static let mediaTypesByExtension: [Substring: String] = [
+        "html": "text/html; charset=utf-8",
+        "css": "text/css; charset=utf-8",
+        "js": "text/javascript; charset=utf-8",
+        "svg": "image/svg+xml",
+        "json": "application/json",
     ]
 
-    let policy: RequestPolicy
+    private let policy: RequestPolicy
     /// How many connections the HTTP server has descriptors for.
     let connectionLimit: Int
     private let manager = PublishedValue<Peers<ConsoleManager>.Sender>()
 
-    /// nil if the console is not served.
+    /// Returns nil if the console is not served.
     package init?(_ configuration: BrokerConfiguration, _ limits: HTTPLimits) {
         guard configuration.observability.hasConsole, !configuration.observability.httpListeners.isEmpty else {
             return nil
         }
-        (policy, connectionLimit) = (RequestPolicy(configuration), limits.connections)
+        policy = RequestPolicy(configuration)
+        connectionLimit = limits.connections
     }
 
+    /// Starts to pass requests to shard 0. Until then the API responds with 503.
     func open(_ sender: @escaping Peers<ConsoleManager>.Sender) { manager.set(sender) }
 
+    /// Adds the API and the console's files to the broker's HTTP server.
     package func add(to routes: inout HTTPRoutes, _ limits: inout HTTPLimits) {
         // For a cursor of `RecordQuery.maximumPartitions`.
         limits.headerBytes = 48 << 10
-        routes.refusal = { Problem($0, $1).response }
+        routes.refusal = { status, detail in Problem(status, detail: detail).response }
         routes.bodyTooLarge =
-            Problem(.contentTooLarge, "a body may have 4 MiB of records, and 512 KiB otherwise").response
+            Problem(.contentTooLarge, detail: "a body may have 4 MiB of records, and 512 KiB otherwise").response
         for endpoint in Endpoint.all {
-            let bodyBytes = endpoint.kind == .produce ? 4 << 20 : endpoint.kind == .login ? 64 << 10 : 512 << 10
-            routes.add(endpoint.method, "/api/v1" + endpoint.path, maximumBodyBytes: bodyBytes) {
+            routes.add(endpoint.method, "/api/v1" + endpoint.path, maximumBodyBytes: endpoint.kind.maximumBodyBytes) {
                 [self] request, responder in
-                do { try post(request, to: endpoint, responder) } catch { responder.respond(Problem(error).response) }
+                do {
+                    try post(request, to: endpoint, responder: responder)
+                } catch {
+                    responder.respond(Problem(error).response)
+                }
             }
         }
         for pattern in ["/", "/console/{file...}", "/api/v1/openapi.json"] {
             routes.add(.get, pattern, maximumBodyBytes: 0) { [self] request, responder in
-                do { responder.respond(try file(for: request)) } catch { responder.respond(Problem(error).response) }
+                do {
+                    responder.respond(try fileResponse(to: request))
+                } catch {
+                    responder.respond(Problem(error).response)
+                }
             }
         }
     }
 
-    private func post(_ http: HTTPRequest, to endpoint: Endpoint, _ responder: HTTPResponder) throws {
+    private func post(_ http: HTTPRequest, to endpoint: Endpoint, responder: HTTPResponder) throws {
         try policy.checkAddresses(http)
         try policy.checkOrigin(http)
         let request = try APIRequest(http, to: endpoint)
-        guard let send = manager.current else { throw Problem(.serviceUnavailable, "the broker is starting") }
-        send { $0.receive(request, responder) }
+        guard let send = manager.current else { throw Problem(.serviceUnavailable, detail: "the broker is starting") }
+        send { $0.receive(request, responder: responder) }
     }
 
+    /// Returns a file that is compiled into the program. No path reaches the file system.
     static func file(at path: String) -> [UInt8]? {
         var index = 0
         while let file = martlet_console_file_at(index)?.pointee {
@@ -67,16 +81,22 @@ package final class ConsoleHTTP: Sendable {
         return nil
     }
 
-    private func file(for request: HTTPRequest) throws -> HTTPResponse {
+    private func fileResponse(to request: HTTPRequest) throws -> HTTPResponse {
         try policy.checkAddresses(request)
-        let path =
-            request.target.segments == [""] ? "/index.html" : "/" + request.target.segments.joined(separator: "/")
-        guard let bytes = Self.file(at: path) else { throw Problem(.notFound, "there is nothing at this path") }
-        let tag = "\"\(Base64.encode(HashFunction.sha256.digest(of: bytes).prefix(12)))\""
-        let isKnown = request.headers["If-None-Match"] == tag
-        var response = HTTPResponse(
-            protected: .bytes(isKnown ? [] : bytes), type: Self.types[path.split(separator: ".").last] ?? "text/plain",
-            isKnown ? .notModified : .ok)
+        let segments = request.target.segments
+        let path = segments == [""] ? "/index.html" : "/" + segments.joined(separator: "/")
+        guard let bytes = Self.file(at: path) else { throw Problem(.notFound, detail: "there is nothing at this path") }
+        let fileExtension = path.split(separator: ".").last ?? ""
+        let mediaType = Self.mediaTypesByExtension[fileExtension] ?? "text/plain"
+        let digest = HashFunction.sha256.digest(of: bytes)
+        let tag = "\"\(Base64.encode(digest.prefix(12)))\""
+        var response =
+            if request.headers["If-None-Match"] == tag {
+                HTTPResponse(protected: .bytes([]), type: mediaType, status: .notModified)
+            } else {
+                HTTPResponse(protected: .bytes(bytes), type: mediaType)
+            }
+        // The browser revalidates its copy at each use, so it never runs the scripts from before an upgrade.
         response.headers.set("Cache-Control", "no-cache")
         response.headers.set("ETag", tag)
         return response

@@ -11,8 +11,9 @@ import RegistryService
 import Runtime
 import SASL
 
-/// Lets the requests of the HTTP API in, and hands them to worker threads, which it starts at their first use. That is done on
-/// shard 0. Every shard serves Impersonate.
+/// Admits the requests of the HTTP API on shard 0, and hands them to worker threads, which start at their first use.
+///
+/// The other shards only serve Impersonate. The module's README lists all checks of a request in their order.
 package final class ConsoleManager: ShardService {
     private typealias Worker = Mailbox<ConsoleWorker.Job>
 
@@ -23,13 +24,15 @@ package final class ConsoleManager: ShardService {
     private let peers: Peers<ConsoleManager>
     private lazy var policy = RequestPolicy(shard.view.context.configuration)
     private lazy var listeners = InterBrokerListeners(shard.view.context.configuration).names
+    /// Set from the broker's start until it stops.
     private var authenticator: ConsoleAuthenticator?
     private var connectionLimit = 0
     private var workers: [ConsoleWorker.Role: Worker] = [:]
-    private var key: (secret: [UInt8], signer: TokenSigner)?
+    private var cachedSigner: (secret: [UInt8], signer: TokenSigner)?
 
     package init(_ shard: ShardContext, _: Void, _ peers: Peers<ConsoleManager>) {
-        (self.shard, self.peers) = (shard, peers)
+        self.shard = shard
+        self.peers = peers
     }
 
     package var apis: [ServedApi] { [ServedApi(.impersonate, self, ImpersonateHandler.handle)] }
@@ -40,7 +43,7 @@ package final class ConsoleManager: ShardService {
         authenticator = ConsoleAuthenticator(policy: policy, checker: checker, view: shard.view, loop: shard.loop)
     }
 
-    /// Called once, on shard 0.
+    /// Starts to take requests from the HTTP thread. Called once, on shard 0.
     package func serve(_ http: ConsoleHTTP) {
         connectionLimit = http.connectionLimit
         http.open(peers.sender(0))
@@ -48,68 +51,130 @@ package final class ConsoleManager: ShardService {
 
     package func stop() { authenticator = nil }
 
-    /// nil until a secured cluster has its secret. An open one has nothing to protect, and does without, so that its console
-    /// also works while the metadata cannot change.
+    /// The signer of this cluster's tokens; nil until a secured cluster has its secret.
     var signer: TokenSigner? {
-        let stored = shard.view.image.accounts.secret.map { Array($0.prefix(Accounts.secretBytes)) }
-        guard let secret = stored ?? (policy.isSecured ? nil : Array(shard.view.clusterID.utf8)) else { return nil }
-        if key?.secret != secret {
-            let configured = shard.view.context.configuration.sasl.delegationTokens.secretKey ?? []
-            key = (secret, TokenSigner(secret: stored == nil ? secret : secret + configured))
+        if let stored = shard.view.image.accounts.secret {
+            // A configured key is mixed in, so that a copy of the metadata is not enough to forge tokens.
+            let configuredKey = shard.view.context.configuration.sasl.delegationTokens.secretKey ?? []
+            return signer(for: Array(stored.prefix(Accounts.secretBytes)), configuredKey: configuredKey)
         }
-        return key?.signer
+        guard !policy.isSecured else { return nil }
+        // An open cluster has nothing to protect. It needs no secret, so its console works while the metadata cannot
+        // change.
+        return signer(for: Array(shard.view.clusterID.utf8), configuredKey: [])
     }
 
-    func receive(_ request: APIRequest, _ responder: HTTPResponder) {
+    private func signer(for secret: [UInt8], configuredKey: [UInt8]) -> TokenSigner {
+        if let cachedSigner, cachedSigner.secret == secret { return cachedSigner.signer }
+        let signer = TokenSigner(secret: secret + configuredKey)
+        cachedSigner = (secret, signer)
+        return signer
+    }
+
+    // MARK: Admission
+
+    /// Passes a new request to its worker, or refuses it.
+    func receive(_ request: APIRequest, responder: HTTPResponder) {
         admit(request) { [self] outcome in
             do {
                 let caller = try outcome.get()
                 if request.endpoint.kind.usesSchemas { try checkRequestQuota(of: caller) }
-                let job = ConsoleWorker.Job(request: request, responder: responder, caller: caller)
-                try worker(ConsoleWorker.Role(request.endpoint.kind)).post(job)
+                let worker = try worker(for: ConsoleWorker.Role(request.endpoint.kind))
+                worker.post(ConsoleWorker.Job(request: request, responder: responder, caller: caller))
             } catch {
-                var response = Problem(error).response
-                let cookie = SessionCookie(of: request.http, clusterID: shard.view.clusterID)
-                if response.status == .unauthorized, request.credentials == nil, cookie.token != nil {
-                    cookie.set(nil, in: &response)
-                }
-                responder.respond(response)
+                responder.respond(refusal(of: request, for: Problem(error)))
             }
         }
     }
 
-    /// Does `checkAccess`, and adds the present schemas if the endpoint uses them.
-    func admit(_ request: APIRequest, then: @escaping (Result<Caller, Problem>) -> Void) {
+    private func refusal(of request: APIRequest, for problem: Problem) -> HTTPResponse {
+        var response = problem.response
+        // A browser would keep sending the cookie of an ended session, and be refused even where no login is needed.
+        let cookie = SessionCookie(of: request.http, clusterID: shard.view.clusterID)
+        if response.status == .unauthorized, request.credentials == nil, cookie.token != nil {
+            cookie.set(nil, in: &response)
+        }
+        return response
+    }
+
+    /// Does `checkAccess`, and adds the current schemas if the endpoint uses them.
+    func admit(_ request: APIRequest, completion: @escaping (Result<Caller, Problem>) -> Void) {
         checkAccess(of: request) { [self] outcome in
-            guard request.endpoint.kind.usesSchemas, case .success(var caller) = outcome else { return then(outcome) }
-            shard.service(SchemaManager.self).view(for: caller.requester, caller.audited) {
-                caller.registry = $0
-                then(.success(caller))
+            guard request.endpoint.kind.usesSchemas, case .success(var caller) = outcome else {
+                return completion(outcome)
+            }
+            shard.service(SchemaManager.self).view(for: caller.requester, caller.audited) { registry in
+                caller.registry = registry
+                completion(.success(caller))
             }
         }
     }
 
-    /// Checks the login, and the permission for the records of the path. A request that waits or streams repeats that.
-    func checkAccess(of request: APIRequest, then: @escaping (Result<Caller, Problem>) -> Void) {
+    /// Checks the login, and the permission for the topic of the path. A request that waits or streams repeats that.
+    func checkAccess(of request: APIRequest, completion: @escaping (Result<Caller, Problem>) -> Void) {
         let phase = shard.view.context.status.phase
         guard let authenticator, phase == .running else {
-            return then(.failure(Problem(.serviceUnavailable, "the broker is \(phase.name)")))
+            return completion(.failure(Problem(.serviceUnavailable, detail: "the broker is \(phase.name)")))
         }
-        // The others may have deleted the user, and they trust the connections that this broker makes in a user's name.
+        // A broker with stale metadata must not vouch for anybody:
+        // 1. This broker loses etcd.
+        // 2. The other brokers delete a user.
+        // 3. This one still accepts the password, and the others trust its connections in that user's name.
         guard shard.connections?.admits == true else {
-            return then(.failure(Problem(.serviceUnavailable, "this broker has lost etcd: use another one")))
+            return completion(
+                .failure(Problem(.serviceUnavailable, detail: "this broker has lost etcd: use another one")))
         }
-        authenticator.identify(request, signer) { [self] outcome in
+        authenticator.identify(request, signer: signer) { [self] outcome in
             switch outcome {
-            case .failure(let problem): then(.failure(problem))
+            case .failure(let problem): completion(.failure(problem))
             case .success(let identity):
-                guard signer == nil else { return authorize(request, identity, then: then) }
-                shard.controllerChannel.decide({ $0.createSecret(using: &$1) }) { [self] (_: Void?, _) in
-                    authorize(request, identity, then: then)
+                // This comes after the login, so that a stranger cannot make the controller write.
+                createSecretIfMissing { [self] in
+                    let caller = Result { () throws(Problem) in try authorize(request, as: identity) }
+                    completion(caller)
                 }
             }
         }
     }
+
+    /// Has the controller create the secret. If that fails, `signer` is still nil at the completion.
+    private func createSecretIfMissing(completion: @escaping () -> Void) {
+        guard signer == nil else { return completion() }
+        shard.controllerChannel.decide { controller, random in
+            controller.createSecret(using: &random)
+        } then: { (_: Void?, _) in
+            completion()
+        }
+    }
+
+    private func authorize(_ request: APIRequest, as identity: HTTPAuthenticator.Accepted) throws(Problem) -> Caller {
+        let access = shard.environment.access
+        let image = shard.view.image
+        guard let signer, let thisBroker = image.brokers[shard.view.nodeID],
+            let endpoint = listeners.compactMap(thisBroker.endpoint).first
+        else {
+            throw Problem(.serviceUnavailable, detail: "the metadata of the cluster cannot be changed now")
+        }
+        let caller = Caller(
+            identity: identity, peer: request.peer, signer: signer, image: image, endpoint: endpoint,
+            authorizer: access.authorizer, isEnforced: !access.isObserving, checkedAt: shard.loop.now)
+        if let permission = request.endpoint.kind.topicPermission {
+            let topic = Resource.topic(request.http.parameters["topic"] ?? "")
+            try caller.require(permission, on: topic) { refusal in audit(refusal, of: caller) }
+        }
+        return caller
+    }
+
+    private func checkRequestQuota(of caller: Caller) throws(Problem) {
+        // Recording no time only reads the current throttle.
+        let throttleMs = shard.environment.quotas.record(
+            .zero, of: caller.login.principal, clientID: ClientSummary.consoleID)
+        if throttleMs > Self.longestThrottleMs {
+            throw Problem(.tooManyRequests, detail: "the quota request_percentage is used up")
+        }
+    }
+
+    // MARK: Workers
 
     /// Counts the time in which a worker thread has worked for users against their quotas.
     func charge(_ times: [Principal: Interval]) {
@@ -119,70 +184,41 @@ package final class ConsoleManager: ShardService {
     /// Completes an encoding on the threads that check produced batches. Other users get their turns between its steps.
     func complete(
         _ encoding: RecordEncoding, until deadline: MonotonicTime,
-        then: @escaping (Result<RecordEncoding, Problem>) -> Void
+        completion: @escaping (Result<RecordEncoding, Problem>) -> Void
     ) {
         let principal = encoding.caller.login.principal
         let user = BatchWorkers.User(principal, clientID: encoding.caller.peer.hostText)
         let quota = shard.environment.quotas.requestQuota(of: principal, clientID: ClientSummary.consoleID)
         let timeLeft = max(deadline - shard.loop.now, .zero)
-        // The HTTP server counts the memory of the body.
-        _ = shard.batches.workers.run({ encoding.afterNextStep() }, bytes: 0, for: user, quota: quota, within: timeLeft)
-        {
-            [self] outcome in
+        let step = { @Sendable in encoding.afterNextStep() }
+        // No bytes are declared, because the HTTP server already counts the memory of the body.
+        _ = shard.batches.workers.run(step, bytes: 0, for: user, quota: quota, within: timeLeft) { [self] outcome in
             guard let outcome else {
                 let reason = "the records take too long to encode, or a quota is used up; nothing was written"
-                return then(.failure(Problem(.tooManyRequests, reason)))
+                return completion(.failure(Problem(.tooManyRequests, detail: reason)))
             }
-            guard case .success(let advanced) = outcome, !advanced.isComplete else { return then(outcome) }
-            complete(advanced, until: deadline, then: then)
+            guard case .success(let advanced) = outcome, !advanced.isComplete else { return completion(outcome) }
+            complete(advanced, until: deadline, completion: completion)
         }
     }
 
+    /// Writes a refusal of `Caller.require` to the audit log.
     func audit(_ refusal: Refusal, of caller: Caller) {
         _ = shard.environment.access.tolerates(refusal, of: caller.audited)
     }
 
     /// Serves the other end of a worker's connection to this broker.
     func accept(_ connection: ConnectionHandoff, of user: Login, on listener: String) {
+        guard authenticator != nil else { return }
         var info = ListenerInfo(name: listener, securityProtocol: .plaintext)
         info.user = user
-        if authenticator != nil { shard.connections?.handOver(connection, info) }
+        shard.connections?.handOver(connection, info)
     }
 
-    private func authorize(
-        _ request: APIRequest, _ identity: HTTPAuthenticator.Accepted,
-        then: @escaping (Result<Caller, Problem>) -> Void
-    ) {
-        let (access, image) = (shard.environment.access, shard.view.image)
-        guard let signer, let own = image.brokers[shard.view.nodeID],
-            let endpoint = listeners.compactMap(own.endpoint).first
-        else {
-            return then(.failure(Problem(.serviceUnavailable, "the metadata of the cluster cannot be changed now")))
-        }
-        let caller = Caller(
-            identity: identity, peer: request.peer, signer: signer, image: image, endpoint: endpoint,
-            authorizer: access.authorizer, isEnforced: !access.isObserving, checkedAt: shard.loop.now)
-        let topic = Resource.topic(request.http.parameters["topic"] ?? "")
-        do throws(Problem) {
-            if let right = request.endpoint.kind.right { try caller.require(right, topic) { audit($0, of: caller) } }
-        } catch {
-            return then(.failure(error))
-        }
-        then(.success(caller))
-    }
-
-    private func checkRequestQuota(of caller: Caller) throws(Problem) {
-        let throttleMs = shard.environment.quotas.record(
-            .zero, of: caller.login.principal, clientID: ClientSummary.consoleID)
-        if throttleMs > Self.longestThrottleMs {
-            throw Problem(.tooManyRequests, "the quota request_percentage is used up")
-        }
-    }
-
-    private func worker(_ role: ConsoleWorker.Role) throws -> Worker {
+    private func worker(for role: ConsoleWorker.Role) throws -> Worker {
         if let running = workers[role] { return running }
         let (handle, mailbox) = try ConsoleWorker.start(
-            role, shard.view.context, connectionLimit: connectionLimit, manager: peers.sender(0))
+            role, context: shard.view.context, connectionLimit: connectionLimit, manager: peers.sender(0))
         shard.loop.onEnd {
             handle.stop()
             handle.join()

@@ -12,41 +12,43 @@ import Runtime
 import ServerAdmin
 import TextFormats
 
+/// Brokers, findings, clients, transactions and mirrors.
 enum ClusterEndpoints {
     static var all: [Endpoint] {
         [
-            Endpoint(.get, "/cluster", .administration, overview),
-            Endpoint(.get, "/findings", takes: listParameters, findings),
-            Endpoint(.get, "/brokers/{broker}/settings", takes: listParameters, brokerSettings),
-            Endpoint(.get, "/clients", takes: listParameters + ["topic", "internal"], clients),
-            Endpoint(.get, "/transactions", takes: listParameters + ["open"], transactions),
-            Endpoint(.post, "/transactions/{id}/abort", .administration, abortTransaction),
-            Endpoint(.get, "/mirrors", takes: listParameters, mirrors),
-            Endpoint(.post, "/mirrors/{mirror}/pause") { call, _ in
+            Endpoint(.get, path: "/cluster", handler: overview),
+            Endpoint(.get, path: "/findings", parameters: listParameters, handler: findings),
+            Endpoint(.get, path: "/brokers/{broker}/settings", parameters: listParameters, handler: brokerSettings),
+            Endpoint(.get, path: "/clients", parameters: listParameters + ["topic", "internal"], handler: clients),
+            Endpoint(.get, path: "/transactions", parameters: listParameters + ["open"], handler: transactions),
+            Endpoint(.post, path: "/transactions/{id}/abort", handler: abortTransaction),
+            Endpoint(.get, path: "/mirrors", parameters: listParameters, handler: mirrors),
+            Endpoint(.post, path: "/mirrors/{mirror}/pause") { call, _ in
                 call.admin.mirrors.send(
-                    MirrorCommand(call["mirror"], becomes: .paused), doing: "pausing", completion: call.confirming())
+                    MirrorCommand(call[path: "mirror"], becomes: .paused), doing: "pausing",
+                    completion: call.respondingNoContent())
             },
-            Endpoint(.post, "/mirrors/{mirror}/resume") { call, _ in
+            Endpoint(.post, path: "/mirrors/{mirror}/resume") { call, _ in
                 call.admin.mirrors.send(
-                    MirrorCommand(resuming: call["mirror"]), doing: "resuming", completion: call.confirming())
+                    MirrorCommand(resuming: call[path: "mirror"]), doing: "resuming",
+                    completion: call.respondingNoContent())
             },
         ]
     }
 
-    private static func overview(_ call: APICall, _: Parameters) {
+    private static func overview(_ call: APICall, parameters _: Parameters) {
         let respond = call.responding { (found: ClusterOverview) in
             var overview = found
-            overview.brokers = found.brokers.map {
-                RegisteredBroker(
-                    id: $0.id, endpoint: call.addressForClients(of: NodeID($0.id)) ?? $0.endpoint, rack: $0.rack,
-                    isFenced: $0.isFenced)
+            overview.brokers = found.brokers.map { broker in
+                let endpoint = call.addressForClients(of: NodeID(broker.id)) ?? broker.endpoint
+                return RegisteredBroker(id: broker.id, endpoint: endpoint, rack: broker.rack, isFenced: broker.isFenced)
             }
             return overview.json
         }
         call.admin.usage.overview(completion: respond)
     }
 
-    private static func findings(_ call: APICall, _ parameters: Parameters) throws {
+    private static func findings(_ call: APICall, parameters: Parameters) throws {
         let listing = try Listing<Finding>(
             parameters, names: { [$0.code, $0.what] },
             keys: [
@@ -63,25 +65,25 @@ enum ClusterEndpoints {
         }
     }
 
-    private static func brokerSettings(_ call: APICall, _ parameters: Parameters) throws {
-        let found = call.then { (cluster: ClusterMetadata) in
-            guard let id = Int32(call["broker"]), cluster.brokers[id] != nil else {
-                throw Problem(.notFound, "no such broker is running")
+    private static func brokerSettings(_ call: APICall, parameters: Parameters) throws {
+        let found = call.onSuccess { (cluster: ClusterMetadata) in
+            guard let id = Int32(call[path: "broker"]), cluster.brokers[id] != nil else {
+                throw Problem(.notFound, detail: "no such broker is running")
             }
-            try settings(of: .broker(id), call, parameters)
+            try listSettings(of: .broker(id), call: call, parameters: parameters)
         }
         call.client.describeCluster(topics: [], completion: found)
     }
 
-    static func settings(of owner: SettingsOwner, _ call: APICall, _ parameters: Parameters) throws {
+    static func listSettings(of owner: SettingsOwner, call: APICall, parameters: Parameters) throws {
         let listing = try Listing<DescribedSetting>(
             parameters, names: { [$0.name] },
             keys: ["name": { .text($0.name) }, "source": { .number($0.source.rawValue) }])
         let respond = call.responding { (settings: [DescribedSetting]) in listing.json(settings) }
-        call.admin.settings.describe(of: [owner]) { respond($0[0]) }
+        call.admin.settings.describe(of: [owner]) { results in respond(results[0]) }
     }
 
-    private static func clients(_ call: APICall, _ parameters: Parameters) throws {
+    private static func clients(_ call: APICall, parameters: Parameters) throws {
         let listing = try Listing<ClientSummary>(
             parameters,
             names: {
@@ -90,8 +92,10 @@ enum ClusterEndpoints {
             keys: [
                 "clientId": {
                     .text("\($0.connection.clientId) \($0.broker) \($0.connection.host) \($0.connection.port)")
-                }, "principal": { .text($0.connection.principal) },
-                "host": { .text($0.connection.host) }, "broker": { .number($0.broker) },
+                },
+                "principal": { .text($0.connection.principal) },
+                "host": { .text($0.connection.host) },
+                "broker": { .number($0.broker) },
                 "connected": { .number($0.connection.connectedMs) },
                 "bytesInPerSecond": { .real($0.connection.rates.bytesIn) },
                 "bytesOutPerSecond": { .real($0.connection.rates.bytesOut) },
@@ -101,27 +105,30 @@ enum ClusterEndpoints {
             completion: call.responding { listing.json($0.items, problems: $0.problems) })
     }
 
-    private static func transactions(_ call: APICall, _ parameters: Parameters) throws {
+    private static func transactions(_ call: APICall, parameters: Parameters) throws {
         let listing = try Listing<TransactionDescription>(
             parameters, names: { [$0.id, $0.clientId ?? ""] },
             keys: [
-                "transactionalId": { .text($0.id) }, "state": { .text($0.state) },
+                "transactionalId": { .text($0.id) },
+                "state": { .text($0.state) },
                 "openMs": { .number($0.age(now: call.nowMs)) },
             ])
-        call.admin.transactions.describeAll(
-            try parameters.flag("open") ? .open : .all,
-            completion: call.responding { listing.json($0) { $0.json(now: call.nowMs) } })
+        let showsOnlyOpen = try parameters.flag("open")
+        let respond = call.responding { (transactions: [TransactionDescription]) in
+            listing.json(transactions) { $0.json(now: call.nowMs) }
+        }
+        call.admin.transactions.describeAll(showsOnlyOpen ? .open : .all, completion: respond)
     }
 
-    private static func abortTransaction(_ call: APICall, _: Parameters) {
-        let aborted = call.then { (outcome: AbortOutcome) in
-            guard case .fenced = outcome else { throw Problem(.conflict, "the id has no ongoing transaction") }
+    private static func abortTransaction(_ call: APICall, parameters _: Parameters) {
+        let aborted = call.onSuccess { (outcome: AbortOutcome) in
+            guard case .fenced = outcome else { throw Problem(.conflict, detail: "the id has no ongoing transaction") }
             call.respond(.noContent)
         }
-        call.admin.transactions.abort(call["id"], completion: aborted)
+        call.admin.transactions.abort(call[path: "id"], completion: aborted)
     }
 
-    private static func mirrors(_ call: APICall, _ parameters: Parameters) throws {
+    private static func mirrors(_ call: APICall, parameters: Parameters) throws {
         let listing = try Listing<MirrorStatus>(
             parameters, names: { [$0.name] },
             keys: ["name": { .text($0.name) }, "state": { .text($0.mirrorState.rawValue) }, "lag": { .number($0.lag) }])
@@ -131,7 +138,7 @@ enum ClusterEndpoints {
 }
 
 extension APICall {
-    /// nil if clients use the listener for other brokers, as the console itself does.
+    /// Returns a broker's address for clients; nil if they use the listener for other brokers, as the console does.
     func addressForClients(of broker: NodeID) -> BrokerAddress? {
         let forBrokers = worker.context.configuration.replication.listener
         let endpoint = caller.image.brokers[broker]?.registration.endpoints.first { $0.listener != forBrokers }

@@ -1,6 +1,4 @@
 import Admin
-import Authorization
-import BrokerCore
 import Bytes
 import HTTPServer
 import KafkaClientCore
@@ -11,6 +9,7 @@ import Runtime
 import TextFormats
 import TopicRecords
 
+/// Writing, reading, searching and replaying the records of a topic.
 enum RecordEndpoints {
     /// A page ends with the record that exceeds this.
     private static let pageBytes = 2 << 20
@@ -18,23 +17,32 @@ enum RecordEndpoints {
 
     static var all: [Endpoint] {
         let start = ["partition", "offset", "time", "isolation"]
-        let (range, filter) = (start + ["until", "cursor"], ["key", "keyBase64", "text", "header", "where"])
+        let range = start + ["until", "cursor"]
+        let filter = ["key", "keyBase64", "text", "header", "where"]
         return [
-            Endpoint(.post, "/topics/{topic}/records", .produce, takes: ["records"], produce),
-            Endpoint(.get, "/topics/{topic}/records", .read, takes: range + ["order", "limit", "encoding"], read),
-            Endpoint(.get, "/topics/{topic}/stream", .stream, takes: start + filter + ["encoding"], RecordStream.open),
+            Endpoint(.post, path: "/topics/{topic}/records", kind: .produce, parameters: ["records"], handler: produce),
             Endpoint(
-                .post, "/topics/{topic}/search", .read, takes: range + filter + ["positions", "limit", "encoding"],
-                search),
+                .get, path: "/topics/{topic}/records", kind: .read, parameters: range + ["order", "limit", "encoding"],
+                handler: read),
             Endpoint(
-                .post, "/topics/{topic}/replay", .read, takes: range + filter + ["positions", "target", "dryRun"],
-                replay),
+                .get, path: "/topics/{topic}/stream", kind: .stream, parameters: start + filter + ["encoding"],
+                handler: RecordStream.open),
+            Endpoint(
+                .post, path: "/topics/{topic}/search", kind: .read,
+                parameters: range + filter + ["positions", "limit", "encoding"],
+                handler: search),
+            Endpoint(
+                .post, path: "/topics/{topic}/replay", kind: .read,
+                parameters: range + filter + ["positions", "target", "dryRun"],
+                handler: replay),
         ]
     }
 
-    private static func produce(_ call: APICall, _: Parameters) {
-        let topic = call["topic"]
-        withProducer(for: topic, call) { producer in
+    // MARK: Writing
+
+    private static func produce(_ call: APICall, parameters _: Parameters) {
+        let topic = call[path: "topic"]
+        withProducer(for: topic, call: call) { producer in
             let encoding = RecordEncoding(of: call, topic: topic)
             let deadline = call.worker.loop.now + encodingTimeout
             let encoded = call.worker.loop.expect { (outcome: Result<RecordEncoding, Problem>) in
@@ -44,10 +52,11 @@ enum RecordEndpoints {
                     send(complete.records, by: producer, for: call)
                 }
             }
-            call.worker.manager { $0.complete(encoding, until: deadline, then: encoded) }
+            call.worker.manager { $0.complete(encoding, until: deadline, completion: encoded) }
         }
     }
 
+    /// Sends the records, and responds with the outcome of each. The first one that has failed decides the status.
     private static func send(_ records: [ProducerRecord], by producer: Producer, for call: APICall) {
         producer.send(all: records) { outcomes in
             var text = Array("{\"records\":".utf8)
@@ -62,105 +71,139 @@ enum RecordEndpoints {
         }
     }
 
-    /// Requests the topic's metadata first, unless the client has what this broker has.
+    /// Runs `body` with a producer, if the topic exists and takes records. Any error becomes the response.
     private static func withProducer(
-        for topic: String, compression: Compression = .none, _ call: APICall,
-        _ body: @escaping (Producer) throws -> Void
+        for topic: String, compression: Compression = .none, call: APICall, body: @escaping (Producer) throws -> Void
     ) {
-        let found = call.then { (_: [TopicPartition]) in
+        let found = call.onSuccess { (_: [TopicPartition]) in
             // Kafka clients are made to retry until the topic is promoted, which no HTTP request can wait for.
             if let id = call.client.metadata.topics[topic]?.id,
                 call.caller.image.mirrors.topics[id]?.isPromoted == false
             {
-                try call.caller.require(.write, .topic(topic), audit: audit(for: call))
-                throw Problem(.conflict, "topic \(topic) is mirrored, and takes no records until it is promoted")
+                // The image is not filtered, so only a user who may write learns from it that the topic is mirrored.
+                try call.requireWritePermission(onTopic: topic)
+                throw Problem(
+                    .conflict, detail: "topic \(topic) is mirrored, and takes no records until it is promoted")
             }
             try body(call.user.producer(for: topic, compression: compression))
         }
+        // A Metadata request is saved if the client has the topic id and the partition count that this broker has.
         if let known = call.client.metadata.topics[topic],
             call.caller.image.topics[known.id]?.partitions.count == known.partitions.count
         {
-            return found(.success([]))
+            found(.success([]))
+        } else {
+            call.admin.topics.find(PartitionSelection(topic: topic, partitions: nil), completion: found)
         }
-        call.admin.topics.find(PartitionSelection(topic: topic, partitions: nil), completion: found)
     }
 
-    private static func audit(for call: APICall) -> (Refusal) -> Void {
-        { refusal in call.worker.manager { [caller = call.caller] in $0.audit(refusal, of: caller) } }
-    }
+    // MARK: Reading
 
-    private static func read(_ call: APICall, _ parameters: Parameters) throws {
-        let query = try RecordQuery(call, parameters)
-        let order = try parameters.choice("order", RecordMerge.Order.allCases.map { ($0.rawValue, $0) }) ?? .oldest
+    private static func read(_ call: APICall, parameters: Parameters) throws {
+        let query = try RecordQuery(call, parameters: parameters)
+        let orders = RecordMerge.Order.allCases.map { ($0.rawValue, $0) }
+        let order = try parameters.choice("order", among: orders) ?? .oldest
         try query.resolve { selection in
             try RecordQuery.checkPartitionCount(selection.ranges.count { !$0.value.isEmpty })
-            read(selection, order, limit: query.limit, query, call)
+            readPage(of: selection, order: order, limit: query.limit, query: query, call: call)
         }
     }
 
-    /// The merge knows only the stored sizes. If the JSON turns out much larger, or slow to make, the page is read again with fewer records.
-    private static func read(
-        _ selection: RecordSelection, _ order: RecordMerge.Order, limit: Int, _ query: RecordQuery, _ call: APICall
+    /// Responds with one page of the partitions' merged records.
+    ///
+    /// The merge knows only the stored sizes. If the JSON turns out much larger, or slow to make, the page is read
+    /// again with fewer records: the merge's cursor would skip those that were left out.
+    private static func readPage(
+        of selection: RecordSelection, order: RecordMerge.Order, limit: Int, query: RecordQuery, call: APICall
     ) {
         var copied = RecordPage(limit: limit, bytes: 2 * pageBytes)
-        let loaded = call.then { (page: (records: [[UInt8]?], rest: OffsetRanges)) in
+        let copy = { (record: ConsumedRecord, partition: TopicPartition) -> [UInt8]? in
+            let fits = copied.append(query.json(record, in: partition))
+            return fits ? copied.records.last : nil
+        }
+        let loaded = call.onSuccess { (page: (records: [[UInt8]?], rest: OffsetRanges)) in
             guard page.records.count == copied.records.count else {
-                return read(selection, order, limit: max(copied.records.count / 2, 1), query, call)
+                let smallerLimit = max(copied.records.count / 2, 1)
+                readPage(of: selection, order: order, limit: smallerLimit, query: query, call: call)
+                return
             }
             var rest = selection
             rest.ranges = page.rest
-            let more = JSON(members: [
-                "cursor": query.nextCursor(rest), "unavailable": .array(rest.unavailable.map { .integer($0) }),
+            let progress = JSON(members: [
+                "cursor": rest.nextCursor(for: call),
+                "unavailable": .array(rest.unavailable.map { .integer($0) }),
                 "heldBack": .ranges(rest.heldBack),
             ])
-            call.respond(HTTPResponse(records: page.records.compactMap(\.self), more))
+            call.respond(HTTPResponse(records: page.records.compactMap(\.self), otherMembers: progress))
         }
-        PageReader(client: call.client, isolationLevel: query.isolationLevel, leaderEpochs: selection.leaderEpochs)
-            .read(
-                RecordMerge(selection.ranges, order, limit: limit, maximumBytes: pageBytes),
-                copy: { copied.append(query.json($0, $1)) ? copied.records.last : nil }, completion: loaded)
+        let reader = PageReader(
+            client: call.client, isolationLevel: query.isolationLevel, leaderEpochs: selection.leaderEpochs)
+        let merge = RecordMerge(selection.ranges, order, limit: limit, maximumBytes: pageBytes)
+        reader.read(merge, copy: copy, completion: loaded)
     }
 
-    private static func search(_ call: APICall, _ parameters: Parameters) throws {
-        let query = try RecordQuery(call, parameters)
+    /// Takes one step of a search. The client continues with the response's cursor.
+    private static func search(_ call: APICall, parameters: Parameters) throws {
+        let query = try RecordQuery(call, parameters: parameters)
         try query.resolve { selection in
             var page = RecordPage(limit: query.limit, bytes: pageBytes)
+            let respond = call.onSuccess { (coverage: RecordSearch.Coverage) in
+                call.respond(HTTPResponse(records: page.records, otherMembers: query.progress(coverage)))
+            }
             query.search(selection).step(
-                accept: { page.append(query.json($0, $1)) },
-                completion: call.then { call.respond(HTTPResponse(records: page.records, query.progress($0))) })
+                accept: { record, partition in page.append(query.json(record, in: partition)) }, completion: respond)
         }
     }
 
-    private static func replay(_ call: APICall, _ parameters: Parameters) throws {
-        let (query, target, isDryRun) = try (
-            RecordQuery(call, parameters), parameters.requiredText("target"), parameters.flag("dryRun")
-        )
-        try call.caller.require(.write, .topic(target), audit: audit(for: call))
-        withProducer(for: target, compression: RecordSearch.replayCompression, call) { producer in
+    // MARK: Replaying
+
+    /// Takes one step of a search, and writes its matches to the topic `target`.
+    private static func replay(_ call: APICall, parameters: Parameters) throws {
+        let query = try RecordQuery(call, parameters: parameters)
+        let target = try parameters.requiredText("target")
+        let isDryRun = try parameters.flag("dryRun")
+        // Shard 0 has checked only the topic of the path, and a dry run sends nothing that a broker could refuse.
+        try call.requireWritePermission(onTopic: target)
+        withProducer(for: target, compression: RecordSearch.replayCompression, call: call) { producer in
             try query.resolve { selection in
                 if let partition = selection.unavailable.first {
                     throw Problem(
                         .serviceUnavailable,
-                        "partition \(partition) has no leader; wait, or choose the other partitions")
+                        detail: "partition \(partition) has no leader; wait, or choose the other partitions")
                 }
-                var (sample, count) = (RecordPage(limit: 10, bytes: pageBytes), 0)
-                let respond = call.then { (step: (count: Int, coverage: RecordSearch.Coverage)) in
-                    let more = JSON(members: ["count": .integer(step.count), "start": selection.cursor(call)])
-                    call.respond(HTTPResponse(records: sample.records, more.merging(query.progress(step.coverage))))
+                guard !isDryRun else {
+                    previewReplay(of: selection, query: query, call: call)
+                    return
                 }
-                guard isDryRun else {
-                    return query.search(selection).replayStep(to: target, by: producer) { result in
-                        respond(result.flatMap { $0.failure.map(Result.failure) ?? .success(($0.count, $0.coverage)) })
-                    }
+                let respond = call.onSuccess { (step: RecordSearch.ReplayStep) in
+                    if let failure = step.failure { throw failure }
+                    let summary = replaySummary(count: step.count, start: selection, call: call)
+                    call.respond(
+                        HTTPResponse(records: [], otherMembers: summary.merging(query.progress(step.coverage))))
                 }
-                query.search(selection).step { record, partition in
-                    count += 1
-                    sample.append(query.json(record, partition))
-                    return true
-                } completion: {
-                    respond($0.map { (count, $0) })
-                }
+                query.search(selection).replayStep(to: target, by: producer, completion: respond)
             }
         }
+    }
+
+    /// Counts the matches of one step, and responds with the first few.
+    private static func previewReplay(of selection: RecordSelection, query: RecordQuery, call: APICall) {
+        var sample = RecordPage(limit: 10, bytes: pageBytes)
+        var count = 0
+        let accept = { (record: ConsumedRecord, partition: TopicPartition) in
+            count += 1
+            sample.append(query.json(record, in: partition))
+            return true
+        }
+        let respond = call.onSuccess { (coverage: RecordSearch.Coverage) in
+            let summary = replaySummary(count: count, start: selection, call: call)
+            call.respond(HTTPResponse(records: sample.records, otherMembers: summary.merging(query.progress(coverage))))
+        }
+        query.search(selection).step(accept: accept, completion: respond)
+    }
+
+    /// Describes a step. With the cursor `start`, a client replays exactly the offsets that it has previewed.
+    private static func replaySummary(count: Int, start: RecordSelection, call: APICall) -> JSON {
+        JSON(members: ["count": .integer(count), "start": start.cursor(for: call)])
     }
 }

@@ -8,49 +8,57 @@ import MartletConfiguration
 import Metadata
 import TextFormats
 
+/// Logging in and out. A session is a signed token, of which the brokers store nothing.
 enum SessionEndpoints {
     private static let lifetimeMs: Int64 = 8 * 3_600_000
 
     static var all: [Endpoint] {
         [
-            Endpoint(.get, "/session") { call, _ in
+            Endpoint(.get, path: "/session") { call, _ in
                 call.respond(HTTPResponse(describe(call, expiryMs: call.caller.identity.expiryMs)))
             },
-            Endpoint(.post, "/session", .login, takes: ["user", "password", "token"], logIn),
-            Endpoint(.delete, "/session") { call, _ in respond(call, .noContent, token: nil) },
+            Endpoint(.post, path: "/session", kind: .login, parameters: ["user", "password", "token"], handler: logIn),
+            Endpoint(.delete, path: "/session") { call, _ in respond(to: call, with: .noContent, cookieToken: nil) },
         ]
     }
 
-    /// Shard 0 has checked the credentials.
-    private static func logIn(_ call: APICall, _: Parameters) throws {
+    /// Issues a session token for the credentials that shard 0 has checked.
+    private static func logIn(_ call: APICall, parameters _: Parameters) throws {
         guard RequestPolicy(call.worker.context.configuration).isSecured else {
-            throw Problem(.conflict, "this broker has no security, so there is no login")
+            throw Problem(.conflict, detail: "this broker has no security, so there is no login")
         }
-        let (identity, signer) = (call.caller.identity, call.caller.signer)
+        let identity = call.caller.identity
+        let signer = call.caller.signer
+        // Whoever logs in with a token gains no time. Otherwise a stolen one could be renewed for ever.
         let expiryMs = min(identity.expiryMs ?? .max, call.nowMs + lifetimeMs)
-        let claims = UserClaims(login: identity.login, password: identity.fingerprint.map(signer.seal))
+        let claims = UserClaims(login: identity.login, sealedFingerprint: identity.fingerprint.map(signer.seal))
         let token = signer.sign(claims.encoded, for: .session, until: expiryMs)
         guard token.utf8.count <= SessionCookie.maximumTokenBytes else {
-            throw Problem(.contentTooLarge, "the user's groups do not fit into a cookie: use a token with fewer")
+            throw Problem(
+                .contentTooLarge, detail: "the user's groups do not fit into a cookie: use a token with fewer")
         }
-        respond(call, HTTPResponse(describe(call, expiryMs: expiryMs, token: token)), token: token)
+        let session = describe(call, expiryMs: expiryMs, token: token)
+        respond(to: call, with: HTTPResponse(session), cookieToken: token)
     }
 
-    private static func respond(_ call: APICall, _ response: HTTPResponse, token: String?) {
+    private static func respond(to call: APICall, with response: HTTPResponse, cookieToken: String?) {
         var response = response
-        SessionCookie(of: call.request.http, clusterID: call.worker.context.identity.id).set(token, in: &response)
+        let cookie = SessionCookie(of: call.request.http, clusterID: call.worker.context.identity.id)
+        cookie.set(cookieToken, in: &response)
         call.respond(response)
     }
 
     private static func describe(_ call: APICall, expiryMs: Int64?, token: String? = nil) -> JSON {
-        let (caller, context) = (call.caller, call.worker.context)
+        let caller = call.caller
+        let context = call.worker.context
         let bootstrap = call.addressForClients(of: context.nodeID) ?? call.client.configuration.bootstrapServers[0]
         return JSON(members: [
             "principal": .string("\(caller.login.principal)"),
             "groups": .strings(caller.login.groups.map(\.description)),
             "anonymous": .bool(caller.login.principal == .anonymous),
             "secured": .bool(RequestPolicy(context.configuration).isSecured),
-            "expires": .nullable(expiryMs), "clusterId": .string(context.identity.id),
+            "expires": .nullable(expiryMs),
+            "clusterId": .string(context.identity.id),
             "version": .string(context.build.version),
             "broker": .integer(context.nodeID.rawValue),
             "bootstrap": .string("\(bootstrap)"),

@@ -4,92 +4,138 @@ import KafkaClientCore
 import KafkaMessages
 import TextFormats
 
+/// Topics and their settings.
 enum TopicEndpoints {
     static var all: [Endpoint] {
         [
-            Endpoint(.get, "/topics", takes: listParameters + ["internal"], list),
-            Endpoint(.post, "/topics", takes: ["topic", "partitions", "replicationFactor", "config"], create),
-            Endpoint(.get, "/topics/{topic}") { call, _ in
+            Endpoint(.get, path: "/topics", parameters: listParameters + ["internal"], handler: list),
+            Endpoint(
+                .post, path: "/topics", parameters: ["topic", "partitions", "replicationFactor", "config"],
+                handler: create),
+            Endpoint(.get, path: "/topics/{topic}") { call, _ in
                 call.admin.topics.describe(
-                    [call["topic"]], withAwaitedBrokers: true, completion: call.responding { try $0[0].get().json })
+                    [call[path: "topic"]], withAwaitedBrokers: true,
+                    completion: call.responding { try $0[0].get().json })
             },
-            Endpoint(.patch, "/topics/{topic}", takes: ["partitions", "config"], alter),
-            Endpoint(.delete, "/topics/{topic}") { call, _ in
-                call.admin.topics.delete([call["topic"]]) { call.confirming()($0[0].result) }
+            Endpoint(.patch, path: "/topics/{topic}", parameters: ["partitions", "config"], handler: alter),
+            Endpoint(.delete, path: "/topics/{topic}") { call, _ in
+                let respond: AdminCompletion<Void> = call.respondingNoContent()
+                call.admin.topics.delete([call[path: "topic"]]) { outcomes in respond(outcomes[0].result) }
             },
-            Endpoint(.get, "/topics/{topic}/settings", takes: listParameters) {
-                try ClusterEndpoints.settings(of: .topic($0["topic"]), $0, $1)
+            Endpoint(.get, path: "/topics/{topic}/settings", parameters: listParameters) { call, parameters in
+                try ClusterEndpoints.listSettings(of: .topic(call[path: "topic"]), call: call, parameters: parameters)
             },
             Endpoint(
-                .post, "/topics/{topic}/trim", takes: ["partition", "offset", "time", "all", "positions", "dryRun"],
-                trim),
+                .post, path: "/topics/{topic}/trim",
+                parameters: ["partition", "offset", "time", "all", "positions", "dryRun"],
+                handler: trim),
         ]
     }
 
-    private static func list(_ call: APICall, _ parameters: Parameters) throws {
+    private static func list(_ call: APICall, parameters: Parameters) throws {
         let showsInternal = try parameters.flag("internal")
         let listing = try Listing<TopicSummary>(
             parameters, names: { [$0.name] },
             keys: [
-                "topic": { .text($0.name) }, "partitions": { .number($0.partitionCount) }, "size": { .number($0.size) },
-                "records": { .number($0.records) }, "recordsInPerSecond": { .real($0.rates?.recordsIn ?? 0) },
+                "topic": { .text($0.name) },
+                "partitions": { .number($0.partitionCount) },
+                "size": { .number($0.size) },
+                "records": { .number($0.records) },
+                "recordsInPerSecond": { .real($0.rates?.recordsIn ?? 0) },
                 "bytesInPerSecond": { .real($0.rates?.bytesIn ?? 0) },
                 "bytesOutPerSecond": { .real($0.rates?.bytesOut ?? 0) },
             ])
-        call.admin.topics.list(
-            completion: call.responding {
-                listing.json($0.items.filter { showsInternal || !$0.isInternal }, problems: $0.problems)
-            })
+        let respond = call.responding { (topics: PartialList<TopicSummary>) in
+            let shown = topics.items.filter { showsInternal || !$0.isInternal }
+            return listing.json(shown, problems: topics.problems)
+        }
+        call.admin.topics.list(completion: respond)
     }
 
-    private static func create(_ call: APICall, _ parameters: Parameters) throws {
-        let topic = try NewTopic(
-            name: parameters.requiredText("topic"), partitionCount: parameters.integer("partitions", in: 1...10_000),
-            replicationFactor: parameters.integer("replicationFactor", in: 1...Int16.max),
-            configuration: settings(parameters).compactMap { change in change.value.map { (change.name, $0) } })
-        let respond = call.then { (created: CreatedTopic) in call.respond(HTTPResponse(created.json, .created)) }
-        call.admin.topics.create([topic]) { respond($0[0].result) }
+    private static func create(_ call: APICall, parameters: Parameters) throws {
+        let name = try parameters.requiredText("topic")
+        let partitionCount = try parameters.integer("partitions", in: Int32(1)...10_000)
+        let replicationFactor = try parameters.integer("replicationFactor", in: 1...Int16.max)
+        var configuration: [(String, String)] = []
+        for setting in try settings(parameters) {
+            if let value = setting.value { configuration.append((setting.name, value)) }
+        }
+        let topic = NewTopic(
+            name: name, partitionCount: partitionCount, replicationFactor: replicationFactor,
+            configuration: configuration)
+        let respond = call.onSuccess { (created: CreatedTopic) in
+            call.respond(HTTPResponse(created.json, status: .created))
+        }
+        call.admin.topics.create([topic]) { outcomes in respond(outcomes[0].result) }
     }
 
-    private static func alter(_ call: APICall, _ parameters: Parameters) throws {
-        let (changes, count) = try (settings(parameters), parameters.integer("partitions", in: Int32(1)...10_000))
-        guard !changes.isEmpty || count != nil else { throw Problem(.badRequest, "give 'config' or 'partitions'") }
-        let extend = call.then { (_: Void) in
+    /// Changes the settings, and then adds partitions. The settings stay changed if that fails.
+    private static func alter(_ call: APICall, parameters: Parameters) throws {
+        let topic = call[path: "topic"]
+        let changes = try settings(parameters)
+        let count = try parameters.integer("partitions", in: Int32(1)...10_000)
+        guard !changes.isEmpty || count != nil else {
+            throw Problem(.badRequest, detail: "give 'config' or 'partitions'")
+        }
+        let addPartitions = call.onSuccess { (_: Void) in
             guard let count else { return call.respond(.noContent) }
-            call.admin.topics.createPartitions(of: call["topic"], count: count, completion: call.confirming())
+            call.admin.topics.createPartitions(of: topic, count: count, completion: call.respondingNoContent())
         }
-        if changes.isEmpty { return extend(.success(())) }
-        call.admin.settings.alter(of: .topic(call["topic"]), changes, completion: extend)
+        if changes.isEmpty {
+            addPartitions(.success(()))
+        } else {
+            call.admin.settings.alter(of: .topic(topic), changes, completion: addPartitions)
+        }
     }
 
+    /// Reads `config`, in which null stands for a setting's default.
     private static func settings(_ parameters: Parameters) throws -> [SettingOverride] {
-        let members = try parameters.value("config", "an object of at most 100 settings") {
-            $0.members.flatMap { $0.count <= 100 ? $0 : nil }
+        let expected = "an object of at most 100 settings"
+        let members = try parameters.value("config", expected: expected) { json -> [JSON.Member]? in
+            guard let members = json.members, members.count <= 100 else { return nil }
+            return members
         }
-        return (members ?? []).map {
-            let text = SettingUnits.expand($0.value.stringValue ?? $0.value.description, of: $0.name)
-            return SettingOverride(name: $0.name, value: $0.value == .null ? nil : text)
+        guard let members else { return [] }
+        return members.map { member in
+            guard member.value != .null else { return SettingOverride(name: member.name, value: nil) }
+            let text = member.value.stringValue ?? member.value.description
+            return SettingOverride(name: member.name, value: SettingUnits.expand(text, of: member.name))
         }
     }
 
-    private static func trim(_ call: APICall, _ parameters: Parameters) throws {
-        let listed = try parameters.positions(atMost: 10_000).map { Dictionary($0, uniquingKeysWith: min) }
-        let common: [StartPosition] = try [
-            parameters.integer("offset", in: 0...Int64.max).map(StartPosition.offset),
-            parameters.time("time", nowMs: call.nowMs).map(StartPosition.timestamp),
-            parameters.flag("all") ? .latest : nil,
-        ].compactMap(\.self)
-        var selection = try parameters.partitions(of: call["topic"])
-        guard listed == nil ? common.count == 1 : common.isEmpty && selection.partitions == nil else {
-            throw Problem(.badRequest, "give one of 'offset', 'time' and 'all', or only 'positions'")
-        }
-        if let listed { selection = PartitionSelection(topic: selection.topic, partitions: listed.keys.sorted()) }
+    /// Deletes the oldest records of partitions.
+    private static func trim(_ call: APICall, parameters: Parameters) throws {
+        let (selection, newStart) = try trimTarget(call, parameters: parameters)
         let isDryRun = try parameters.flag("dryRun")
-        let planned = call.then { (moves: [OffsetMove]) in
+        let planned = call.onSuccess { (moves: [OffsetMove]) in
             let respond = call.responding { (_: Void) in JSON(members: ["items": .array(moves.map(\.json))]) }
-            if isDryRun { respond(.success(())) } else { call.admin.topics.trim(by: moves, completion: respond) }
+            if isDryRun {
+                respond(.success(()))
+            } else {
+                call.admin.topics.trim(by: moves, completion: respond)
+            }
         }
-        call.admin.topics.planTrim(
-            of: selection, before: { common.first ?? .offset(listed?[$0] ?? 0) }, completion: planned)
+        call.admin.topics.planTrim(of: selection, before: newStart, completion: planned)
+    }
+
+    /// Reads which partitions to trim, and where: all at one position, or each at its own offset.
+    private static func trimTarget(
+        _ call: APICall, parameters: Parameters
+    ) throws -> (selection: PartitionSelection, newStart: (_ partition: Int32) -> StartPosition) {
+        let positions = try parameters.positions(atMost: 10_000)
+        var commonStarts: [StartPosition] = []
+        if let offset = try parameters.integer("offset", in: 0...Int64.max) { commonStarts.append(.offset(offset)) }
+        if let timeMs = try parameters.time("time", nowMs: call.nowMs) { commonStarts.append(.timestamp(timeMs)) }
+        if try parameters.flag("all") { commonStarts.append(.latest) }
+        let selection = try parameters.partitions(of: call[path: "topic"])
+
+        if positions == nil, commonStarts.count == 1 { return (selection, { _ in commonStarts[0] }) }
+        guard let positions, commonStarts.isEmpty, selection.partitions == nil else {
+            throw Problem(.badRequest, detail: "give one of 'offset', 'time' and 'all', or only 'positions'")
+        }
+        // Of two offsets for one partition, the lower one deletes less.
+        let offsets = Dictionary(positions, uniquingKeysWith: min)
+        let listed = PartitionSelection(topic: selection.topic, partitions: offsets.keys.sorted())
+        return (listed, { partition in .offset(offsets[partition] ?? 0) })
     }
 }

@@ -9,6 +9,8 @@ import TextFormats
 import TopicRecords
 
 /// Turns the body of a write into records, by the latest schemas of their topic. It works in steps, on any thread.
+///
+/// Nothing is sent before all records are encoded, so one that cannot be encoded fails the whole request.
 struct RecordEncoding: Sendable {
     /// Each encoder is kept with the registry's description of its schema, so that the next write can use it again.
     typealias Encoders = [RecordPart: (schema: JSON, encoder: SchemaEncoder)]
@@ -28,7 +30,7 @@ struct RecordEncoding: Sendable {
     /// The records for later steps; nil before the first. They wait as text, since parsed JSON is many times as large.
     private var remaining: ArraySlice<[UInt8]>?
 
-    /// The client of the call has to know the topic.
+    /// Prepares the encoding of a call's body. The call's client must have the topic's metadata.
     init(of call: APICall, topic: String) {
         caller = call.caller
         encoders = call.user.encoders
@@ -52,12 +54,13 @@ struct RecordEncoding: Sendable {
     }
 
     private mutating func takeStep() throws {
-        let isFirst = remaining == nil
-        if isFirst { try updateEncoders() }
-        let parser = try makeParser()
-        if isFirst {
+        let parser: RecordParser
+        if remaining == nil {
+            try updateEncoders()
+            parser = try makeParser()
             try encodeBody(with: parser)
         } else {
+            parser = try makeParser()
             try encodeRemaining(with: parser)
         }
         if let cache = parser.namedSchemas?.cache { namedSchemas = cache }
@@ -72,9 +75,13 @@ struct RecordEncoding: Sendable {
         return parser
     }
 
+    /// Replaces the encoders of the client's last write where the topic's latest schemas are other ones.
     private mutating func updateEncoders() throws {
         let registry = try caller.availableSchemas()
-        guard caller.registry?.isEmpty == false else { return encoders.removeAll() }
+        guard caller.registry?.isEmpty == false else {
+            encoders.removeAll()
+            return
+        }
         for part in [RecordPart.key, .value] {
             let latest: RegisteredSchema
             do {
@@ -94,10 +101,10 @@ struct RecordEncoding: Sendable {
         do {
             body = try Parameters(parser.parse(request.http.body), known: request.endpoint.parameters)
         } catch let error as LineError {
-            throw Problem(.badRequest, "the body is not JSON: \(error); nothing was written")
+            throw Problem(.badRequest, detail: "the body is not JSON: \(error); nothing was written")
         }
-        let given: [JSON] =
-            try body.list("records", of: "records", atMost: Self.maximumRecords) { $0 } ?? body.missing("records")
+        let listed = try body.list("records", of: "records", atMost: Self.maximumRecords) { json in json }
+        let given = try listed ?? body.missing("records")
         let end = MonotonicTime.current() + Self.stepDuration
         for json in given {
             try append { try parser.record(json: json) }
@@ -118,11 +125,11 @@ struct RecordEncoding: Sendable {
         do {
             let record = try encode()
             if let partition = record.partition, partition >= partitionCount {
-                throw Problem(.badRequest, "topic \(topic) has no partition \(partition); nothing was written")
+                throw Problem(.badRequest, detail: "topic \(topic) has no partition \(partition); nothing was written")
             }
             records.append(record)
         } catch let error as LineError {
-            throw Problem(.badRequest, "records[\(records.count)]: \(error); nothing was written")
+            throw Problem(.badRequest, detail: "records[\(records.count)]: \(error); nothing was written")
         }
     }
 }

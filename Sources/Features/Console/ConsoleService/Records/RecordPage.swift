@@ -7,19 +7,25 @@ struct RecordPage {
     private var bytesLeft: Int
     private var time = DecodingTime()
 
-    init(limit: Int, bytes: Int) { (self.limit, bytesLeft) = (limit, bytes) }
+    /// Makes a page that ends with `limit` records, or with the record that reaches `bytes`.
+    init(limit: Int, bytes: Int) {
+        self.limit = limit
+        bytesLeft = bytes
+    }
 
-    /// Returns false, without making the record, if the page is full.
+    /// Adds a record. Returns false, without making the record, if the page is full.
     @discardableResult
     mutating func append(_ record: @autoclosure () -> [UInt8]) -> Bool {
         guard records.count < limit, bytesLeft > 0, !time.isUsedUp else { return false }
-        records.append(time.measure(record))
-        bytesLeft -= records[records.count - 1].count
+        let json = time.measure(record)
+        records.append(json)
+        bytesLeft -= json.count
         return true
     }
 }
 
-/// Limits how long one request decodes records before its thread serves others. A schema can make a small record costly.
+/// Limits how long one request decodes records before its thread serves others. A schema can make a small record
+/// costly.
 struct DecodingTime {
     private static let limit = Interval.milliseconds(200)
     /// No record counts for more, so that a single pause of the thread does not shorten a page.

@@ -8,7 +8,7 @@ import TopicRecords
 
 /// The parameters by which requests select and show records.
 struct RecordQuery {
-    /// Where a cursor has to fit into a URL or a header.
+    /// The limit for reads and streams, whose position has to fit into a URL or a header.
     static let maximumPartitions = 1_024
     private static let maximumRecordBytes = 4 << 20
     private static let maximumHeaders = 10_000
@@ -24,58 +24,79 @@ struct RecordQuery {
     private let cursor: String?
     private let asBase64: Bool
 
-    init(_ call: APICall, _ parameters: Parameters) throws {
+    init(_ call: APICall, parameters: Parameters) throws {
         self.call = call
-        partitions = try parameters.partitions(of: call["topic"])
-        isolationLevel =
-            try parameters.choice("isolation", [("committed", .readCommitted), ("uncommitted", .readUncommitted)])
-            ?? .readCommitted
+        partitions = try parameters.partitions(of: call[path: "topic"])
+        let levels: [(String, IsolationLevel)] = [("committed", .readCommitted), ("uncommitted", .readUncommitted)]
+        isolationLevel = try parameters.choice("isolation", among: levels) ?? .readCommitted
         limit = try parameters.integer("limit", in: 1...1_000) ?? 100
-        let (offset, time) = try (
-            parameters.integer("offset", in: 0...Int64.max), parameters.time("time", nowMs: call.nowMs)
-        )
-        guard offset == nil || time == nil else { throw Problem(.badRequest, "give either 'offset' or 'time'") }
-        start = offset.map(StartPosition.offset) ?? time.map(StartPosition.timestamp)
-        end = try parameters.time("until", nowMs: call.nowMs).map(StartPosition.timestamp) ?? .latest
+        start = try Self.start(from: parameters, nowMs: call.nowMs)
+        let untilMs = try parameters.time("until", nowMs: call.nowMs)
+        end = if let untilMs { .timestamp(untilMs) } else { .latest }
         cursor = try parameters.text("cursor")
-        asBase64 = try parameters.choice("encoding", [("auto", false), ("base64", true)]) ?? false
+        asBase64 = try parameters.choice("encoding", among: [("auto", false), ("base64", true)]) ?? false
         decoder = SchemaDecoder(call.caller.schemas, maximumBytes: Self.maximumRecordBytes)
-        let key = try parameters.value("keyBase64", "base64") { $0.stringValue.flatMap(Base64.decode) }
-        let positions = try parameters.positions(atMost: 1_000)
-        filter = try RecordFilter(
-            key: key ?? parameters.text("key").map { Array($0.utf8) }, text: parameters.text("text"),
-            headers: parameters.list("header", of: "strings like NAME=VALUE", atMost: 16, \.stringValue) ?? [],
-            fields: parameters.list(
-                "where", of: "strings like user.id=7 or items[0].sku=A7, with no other operator", atMost: 16
-            ) {
-                $0.stringValue.flatMap(FieldCondition.init)
-            } ?? [],
-            offsets: positions.map { Dictionary(grouping: $0, by: \.partition).mapValues { Set($0.map(\.offset)) } },
-            decoder: decoder)
+        filter = try Self.filter(from: parameters, decoder: decoder)
+    }
+
+    private static func start(from parameters: Parameters, nowMs: Int64) throws -> StartPosition? {
+        let offset = try parameters.integer("offset", in: 0...Int64.max)
+        let timeMs = try parameters.time("time", nowMs: nowMs)
+        guard offset == nil || timeMs == nil else {
+            throw Problem(.badRequest, detail: "give either 'offset' or 'time'")
+        }
+        if let offset { return .offset(offset) }
+        if let timeMs { return .timestamp(timeMs) }
+        return nil
+    }
+
+    private static func filter(from parameters: Parameters, decoder: SchemaDecoder) throws -> RecordFilter {
+        let binaryKey = try parameters.parsedText("keyBase64", expected: "base64") { Base64.decode($0) }
+        var offsets: [Int32: Set<Int64>]?
+        if let positions = try parameters.positions(atMost: 1_000) {
+            offsets = Dictionary(grouping: positions, by: \.partition).mapValues { Set($0.map(\.offset)) }
+        }
+        let key = try binaryKey ?? parameters.recordKey()
+        let text = try parameters.text("text")
+        let headers = try parameters.headerConditions()
+        let fieldSyntax = "strings like user.id=7 or items[0].sku=A7, with no other operator"
+        let fields = try parameters.list("where", of: fieldSyntax, atMost: 16) { json in
+            json.stringValue.flatMap(FieldCondition.init)
+        }
+        return RecordFilter(
+            key: key, text: text, headers: headers, fields: fields ?? [], offsets: offsets, decoder: decoder)
     }
 
     static func checkPartitionCount(_ count: Int) throws {
         guard count > maximumPartitions else { return }
-        throw Problem(.badRequest, "choose at most \(maximumPartitions) partitions with 'partition', or use a search")
+        throw Problem(
+            .badRequest, detail: "choose at most \(maximumPartitions) partitions with 'partition', or use a search")
     }
 
     /// Finds the offsets that the cursor has, or else those that the other parameters mean now.
-    func resolve(from fallback: StartPosition = .earliest, then: @escaping (RecordSelection) throws -> Void) throws {
-        guard let cursor else {
-            return RecordSelection.resolve(
-                partitions, from: start ?? fallback, until: end, isolationLevel: isolationLevel, client: call.client,
-                completion: call.then(then))
+    ///
+    /// - Parameter completion: runs only after a success. Any error becomes the call's response.
+    func resolve(
+        from defaultStart: StartPosition = .earliest, completion: @escaping (RecordSelection) throws -> Void
+    ) throws {
+        if let cursor {
+            let selection = try RecordSelection(cursor: cursor, of: partitions.topic, for: call)
+            resume(selection, completion: completion)
+        } else {
+            RecordSelection.resolve(
+                partitions, from: start ?? defaultStart, until: end, isolationLevel: isolationLevel,
+                client: call.client, completion: call.onSuccess(completion))
         }
-        resume(try RecordSelection(cursor: cursor, of: partitions.topic, call), then: then)
     }
 
-    /// Checks that the topic of an earlier selection still exists.
-    func resume(_ selection: RecordSelection, then: @escaping (RecordSelection) throws -> Void) {
-        let found = call.then { (_: [TopicPartition]) in
+    /// Checks that the topic of an earlier selection still exists. In a new topic of that name its offsets mean
+    /// nothing.
+    func resume(_ selection: RecordSelection, completion: @escaping (RecordSelection) throws -> Void) {
+        let found = call.onSuccess { (_: [TopicPartition]) in
             guard call.client.metadata.topics[selection.topic]?.id == selection.topicID else {
-                throw Problem(.gone, "the position is of another topic, or of a deleted one with this name")
+                throw Problem(.gone, detail: "the position is of another topic, or of a deleted one with this name")
             }
-            try then(selection)
+            try completion(selection)
         }
         call.admin.topics.find(
             PartitionSelection(topic: selection.topic, partitions: selection.ranges.keys.map(\.partition)),
@@ -86,41 +107,53 @@ struct RecordQuery {
         RecordSearch(selection, filter, isolationLevel: isolationLevel, client: call.client)
     }
 
-    /// A small batch can hold a huge record, and escapes and schemas can multiply its size.
-    func json(_ record: ConsumedRecord, _ partition: TopicPartition) -> [UInt8] {
+    /// Returns a record as serialized JSON of a bounded size.
+    ///
+    /// A small compressed batch can hold a huge record: its content is omitted. Escapes and schemas can multiply the
+    /// size of a record: it is then shown in Base64, which adds only a third.
+    func json(_ record: ConsumedRecord, in partition: TopicPartition) -> [UInt8] {
         guard record.size <= Self.maximumRecordBytes, record.headers.count <= Self.maximumHeaders else {
             return JSON(members: [
-                "topic": .string(partition.topic), "partition": .integer(partition.partition),
+                "topic": .string(partition.topic),
+                "partition": .integer(partition.partition),
                 "offset": .integer(record.offset),
-                "timestamp": .integer(record.timestamp), "omitted": .integer(record.size), "headers": .array([]),
+                "timestamp": .integer(record.timestamp),
+                "omitted": .integer(record.size),
+                "headers": .array([]),
             ]).serialized
         }
+        if !asBase64 {
+            let decoded = decoder.decode(record, of: partition) ?? [:]
+            var text: [UInt8] = []
+            text.appendJSON(record, partition, decoded)
+            if text.count <= Self.maximumRecordBytes * 3 / 2 { return text }
+        }
         var text: [UInt8] = []
-        if !asBase64 { text.appendJSON(record, partition, decoder.decode(record, of: partition) ?? [:]) }
-        guard asBase64 || text.count > Self.maximumRecordBytes * 3 / 2 else { return text }
-        text = []
         text.appendJSON(record, partition, [:], asBase64: true)
         return text
     }
 
-    func nextCursor(_ rest: RecordSelection) -> JSON { rest.ranges.isEmpty ? .null : rest.cursor(call) }
-
+    /// Returns the members of a response that say what a search has covered, and where it continues.
     func progress(_ coverage: RecordSearch.Coverage) -> JSON {
-        JSON(members: ["cursor": nextCursor(coverage.rest), "coverage": coverage.json])
+        JSON(members: ["cursor": coverage.rest.nextCursor(for: call), "coverage": coverage.json])
     }
 }
 
 extension RecordSelection {
     private static let cursorLifetimeMs: Int64 = 24 * 3_600_000
 
-    init(cursor: String, of topic: String, _ call: APICall) throws {
+    /// Reads a cursor. It grants no permission: the records are fetched as the user who presents it.
+    init(cursor: String, of topic: String, for call: APICall) throws {
         guard let signed = call.caller.signer.verify(cursor, for: .cursor, nowMs: call.nowMs),
             let selection = RecordSelection.decode(signed.content, topic: topic)
-        else { throw Problem(.badRequest, "the cursor is not valid, or has expired") }
+        else { throw Problem(.badRequest, detail: "the cursor is not valid, or has expired") }
         self = selection
     }
 
-    func cursor(_ call: APICall) -> JSON {
+    /// Returns the cursor for the next request, or null if nothing is left to read.
+    func nextCursor(for call: APICall) -> JSON { ranges.isEmpty ? .null : cursor(for: call) }
+
+    func cursor(for call: APICall) -> JSON {
         .string(call.caller.signer.sign(encoded, for: .cursor, until: call.nowMs + Self.cursorLifetimeMs))
     }
 }

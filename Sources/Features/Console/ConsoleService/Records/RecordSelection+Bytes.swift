@@ -4,8 +4,12 @@ import TopicRecords
 
 /// The content of a cursor, and of the id of an event.
 ///
-/// A leader epoch is written as an empty range before the partition's real one. So a broker of an earlier build, which keeps
-/// the last range of each partition, reads the same positions.
+///     topic id                     16 bytes
+///     unavailable partitions       their count, then each number, as varints
+///     ranges, up to the end        partition (varint), first offset (varlong), length (varlong)
+///
+/// A leader epoch is written as an empty range before the partition's real one. So a broker of an earlier build, which
+/// keeps the last range of each partition, reads the same positions.
 extension RecordSelection {
     /// Stands for the length of a range without an end.
     private static let unbounded: Int64 = -1
@@ -30,24 +34,27 @@ extension RecordSelection {
         return writer.bytes
     }
 
-    /// nil if the bytes are malformed.
+    /// Reads what `encoded` has written; nil if it is malformed. An event's id is not signed, so this may be anything.
     static func decode(_ bytes: [UInt8], topic: String) -> RecordSelection? {
         try? bytes.withUnsafeBytes { bytes in
             var cursor = ByteCursor(bytes)
-            let (id, count) = try (cursor.uuid(), cursor.varint())
-            var (unavailable, ranges) = ([Int32](), OffsetRanges())
+            let id = try cursor.uuid()
+            let unavailableCount = try cursor.varint()
+            var unavailable: [Int32] = []
+            while unavailable.count < unavailableCount { unavailable.append(try cursor.varint()) }
+            var ranges = OffsetRanges()
             var leaderEpochs = LeaderEpochs()
-            while unavailable.count < count { unavailable.append(try cursor.varint()) }
             while cursor.remaining > 0 {
-                let (partition, start, length) = try (cursor.varint(), cursor.varlong(), cursor.varlong())
-                guard (0..<Int64.max).contains(start), (unbounded...Int64.max - start).contains(length) else {
-                    return nil
-                }
+                let partition = try cursor.varint()
+                let start = try cursor.varlong()
+                let length = try cursor.varlong()
+                guard start >= 0, start < Int64.max else { return nil }
+                guard length >= unbounded, length <= Int64.max - start else { return nil }
                 let key = TopicPartition(topic: topic, partition: partition)
-                if length == 0 {
-                    leaderEpochs[key] = Int32(exactly: start)
-                } else {
-                    ranges[key] = start..<(length == unbounded ? .max : start + length)
+                switch length {
+                case 0: leaderEpochs[key] = Int32(exactly: start)
+                case unbounded: ranges[key] = start..<Int64.max
+                default: ranges[key] = start..<start + length
                 }
             }
             var selection = RecordSelection(topic: topic, topicID: id, ranges: ranges, unavailable: unavailable)

@@ -12,11 +12,21 @@ import TopicRecords
 
 /// Follows a topic by server-sent events. The id of each event has the position behind it in every partition.
 ///
-/// The reader is stopped while the client is behind, and while a new schema is loaded. Every second the login is checked again.
+/// A `RangeReader` fills a page, `sendEvent` writes it, and starts a new reader if the last one has stopped. A reader
+/// stops when the page is full, when the client is behind, and at a record whose schema has to be loaded.
+///
+/// Every second the login and the permission are checked again, so that a stream does not outlive what allowed it.
 final class RecordStream {
-    /// Binary data may look like a new schema id in each record.
+    private enum State {
+        case open
+        /// The body is full. Nothing is read until the client has drained it.
+        case waitingForClient
+        case ended
+    }
+
+    /// For how many unknown schemas a stream waits. Binary data may look like a new schema id in each record.
     private static let maximumAwaitedSchemas = 256
-    /// After so many the thread serves others. One response of compressed batches may have a gigabyte.
+    /// After so many bytes the thread serves others. One response of compressed batches may have a gigabyte.
     private static let bytesBetweenEvents = 16 << 20
     private static var emptyPage: RecordPage { RecordPage(limit: 5_000, bytes: 512 << 10) }
 
@@ -30,33 +40,40 @@ final class RecordStream {
     private var page = RecordStream.emptyPage
     /// Offsets that the earlier readers found deleted, less those that the client was told of.
     private var deletedCount: Int64 = 0
+    /// The size of the records that the filter has seen since the last event.
     private var comparedBytes = 0
     private var decodingTime = DecodingTime()
+    /// The schemas that the stream has waited for. It does so only once for each.
     private var awaitedSchemas: Set<SchemaIdentifier> = []
+    /// Whether reading pauses until the schemas are refreshed. Events are still sent meanwhile.
     private var awaitsSchema = false
-    private var awaitsClient = false
-    private var hasEnded = false
+    private var state = State.open
 
-    static func open(_ call: APICall, _ parameters: Parameters) throws {
-        let query = try RecordQuery(call, parameters)
+    /// Starts a stream where its parameters say or, for a client that reconnects, after its last event.
+    static func open(_ call: APICall, parameters: Parameters) throws {
+        let query = try RecordQuery(call, parameters: parameters)
         let start = { (selection: RecordSelection) in
             try RecordQuery.checkPartitionCount(selection.ranges.count)
             if let partition = selection.unavailable.first {
-                throw Problem(.serviceUnavailable, "partition \(partition) has no leader")
+                throw Problem(.serviceUnavailable, detail: "partition \(partition) has no leader")
             }
-            RecordStream(call, query, from: selection).start()
+            RecordStream(call, query: query, from: selection).start()
         }
         guard let id = call.request.http.headers["Last-Event-ID"], !id.isEmpty else {
-            return try query.resolve(from: .latest, then: start)
+            try query.resolve(from: .latest, completion: start)
+            return
         }
-        guard let selection = Base64.decode(url: id.utf8).flatMap({ RecordSelection.decode($0, topic: call["topic"]) }),
+        guard let bytes = Base64.decode(url: id.utf8),
+            let selection = RecordSelection.decode(bytes, topic: call[path: "topic"]),
             !selection.ranges.isEmpty, selection.unavailable.isEmpty
-        else { throw Problem(.badRequest, "Last-Event-ID is not the id of an event") }
-        query.resume(selection, then: start)
+        else { throw Problem(.badRequest, detail: "Last-Event-ID is not the id of an event") }
+        query.resume(selection, completion: start)
     }
 
-    private init(_ call: APICall, _ query: RecordQuery, from selection: RecordSelection) {
-        (self.call, self.query, position) = (call, query, selection)
+    private init(_ call: APICall, query: RecordQuery, from selection: RecordSelection) {
+        self.call = call
+        self.query = query
+        position = selection
         position.ranges = selection.ranges.mapValues { $0.lowerBound..<Int64.max }
     }
 
@@ -67,30 +84,40 @@ final class RecordStream {
         // For nginx, which would hold events back.
         response.headers.add("X-Accel-Buffering", "no")
         call.respond(response)
-        query.decoder.onMismatch = { [unowned self] in
-            if awaitedSchemas.count < Self.maximumAwaitedSchemas, awaitedSchemas.insert($0.schema).inserted {
-                awaitsSchema = true
-            }
-        }
+        query.decoder.onMismatch = { [unowned self] mismatch in awaitSchema(mismatch.schema) }
         heartbeat()
     }
 
-    /// Only a write shows that the client has gone.
+    /// Pauses at a record that cannot be decoded. Its schema may have been registered after the last refresh, and the
+    /// record would then be shown as bytes, or missed by the filter.
+    private func awaitSchema(_ schema: SchemaIdentifier) {
+        guard awaitedSchemas.count < Self.maximumAwaitedSchemas, !awaitedSchemas.contains(schema) else { return }
+        awaitedSchemas.insert(schema)
+        awaitsSchema = true
+    }
+
+    /// Sends an event every second, even without records: only a write shows that the client has gone.
     private func heartbeat() {
-        send()
-        guard !hasEnded else { return }
-        loop.schedule(after: .seconds(1)) { [self] in refresh(then: heartbeat) }
+        sendEvent()
+        guard state != .ended else { return }
+        loop.schedule(after: .seconds(1)) { [self] in refresh(completion: heartbeat) }
     }
 
-    private func refresh(then: @escaping () -> Void) {
-        guard !hasEnded else { return }
+    /// Has shard 0 admit the request again. A refusal ends the stream, and `completion` is not called.
+    private func refresh(completion: @escaping () -> Void) {
+        guard state != .ended else { return }
         let admitted = loop.expect { [self] (outcome: Result<Caller, Problem>) in
-            do { try apply(outcome.get()) } catch { return end(Problem(error)) }
-            then()
+            do {
+                try apply(outcome.get())
+                completion()
+            } catch {
+                end(Problem(error))
+            }
         }
-        call.worker.manager { [request = call.request] in $0.admit(request, then: admitted) }
+        call.worker.manager { [request = call.request] in $0.admit(request, completion: admitted) }
     }
 
+    /// Takes the current schemas and, for a stream of the whole topic, adds new partitions from their beginning.
     private func apply(_ caller: Caller) throws {
         guard let count = caller.image.topics[position.topicID]?.partitions.count else { throw topicDeleted }
         query.decoder.client = caller.schemas
@@ -103,18 +130,21 @@ final class RecordStream {
 
     private var topicDeleted: Problem { Problem(ClientError.topicDeleted(position.topic)) }
 
-    private func visit(_ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {
+    /// Adds a matching record to the page. Returns false to stop the reader; the next one begins with this record.
+    private func visit(_ record: ConsumedRecord, in partition: TopicPartition) -> Bool {
         guard comparedBytes < Self.bytesBetweenEvents, !decodingTime.isUsedUp else {
-            loop.perform(send)
+            loop.perform(sendEvent)
             return false
         }
         comparedBytes += record.size
         let text = decodingTime.measure { [query] in
-            query.filter.matches(record, in: partition) ? query.json(record, partition) : nil
+            query.filter.matches(record, in: partition) ? query.json(record, in: partition) : nil
         }
+        // Both of those calls decode, and may have set `awaitsSchema`.
         guard let text else { return !awaitsSchema }
-        if page.records.isEmpty { loop.perform(send) }
-        return !awaitsSchema && page.append(text)
+        if page.records.isEmpty { loop.perform(sendEvent) }
+        guard !awaitsSchema else { return false }
+        return page.append(text)
     }
 
     private func readerEnded(_ result: Result<Void, ClientError>) {
@@ -126,39 +156,48 @@ final class RecordStream {
         guard awaitsSchema else { return }
         refresh { [self] in
             awaitsSchema = false
-            send()
+            sendEvent()
         }
     }
 
     /// Writes an event, and reads on if the body takes it.
-    private func send() {
-        guard !hasEnded, !awaitsClient else { return }
-        guard call.client.metadata.topics[position.topic]?.id ?? position.topicID == position.topicID else {
+    private func sendEvent() {
+        guard state == .open else { return }
+        if let topic = call.client.metadata.topics[position.topic], topic.id != position.topicID {
             return end(topicDeleted)
         }
         if let failure = query.decoder.failure { return end(Problem(failure)) }
         let deleted = deletedCount + (reader?.deletedCount ?? 0)
         switch body.write(event(deleted: deleted)) {
         case .closed: end(nil)
-        case .full:
-            awaitsClient = true
-            reader?.stop()
-            let drained = loop.expect { [self] (_: Void) in
-                awaitsClient = false
-                send()
-            }
-            body.whenDrained { drained(()) }
+        case .full: waitForClient()
         case .accepted:
-            (page, deletedCount, comparedBytes) = (Self.emptyPage, deletedCount - deleted, 0)
+            page = Self.emptyPage
+            deletedCount -= deleted
+            comparedBytes = 0
             decodingTime = DecodingTime()
-            guard reader == nil, !awaitsSchema else { return }
-            reader = RangeReader(
-                position.ranges, leaderEpochs: position.leaderEpochs, client: call.client,
-                isolationLevel: query.isolationLevel, fetchBytes: 128 << 10,
-                visit: visit, completion: readerEnded)
+            if reader == nil, !awaitsSchema { startReader() }
         }
     }
 
+    private func waitForClient() {
+        state = .waitingForClient
+        reader?.stop()
+        let drained = loop.expect { [self] (_: Void) in
+            guard state != .ended else { return }
+            state = .open
+            sendEvent()
+        }
+        body.whenDrained { drained(()) }
+    }
+
+    private func startReader() {
+        reader = RangeReader(
+            position.ranges, leaderEpochs: position.leaderEpochs, client: call.client,
+            isolationLevel: query.isolationLevel, fetchBytes: 128 << 10, visit: visit, completion: readerEnded)
+    }
+
+    /// Returns the page as an event `records`, after an event `gap` if offsets were deleted before they were read.
     private func event(deleted: Int64) -> [UInt8] {
         var reached = position
         reached.ranges = reader?.rest ?? position.ranges
@@ -171,8 +210,10 @@ final class RecordStream {
     }
 
     private func end(_ problem: Problem?) {
-        guard !exchange(&hasEnded, with: true) else { return }
-        body.finish(with: problem.map { Array("event: problem\ndata: \($0.json)\n\n".utf8) } ?? [])
+        guard state != .ended else { return }
+        state = .ended
+        let lastEvent = if let problem { "event: problem\ndata: \(problem.json)\n\n" } else { "" }
+        body.finish(with: Array(lastEvent.utf8))
         reader.take()?.stop()
         call.end(isReusable: false)
     }

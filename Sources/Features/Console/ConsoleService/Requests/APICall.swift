@@ -1,7 +1,9 @@
 import Admin
+import Authorization
 import BrokerCore
 import HTTPServer
 import KafkaClientCore
+import Metadata
 import Runtime
 import TextFormats
 
@@ -16,16 +18,20 @@ final class APICall {
     let user: UserClient
     let worker: ConsoleWorker
     private let responder: HTTPResponder
+    /// Returns the client to its pool; nil once the call has ended.
     private var release: ((_ isReusable: Bool) -> Void)?
     private var timer: DeadlineToken?
 
     init(
-        _ request: APIRequest, _ responder: HTTPResponder, _ caller: Caller, _ user: UserClient,
-        _ worker: ConsoleWorker,
+        _ job: ConsoleWorker.Job, user: UserClient, worker: ConsoleWorker,
         release: @escaping (_ isReusable: Bool) -> Void
     ) {
-        (self.request, self.responder, self.caller) = (request, responder, caller)
-        (self.user, self.worker, self.release) = (user, worker, release)
+        request = job.request
+        responder = job.responder
+        caller = job.caller
+        self.user = user
+        self.worker = worker
+        self.release = release
     }
 
     var client: Client { user.client }
@@ -33,72 +39,118 @@ final class APICall {
     var nowMs: Int64 { worker.loop.wallClockMs }
     /// Whether the HTTP client still waits for a response.
     var isAwaited: Bool { responder.isAwaited }
+    private var hasEnded: Bool { release == nil }
 
-    /// A part of the path.
-    subscript(name: String) -> String { request.http.parameters[name] ?? "" }
+    /// The part of the request's path that stands for `{name}` in the endpoint's.
+    subscript(path name: String) -> String { request.http.parameters[name] ?? "" }
 
+    /// Runs the endpoint's handler, within a time limit.
     func start() {
         timer = worker.loop.schedule(after: Self.timeout) { [self] in
-            fail(Problem(.serviceUnavailable, "the request takes too long; a change may have taken effect"))
+            fail(Problem(.serviceUnavailable, detail: "the request takes too long; a change may have taken effect"))
         }
-        let (endpoint, http) = (request.endpoint, request.http)
-        // How the body of a produce is parsed depends on its topic.
-        let source = endpoint.kind == .produce ? HTTPRequest(method: http.method, target: http.target) : http
-        withCurrentAccess { [self] in try endpoint.handle(self, Parameters(source, known: endpoint.parameters)) }
+        withCurrentAccess { [self] in try request.endpoint.handler(self, parameters()) }
     }
 
-    /// Has shard 0 check the login and the permission again. `then` gets nil if both still hold.
-    func checkAccess(then: @escaping (Problem?) -> Void) {
+    private func parameters() throws -> Parameters {
+        var http = request.http
+        if request.endpoint.kind == .produce {
+            // The body is left to `RecordEncoding`, because how it is parsed depends on the topic's schemas.
+            http = HTTPRequest(method: http.method, target: http.target)
+        }
+        return try Parameters(http, known: request.endpoint.parameters)
+    }
+
+    // MARK: Access
+
+    /// Has shard 0 check the login and the permission again. `completion` gets nil if both still hold.
+    func checkAccess(completion: @escaping (Problem?) -> Void) {
         let checked = worker.loop.expect { (outcome: Result<Caller, Problem>) in
-            if case .failure(let problem) = outcome { then(problem) } else { then(nil) }
+            switch outcome {
+            case .success: completion(nil)
+            case .failure(let problem): completion(problem)
+            }
         }
-        worker.manager { [request] in $0.checkAccess(of: request, then: checked) }
+        worker.manager { [request] in $0.checkAccess(of: request, completion: checked) }
     }
 
-    /// Goes on after a wait, in which the user may have been deleted. Any error becomes the response.
+    /// Runs `body` after a wait, if the user still has access. Any error becomes the response.
+    ///
+    /// The brokers check ACLs for each request, but not the login behind the client's connections. Without this check:
+    ///
+    /// 1. A write is admitted, and waits for a client or for its encoding.
+    /// 2. Its user is deleted.
+    /// 3. The records are written in that user's name many seconds later.
     func withCurrentAccess(_ body: @escaping () throws -> Void) {
         let proceed = { [self] (problem: Problem?) in
-            guard release != nil else { return }
+            guard !hasEnded else { return }
             if let problem { return fail(problem) }
             worker.charging(caller.login.principal) {
                 do { try body() } catch { fail(error) }
             }
         }
-        if worker.loop.now - caller.checkedAt < Self.accessLifetime { proceed(nil) } else { checkAccess(then: proceed) }
+        if worker.loop.now - caller.checkedAt < Self.accessLifetime {
+            proceed(nil)
+        } else {
+            checkAccess(completion: proceed)
+        }
     }
 
-    /// A completion that goes on with a result. Any error becomes the response.
-    func then<Value>(_ body: @escaping (Value) throws -> Void) -> AdminCompletion<Value> {
+    /// Throws 403, and has shard 0 audit that, unless the user may write to the topic.
+    func requireWritePermission(onTopic topic: String) throws(Problem) {
+        try caller.require(.write, on: .topic(topic)) { refusal in
+            worker.manager { [caller] in $0.audit(refusal, of: caller) }
+        }
+    }
+
+    // MARK: Completions for the client's requests
+
+    /// Returns a completion that passes a result to `body`, unless the call has ended. Any error becomes the response.
+    func onSuccess<Value>(_ body: @escaping (Value) throws -> Void) -> AdminCompletion<Value> {
         { [self] result in
-            guard release != nil else { return }
+            guard !hasEnded else { return }
             do { try body(result.get()) } catch { fail(error) }
         }
     }
 
+    /// Returns a completion that responds with the JSON that `encode` makes of a result, or with the error.
     func responding<Value>(_ encode: @escaping (Value) throws -> JSON) -> AdminCompletion<Value> {
-        then { [self] in respond(HTTPResponse(try encode($0))) }
+        onSuccess { [self] value in respond(HTTPResponse(try encode(value))) }
     }
 
-    /// The completion of a change without a result.
-    func confirming<Value>() -> AdminCompletion<Value> { then { [self] _ in respond(.noContent) } }
+    /// Returns a completion that responds with 204, or with the error.
+    func respondingNoContent<Value>() -> AdminCompletion<Value> {
+        onSuccess { [self] _ in respond(.noContent) }
+    }
+
+    // MARK: The response
 
     func fail(_ error: any Error) { respond(Problem(error).response) }
 
-    /// Ends the call, unless the body is a stream.
+    /// Responds, and ends the call unless the body is a stream.
     func respond(_ response: HTTPResponse) {
-        if let timer = timer.take() { worker.loop.cancel(timer) }
+        cancelTimeout()
         responder.respond(response)
-        if case .bytes = response.body { end(isReusable: response.status.rawValue < 500) }
+        // After a timeout the client may still work for this call, so it must not serve the next one.
+        if case .bytes = response.body { end(isReusable: !response.isServerError) }
     }
 
-    /// Responds, and keeps the client until `end`. `completion` learns whether the whole response was written to the socket.
+    /// Responds, and keeps the client until `end`. `completion` learns whether the whole response was written to the
+    /// socket.
     func respond(_ response: HTTPResponse, completion: @escaping (_ wasSent: Bool) -> Void) {
         responder.respond(response, completion: worker.loop.expect(completion))
     }
 
+    /// Gives the client back. Further calls do nothing.
     func end(isReusable: Bool) {
-        if let timer = timer.take() { worker.loop.cancel(timer) }
+        cancelTimeout()
+        guard let release = release.take() else { return }
         // The client may be in the middle of a callback.
-        if let release = release.take() { worker.loop.perform { release(isReusable) } }
+        worker.loop.perform { release(isReusable) }
+    }
+
+    private func cancelTimeout() {
+        if let timer { worker.loop.cancel(timer) }
+        timer = nil
     }
 }

@@ -8,20 +8,23 @@ struct APIRequest: Sendable {
     let endpoint: Endpoint
     let http: HTTPRequest
     let peer: SocketAddress
-    /// Of the header `Authorization`, or of the body of a login.
+    /// The credentials from the header `Authorization`, or from the body of a login. They are not checked yet.
     let credentials: SaslCredentials?
 
     init(_ http: HTTPRequest, to endpoint: Endpoint) throws {
-        guard let peer = http.peer else { throw Problem(.badRequest, "the client has gone") }
+        guard let peer = http.peer else { throw Problem(.badRequest, detail: "the client has gone") }
         // Proxies log queries, and forms of other sites can send them.
         guard [.get, .delete].contains(endpoint.method) || http.target.query.isEmpty else {
-            throw Problem(.badRequest, "this request takes its parameters in the body")
+            throw Problem(.badRequest, detail: "this request takes its parameters in the body")
         }
         let credentials = try Self.credentials(of: http, to: endpoint)
-        (self.endpoint, self.http, self.peer, self.credentials) = (endpoint, http, peer, credentials)
+        self.endpoint = endpoint
+        self.http = http
+        self.peer = peer
+        self.credentials = credentials
     }
 
-    /// As a part of the initializer, the optimized code of Swift 6.3 crashed on the way out with an error.
+    /// Reads the credentials. Inlined into the initializer, Swift 6.3's optimized code crashed when this threw.
     @inline(never)
     private static func credentials(of http: HTTPRequest, to endpoint: Endpoint) throws -> SaslCredentials? {
         if endpoint.kind == .login {
@@ -33,7 +36,7 @@ struct APIRequest: Sendable {
         }
         guard let header = http.headers["Authorization"] else { return nil }
         guard let credentials = SaslCredentials(httpAuthorization: header) else {
-            throw Problem(.unauthorized, "the header Authorization must be Basic or Bearer")
+            throw Problem(.unauthorized, detail: "the header Authorization must be Basic or Bearer")
         }
         return credentials
     }

@@ -11,13 +11,40 @@ struct Endpoint: Sendable {
         case produce
         case read
         case stream
+        /// Takes jobs from a share group.
         case take
         case acknowledge
 
-        var usesSchemas: Bool { ![.login, .administration, .acknowledge].contains(self) }
+        /// Whether requests read schemas, or encode or decode records by them. Such work is refused over the request
+        /// quota.
+        var usesSchemas: Bool {
+            switch self {
+            case .schemas, .produce, .read, .stream, .take: true
+            case .login, .administration, .acknowledge: false
+            }
+        }
 
-        /// The right to the topic of the path that is checked before anything else is done.
-        var right: AclOperation? {
+        var maximumBodyBytes: Int {
+            switch self {
+            case .produce: 4 << 20
+            // The HTTP thread parses this body for anybody.
+            case .login: 64 << 10
+            case .administration, .schemas, .read, .stream, .take, .acknowledge: 512 << 10
+            }
+        }
+
+        /// How many requests of this kind run at a time, if the HTTP server has enough connections.
+        var maximumConcurrentRequests: Int {
+            switch self {
+            case .take: 128
+            case .stream: 64
+            case .produce, .acknowledge: 32
+            case .login, .administration, .schemas, .read: 8
+            }
+        }
+
+        /// The permission on the topic of the path that is checked before the request reaches a worker.
+        var topicPermission: AclOperation? {
             switch self {
             case .produce: .write
             case .read, .stream, .take, .acknowledge: .read
@@ -29,23 +56,27 @@ struct Endpoint: Sendable {
     static var all: [Endpoint] {
         [
             SessionEndpoints.all, ClusterEndpoints.all, TopicEndpoints.all, RecordEndpoints.all, GroupEndpoints.all,
-            QueueEndpoints.all,
-            SchemaEndpoints.all, AccessEndpoints.all,
+            QueueEndpoints.all, SchemaEndpoints.all, AccessEndpoints.all,
         ].flatMap(\.self)
     }
 
     let method: HTTPMethod
-    /// Below `/api/v1`.
+    /// The path below `/api/v1`, with `{name}` for each variable part.
     let path: String
     let kind: Kind
+    /// The names that the query or the body may have.
     let parameters: [String]
-    /// Has to lead to one response, unless it throws.
-    let handle: @Sendable (APICall, Parameters) throws -> Void
+    /// Serves a request on its worker. It has to lead to one response, unless it throws.
+    let handler: @Sendable (APICall, Parameters) throws -> Void
 
     init(
-        _ method: HTTPMethod, _ path: String, _ kind: Kind = .administration, takes parameters: [String] = [],
-        _ handle: @escaping @Sendable (APICall, Parameters) throws -> Void
+        _ method: HTTPMethod, path: String, kind: Kind = .administration, parameters: [String] = [],
+        handler: @escaping @Sendable (APICall, Parameters) throws -> Void
     ) {
-        (self.method, self.path, self.kind, self.parameters, self.handle) = (method, path, kind, parameters, handle)
+        self.method = method
+        self.path = path
+        self.kind = kind
+        self.parameters = parameters
+        self.handler = handler
     }
 }

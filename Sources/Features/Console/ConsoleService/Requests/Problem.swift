@@ -10,54 +10,65 @@ import TextFormats
 struct Problem: Error {
     private static let titles: [UInt16: String] = [
         400: "Bad Request", 401: "Unauthorized", 403: "Forbidden", 404: "Not Found", 405: "Method Not Allowed",
-        409: "Conflict",
-        410: "Gone", 413: "Content Too Large", 415: "Unsupported Media Type", 429: "Too Many Requests",
-        501: "Not Implemented",
-        503: "Service Unavailable",
+        409: "Conflict", 410: "Gone", 413: "Content Too Large", 415: "Unsupported Media Type",
+        429: "Too Many Requests", 501: "Not Implemented", 503: "Service Unavailable",
     ]
 
     let status: HTTPStatus
     let detail: String
     var code: ErrorCode?
-    /// The outcome of each record of a produce.
+    /// The outcome of each record of a produce, or the receipts that an acknowledgement failed for.
     var records: JSON?
 
-    init(_ status: HTTPStatus, _ detail: String, code: ErrorCode? = nil) {
-        (self.status, self.detail, self.code) = (status, detail, code)
+    init(_ status: HTTPStatus, detail: String, code: ErrorCode? = nil) {
+        self.status = status
+        self.detail = detail
+        self.code = code
     }
 
+    /// Translates an error of the Kafka client or the registry. An unknown kind of error is a 500.
     init(_ error: any Error) {
         switch error {
         case let problem as Problem: self = problem
         case let error as ClientError:
-            self.init(error.status, error.message + (error.isInDoubt ? "; it may have taken effect" : ""))
+            let doubt = error.isInDoubt ? "; it may have taken effect" : ""
+            self.init(error.status, detail: error.message + doubt)
             if case .broker(let code) = error.code { self.code = code }
         case let failure as SchemaFailure:
-            let number = failure.code?.rawValue ?? 404
-            let status = HTTPStatus(rawValue: UInt16(number < 1_000 ? number : number / 100))
-            let other: HTTPStatus = status.rawValue < 500 ? .badRequest : .serviceUnavailable
             // Further lines are advice for the command line.
-            self.init(
-                [.forbidden, .notFound].contains(status) ? status : other,
-                String(failure.description.prefix { $0 != "\n" }))
-        default: self.init(.internalServerError, "\(error)")
+            let firstLine = failure.description.prefix { $0 != "\n" }
+            self.init(failure.status, detail: String(firstLine))
+        default: self.init(.internalServerError, detail: "\(error)")
         }
     }
 
     var json: JSON {
         JSON(members: [
-            "type": .string("about:blank"), "title": .string(Self.titles[status.rawValue] ?? "Internal Server Error"),
-            "status": .integer(status.rawValue), "detail": .string(detail), "code": code.map { .string("\($0)") },
+            "type": .string("about:blank"),
+            "title": .string(Self.titles[status.rawValue] ?? "Internal Server Error"),
+            "status": .integer(status.rawValue),
+            "detail": .string(detail),
+            "code": code.map { .string("\($0)") },
             "records": records,
         ])
     }
 
     var response: HTTPResponse {
-        var response = HTTPResponse(protected: .bytes(json.line), type: "application/problem+json", status)
+        var response = HTTPResponse(protected: .bytes(json.line), type: "application/problem+json", status: status)
         // With Basic a browser would open a dialog, and then send the password with the requests of any site.
         if status == .unauthorized { response.headers.add("WWW-Authenticate", "Bearer realm=\"Martlet\"") }
         if status == .tooManyRequests || status == .serviceUnavailable { response.headers.add("Retry-After", "1") }
         return response
+    }
+}
+
+extension SchemaFailure {
+    fileprivate var status: HTTPStatus {
+        guard let number = code?.rawValue else { return .notFound }
+        // A registry's code is an HTTP status, often with two more digits, as in 40401.
+        let registryStatus = HTTPStatus(rawValue: UInt16(number < 1_000 ? number : number / 100))
+        if registryStatus == .forbidden || registryStatus == .notFound { return registryStatus }
+        return registryStatus.rawValue < 500 ? .badRequest : .serviceUnavailable
     }
 }
 

@@ -13,14 +13,17 @@ struct Caller: Sendable {
     let identity: HTTPAuthenticator.Accepted
     let peer: SocketAddress
     let signer: TokenSigner
-    /// Not filtered by rights, so only the addresses of brokers go into a response.
+    /// The cluster's metadata. It is not filtered by permissions, so only the addresses of brokers may go into a
+    /// response.
     let image: ClusterImage
     /// This broker's listener for other brokers.
     let endpoint: BrokerEndpoint
     let authorizer: Authorizer?
+    /// False while the authorizer only observes.
     let isEnforced: Bool
+    /// When the login and the permission were checked.
     let checkedAt: MonotonicTime
-    /// Only for the endpoints that use schemas.
+    /// The schemas as this user may see them; nil unless the endpoint uses schemas.
     var registry: RegistryView?
 
     var login: Login { identity.login }
@@ -29,16 +32,18 @@ struct Caller: Sendable {
         AuditedClient(principal: login.principal, host: peer.hostText, listener: Access.httpListener)
     }
 
-    /// Refuses early what a broker would refuse later.
-    func require(_ operation: AclOperation, _ resource: Resource, audit: (Refusal) -> Void) throws(Problem) {
-        guard isEnforced, let ruling = authorizer?.decide(requester, operation, resource), !ruling.isAllowed else {
-            return
-        }
+    /// Refuses early what a broker would refuse later, so that no work is done for a user without the permission.
+    ///
+    /// - Parameter audit: records the refusal, which no broker's handler gets to see.
+    func require(_ operation: AclOperation, on resource: Resource, audit: (Refusal) -> Void) throws(Problem) {
+        guard isEnforced, let authorizer else { return }
+        let ruling = authorizer.decide(requester, operation, resource)
+        if ruling.isAllowed { return }
         audit(Refusal(request: "HTTP", operation: operation, resource: resource, ruling: ruling))
-        throw .denied(operation, resource, to: self)
+        throw .denied(operation, on: resource, to: self)
     }
 
-    /// Finds no schema while the registry is unavailable.
+    /// A client that reads from `registry`, without I/O. It finds no schema while the registry is unavailable.
     var schemas: RegistryClient {
         guard let registry else { preconditionFailure("the kind of an endpoint says whether it uses schemas") }
         return RegistryClient { _, path, query, _ in
@@ -47,16 +52,19 @@ struct Caller: Sendable {
         }
     }
 
+    /// Returns `schemas` for a request that must not mistake an unavailable registry for an empty one.
     func availableSchemas() throws -> RegistryClient {
         guard registry?.isAvailable == true else {
-            throw Problem(.serviceUnavailable, "the topic _schemas cannot be read now")
+            throw Problem(.serviceUnavailable, detail: "the topic _schemas cannot be read now")
         }
         return schemas
     }
 }
 
 extension Problem {
-    static func denied(_ operation: AclOperation, _ resource: Resource, to caller: Caller) -> Problem {
-        Problem(.forbidden, "\(caller.login.principal) may not \(operation.name) \(resource)", code: resource.refusal)
+    static func denied(_ operation: AclOperation, on resource: Resource, to caller: Caller) -> Problem {
+        Problem(
+            .forbidden, detail: "\(caller.login.principal) may not \(operation.name) \(resource)",
+            code: resource.refusal)
     }
 }

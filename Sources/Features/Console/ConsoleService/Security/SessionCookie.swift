@@ -1,6 +1,7 @@
 import HTTPServer
 
-/// The cookie with the token of a login. Browsers share cookies between the ports of a host, so its name has the cluster's id.
+/// The cookie with the token of a login. Browsers share cookies between the ports of a host, so its name has the
+/// cluster's id.
 struct SessionCookie {
     /// Browsers drop larger cookies without a word.
     static let maximumTokenBytes = 4_000
@@ -10,19 +11,28 @@ struct SessionCookie {
 
     init(of request: HTTPRequest, clusterID: String) {
         self.request = request
-        name =
-            (request.isSecure ? "__Host-" : "") + "martlet-" + clusterID.filter { $0.isLetter || $0.isNumber }.prefix(8)
+        // With this prefix a browser lets neither a sibling domain nor a page without TLS plant a session of its own.
+        let prefix = request.isSecure ? "__Host-" : ""
+        let cluster = clusterID.filter { $0.isLetter || $0.isNumber }.prefix(8)
+        name = "\(prefix)martlet-\(cluster)"
     }
 
+    /// The token that the request has in this cookie, not verified yet.
     var token: String? {
-        let cookies = request.headers["Cookie"]?.split { $0 == ";" || $0 == " " }
-        return cookies?.first { $0.hasPrefix(name + "=") }.map { String($0.dropFirst(name.count + 1)) }
+        guard let header = request.headers["Cookie"] else { return nil }
+        let cookies = header.split { $0 == ";" || $0 == " " }
+        guard let cookie = cookies.first(where: { $0.hasPrefix(name + "=") }) else { return nil }
+        return String(cookie.dropFirst(name.count + 1))
     }
 
-    /// - Parameter token: nil removes the cookie.
+    /// Makes the browser store the token, or remove the cookie if the token is nil.
     func set(_ token: String?, in response: inout HTTPResponse) {
-        let isSecure = request.isSecure || request.headers["Origin"]?.hasPrefix("https:") == true
-        let attributes = (token == nil ? "; Max-Age=0" : "") + (isSecure ? "; Secure" : "")
-        response.headers.add("Set-Cookie", "\(name)=\(token ?? ""); Path=/; HttpOnly; SameSite=Strict\(attributes)")
+        // HttpOnly hides the token from scripts. SameSite keeps it out of the requests of other sites.
+        var cookie = "\(name)=\(token ?? ""); Path=/; HttpOnly; SameSite=Strict"
+        if token == nil { cookie += "; Max-Age=0" }
+        // Behind a proxy that terminates TLS, only the origin shows that the browser uses HTTPS.
+        let browserUsesTLS = request.isSecure || request.headers["Origin"]?.hasPrefix("https:") == true
+        if browserUsesTLS { cookie += "; Secure" }
+        response.headers.add("Set-Cookie", cookie)
     }
 }

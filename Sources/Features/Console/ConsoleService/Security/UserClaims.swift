@@ -7,16 +7,18 @@ import TextFormats
 /// The content of a token that stands for a user.
 struct UserClaims {
     let login: Login
-    /// In a session after a login by password: the sealed fingerprint of the password.
-    var password: String?
-    /// For an impersonation.
+    /// Binds a session to the password that opened it; nil in all other tokens.
+    var sealedFingerprint: String?
+    /// The HTTP client's address, which ACLs and the audit use. Only a token for Impersonate has it.
     var peer: SocketAddress?
 
     var encoded: [UInt8] {
-        JSON(members: [
-            "principals": .strings(([login.principal] + login.groups).map(\.description)),
-            "password": password.map(JSON.string),
-            "host": peer.map { .string($0.hostText) }, "port": peer.map { .integer($0.port) },
+        let principals = [login.principal] + login.groups
+        return JSON(members: [
+            "principals": .strings(principals.map(\.description)),
+            "password": sealedFingerprint.map(JSON.string),
+            "host": peer.map { .string($0.hostText) },
+            "port": peer.map { .integer($0.port) },
         ]).serialized
     }
 }
@@ -24,12 +26,14 @@ struct UserClaims {
 extension UserClaims {
     init?(encoded: [UInt8]) {
         guard let json = try? JSON(encoded), let names = json["principals"]?.elements else { return nil }
-        let principals = names.compactMap { $0.stringValue.flatMap { Principal($0) } }
+        let principals = names.compactMap(\.stringValue).compactMap { Principal($0) }
+        // No group may be dropped: an ACL may deny something to it.
         guard let user = principals.first, principals.count == names.count else { return nil }
         login = Login(user, groups: Array(principals.dropFirst()), mechanism: nil)
-        password = json["password"]?.stringValue
-        peer = json["host"]?.stringValue.flatMap {
-            SocketAddress($0, port: UInt16(clamping: json["port"]?.integerValue ?? 0))
+        sealedFingerprint = json["password"]?.stringValue
+        if let host = json["host"]?.stringValue {
+            let port = UInt16(clamping: json["port"]?.integerValue ?? 0)
+            peer = SocketAddress(host, port: port)
         }
     }
 }

@@ -12,7 +12,12 @@ final class ConsoleWorker {
         case general = "console"
         case reading = "console-read"
 
-        init(_ kind: Endpoint.Kind) { self = [.read, .stream, .take, .schemas].contains(kind) ? .reading : .general }
+        init(_ kind: Endpoint.Kind) {
+            switch kind {
+            case .read, .stream, .take, .schemas: self = .reading
+            case .login, .administration, .produce, .acknowledge: self = .general
+            }
+        }
     }
 
     struct Job: Sendable {
@@ -25,34 +30,40 @@ final class ConsoleWorker {
 
     let loop: EventLoop
     let context: BrokerContext
+    /// Runs a closure on shard 0.
     let manager: Peers<ConsoleManager>.Sender
     /// Connects to other brokers, as this broker.
     let sockets: SocketClientLoop
     private let connectionLimit: Int
+    /// Each kind has its own pool, so that long polls and streams cannot use up the clients for other requests.
     private var pools: [Endpoint.Kind: ClientPool] = [:]
     /// The time by user that shard 0 has not been told of.
     private var unreportedTimes: [Principal: Interval] = [:]
 
     static func start(
-        _ role: Role, _ context: BrokerContext, connectionLimit: Int, manager: @escaping Peers<ConsoleManager>.Sender
-    )
-        throws -> (EventLoopHandle, Mailbox<Job>)
-    {
+        _ role: Role, context: BrokerContext, connectionLimit: Int, manager: @escaping Peers<ConsoleManager>.Sender
+    ) throws -> (EventLoopHandle, Mailbox<Job>) {
         var options = EventLoopOptions()
-        (options.keptInputBytes, options.memory) = (8 << 20, MemoryBudget(limit: 128 << 20))
+        options.keptInputBytes = 8 << 20
+        options.memory = MemoryBudget(limit: 128 << 20)
         return try EventLoop.start(name: role.rawValue, options: options, receiving: Job.self) { loop, inbox in
             if role == .reading { ProcessSetup.lowerThreadPriority() }
-            inbox.open(ConsoleWorker(loop, context, connectionLimit, manager).serve)
+            let worker = ConsoleWorker(loop: loop, context: context, connectionLimit: connectionLimit, manager: manager)
+            inbox.open(worker.serve)
         }
     }
 
     private init(
-        _ loop: EventLoop, _ context: BrokerContext, _ connectionLimit: Int,
-        _ manager: @escaping Peers<ConsoleManager>.Sender
+        loop: EventLoop, context: BrokerContext, connectionLimit: Int, manager: @escaping Peers<ConsoleManager>.Sender
     ) {
-        (self.loop, self.context, self.connectionLimit, self.manager) = (loop, context, connectionLimit, manager)
+        self.loop = loop
+        self.context = context
+        self.connectionLimit = connectionLimit
+        self.manager = manager
         sockets = SocketClientLoop(loop, context)
-        loop.repeat(every: .seconds(1)) { [self] in for pool in pools.values { pool.expire() } }
+        loop.repeat(every: .seconds(1)) { [self] in
+            for pool in pools.values { pool.expire() }
+        }
         loop.repeat(every: .seconds(10), loop.releaseInputBuffers)
     }
 
@@ -73,21 +84,26 @@ final class ConsoleWorker {
     private func serve(_ job: Job) {
         let pool = pool(for: job.request.endpoint.kind)
         pool.lease(for: job.caller) { [self] user in
-            if let user {
-                APICall(job.request, job.responder, job.caller, user, self) { pool.release(user, isReusable: $0) }
-                    .start()
-            } else {
-                job.responder.respond(
-                    Problem(.tooManyRequests, "too many requests of this kind are under way").response)
+            guard let user else {
+                let problem = Problem(.tooManyRequests, detail: "too many requests of this kind are under way")
+                job.responder.respond(problem.response)
+                return
             }
+            let call = APICall(job, user: user, worker: self) { isReusable in
+                pool.release(user, isReusable: isReusable)
+            }
+            call.start()
         }
     }
 
     private func pool(for kind: Endpoint.Kind) -> ClientPool {
         if let known = pools[kind] { return known }
-        let capacity = min(
-            [.stream: 64, .take: 128, .produce: 32, .acknowledge: 32][kind] ?? 8, max(connectionLimit / 8, 2))
-        let pool = ClientPool(self, capacity: capacity, queueLimit: kind == .stream ? 0 : connectionLimit / 4)
+        // One user gets half of a pool, so it needs two clients.
+        let shareOfConnections = max(connectionLimit / 8, 2)
+        let capacity = min(kind.maximumConcurrentRequests, shareOfConnections)
+        // Streams have no natural end, so it is pointless to wait for one.
+        let queueLimit = kind == .stream ? 0 : connectionLimit / 4
+        let pool = ClientPool(self, capacity: capacity, queueLimit: queueLimit)
         pools[kind] = pool
         return pool
     }

@@ -8,36 +8,44 @@ import Runtime
 
 /// A Kafka client that all brokers take for one user at one address.
 final class UserClient {
-
     let requester: Requester
     let signer: TokenSigner
     let client: Client
     private var producer: Producer?
     /// The topics that `producer` has sequence numbers for.
     private var writtenTopics: [String: UUID] = [:]
-    /// Those of the last write.
+    /// The schema encoders of the last write, which the next one may use again.
     var encoders: RecordEncoding.Encoders = [:]
 
-    init(for caller: Caller, _ worker: ConsoleWorker) {
-        let loop = UserClientLoop(for: caller, worker)
+    init(for caller: Caller, on worker: ConsoleWorker) {
+        let loop = UserClientLoop(for: caller, on: worker)
         var configuration = ClientConfiguration(bootstrapServers: [loop.ownAddress], clientId: ClientSummary.consoleID)
-        (configuration.requestTimeout, configuration.callTimeout) = (.seconds(15), .seconds(15))
-        (configuration.retryBackoff, configuration.allowAutoTopicCreation) = (.milliseconds(10), false)
+        configuration.requestTimeout = .seconds(15)
+        configuration.callTimeout = .seconds(15)
+        configuration.retryBackoff = .milliseconds(10)
+        configuration.allowAutoTopicCreation = false
         var random = ProcessRandomNumberGenerator()
         client = Client(loop: loop, configuration: configuration, seed: random.next())
-        (requester, signer) = (caller.requester, caller.signer)
+        requester = caller.requester
+        signer = caller.signer
     }
 
-    /// The client has to know the topic.
+    /// Returns a producer for a topic whose metadata the client has: the one of the last write, if that still fits.
     func producer(for topic: String, compression: Compression) -> Producer {
         let id = client.metadata.topics[topic]?.id ?? .zero
-        if let earlier = writtenTopics.updateValue(id, forKey: topic), earlier != id { producer.take()?.close() }
+        if let earlierID = writtenTopics[topic], earlierID != id {
+            // The topic was deleted and created again, so the producer's sequence numbers are those of another log.
+            producer.take()?.close()
+        }
+        writtenTopics[topic] = id
         if let producer, producer.configuration.compression == compression { return producer }
         producer?.close()
         var configuration = ProducerConfiguration()
         configuration.compression = compression
-        (configuration.batchSize, configuration.maximumRequestSize) = (128 << 10, 64 << 20)
-        (configuration.deliveryTimeout, configuration.metadataTimeout) = (.seconds(30), .seconds(15))
+        configuration.batchSize = 128 << 10
+        configuration.maximumRequestSize = 64 << 20
+        configuration.deliveryTimeout = .seconds(30)
+        configuration.metadataTimeout = .seconds(15)
         let made = Producer(client: client, configuration: configuration)
         producer = made
         return made

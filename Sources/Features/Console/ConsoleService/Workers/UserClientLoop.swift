@@ -7,10 +7,10 @@ import KafkaProtocol
 import Metadata
 import Runtime
 
-/// Makes the connections of a `UserClient`. One to this broker stays within the process, and is the user's from the start. One
-/// to another broker is made as this broker, and opens only when Impersonate has made it the user's.
+/// Makes the connections of a `UserClient`. One to this broker stays within the process, and is the user's from the
+/// start. One to another broker is made as this broker, and opens only when Impersonate has made it the user's.
 final class UserClientLoop: ClientLoop {
-    /// Allows for clocks that differ.
+    /// How long a token for Impersonate is valid. It is used at once, but the brokers' clocks may differ.
     private static let tokenLifetimeMs: Int64 = 900_000
 
     let ownAddress: BrokerAddress
@@ -20,10 +20,12 @@ final class UserClientLoop: ClientLoop {
     private let signer: TokenSigner
     private let listener: String
 
-    init(for caller: Caller, _ worker: ConsoleWorker) {
-        (self.worker, login, peer, signer, listener) = (
-            worker, caller.login, caller.peer, caller.signer, caller.endpoint.listener
-        )
+    init(for caller: Caller, on worker: ConsoleWorker) {
+        self.worker = worker
+        login = caller.login
+        peer = caller.peer
+        signer = caller.signer
+        listener = caller.endpoint.listener
         ownAddress = BrokerAddress(host: caller.endpoint.host, port: caller.endpoint.port)
     }
 
@@ -38,23 +40,26 @@ final class UserClientLoop: ClientLoop {
     func connect(to endpoint: BrokerAddress, timeout: Interval, maximumFrameSize: Int, handler: any ClientLinkHandler)
         -> any ClientLink
     {
-        guard endpoint == ownAddress else {
-            let token = signer.sign(
-                UserClaims(login: login, peer: peer).encoded, for: .impersonation,
-                until: wallClockMs + Self.tokenLifetimeMs)
-            let link = UserLink(of: login.principal, token: token, on: worker, handler: handler)
-            link.base = worker.sockets.connect(
-                to: endpoint, timeout: timeout, maximumFrameSize: maximumFrameSize, handler: link)
-            return link
-        }
-        let link = UserLink(of: login.principal, token: nil, on: worker, handler: handler)
+        if endpoint == ownAddress { return connectWithinProcess(maximumFrameSize: maximumFrameSize, handler: handler) }
+        let claims = UserClaims(login: login, peer: peer)
+        let token = signer.sign(claims.encoded, for: .impersonation, until: wallClockMs + Self.tokenLifetimeMs)
+        let link = UserLink(of: login.principal, state: .actingAsBroker(token: token), on: worker, handler: handler)
+        link.base = worker.sockets.connect(
+            to: endpoint, timeout: timeout, maximumFrameSize: maximumFrameSize, handler: link)
+        return link
+    }
+
+    /// Connects to this broker by a socket pair, whose far end is served as a connection that the user has logged in
+    /// to.
+    private func connectWithinProcess(maximumFrameSize: Int, handler: any ClientLinkHandler) -> any ClientLink {
+        let link = UserLink(of: login.principal, state: .actingAsUser, on: worker, handler: handler)
         do {
             let (near, far) = try ConnectionHandoff.pair(peer: peer)
             var options = ConnectionOptions()
             options.maximumFrameSize = maximumFrameSize
-            try worker.loop.adopt(near, options: options) {
-                let base = SecuredLink(
-                    $0, LinkSecurer(.plaintext, on: worker.loop, pool: worker.context.resolvers), handler: link)
+            try worker.loop.adopt(near, options: options) { connection in
+                let securer = LinkSecurer(.plaintext, on: worker.loop, pool: worker.context.resolvers)
+                let base = SecuredLink(connection, securer, handler: link)
                 link.base = base
                 return base
             }
@@ -66,24 +71,33 @@ final class UserClientLoop: ClientLoop {
     }
 }
 
-/// A link whose handler hears nothing before the broker has accepted the user's token.
+/// A link that reports itself open only when the broker at its far end takes it for the user's.
+///
+/// A client sends as soon as its link is open. A request that came before Impersonate would be authorized as this
+/// broker's.
 private final class UserLink: ClientLink, ClientLinkHandler {
+    enum State: Equatable {
+        /// The connection has this broker's permissions. Only Impersonate, with this token, may be sent.
+        case actingAsBroker(token: String)
+        /// The connection is the user's until it closes.
+        case actingAsUser
+    }
+
     var base: (any ClientLink)?
-    /// nil once the connection is the user's.
-    private var token: String?
+    private var state: State
     private weak var handler: (any ClientLinkHandler)?
     private let user: Principal
     private let worker: ConsoleWorker
 
-    init(of user: Principal, token: String?, on worker: ConsoleWorker, handler: any ClientLinkHandler) {
+    init(of user: Principal, state: State, on worker: ConsoleWorker, handler: any ClientLinkHandler) {
         self.user = user
-        self.token = token
+        self.state = state
         self.worker = worker
         self.handler = handler
     }
 
     func send(_ frames: [Slice]) {
-        precondition(token == nil, "no request of a user is sent with the broker's rights")
+        precondition(state == .actingAsUser, "no request of a user is sent with the broker's permissions")
         base?.send(frames)
     }
 
@@ -93,9 +107,14 @@ private final class UserLink: ClientLink, ClientLinkHandler {
     }
 
     func linkOpened() {
-        guard let token else { return handler?.linkOpened() ?? () }
-        var request = ImpersonateRequest()
-        request.token = token
+        switch state {
+        case .actingAsBroker(let token): sendImpersonate(token: token)
+        case .actingAsUser: handler?.linkOpened()
+        }
+    }
+
+    private func sendImpersonate(token: String) {
+        let request = ImpersonateRequest(token: token)
         do {
             base?.send(try request.frame(version: 0, correlationId: 0, clientId: ClientSummary.consoleID))
         } catch {
@@ -104,15 +123,23 @@ private final class UserLink: ClientLink, ClientLinkHandler {
     }
 
     func linkReceived(_ frame: UnsafeMutableRawBufferPointer) {
-        guard token != nil else {
+        switch state {
+        case .actingAsBroker: receiveImpersonateResponse(frame)
+        case .actingAsUser:
             // The records of a response are decompressed, decoded and compared within this call.
-            return worker.charging(user) { handler?.linkReceived(frame) }
+            worker.charging(user) { handler?.linkReceived(frame) }
         }
+    }
+
+    private func receiveImpersonateResponse(_ frame: UnsafeMutableRawBufferPointer) {
         var cursor = ByteCursor(UnsafeRawBufferPointer(frame))
-        guard (try? ResponseHeader(from: &cursor, headerVersion: 1))?.correlationId == 0,
-            (try? ImpersonateResponse(from: &cursor, version: 0))?.isAccepted == true
-        else { return linkRefused("the broker does not accept the user") }
-        token = nil
+        guard let header = try? ResponseHeader(from: &cursor, headerVersion: 1), header.correlationId == 0,
+            let response = try? ImpersonateResponse(from: &cursor, version: 0), response.isAccepted
+        else {
+            linkRefused("the broker does not accept the user")
+            return
+        }
+        state = .actingAsUser
         handler?.linkOpened()
     }
 

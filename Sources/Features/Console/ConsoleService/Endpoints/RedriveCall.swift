@@ -1,0 +1,85 @@
+import Admin
+import HTTPServer
+import KafkaClientCore
+import TextFormats
+import TopicRecords
+
+/// A request for one step of a `Redrive`. The client continues with the response's cursor.
+struct RedriveCall {
+    private let call: APICall
+    private let redrive: Redrive
+    private let isDryRun: Bool
+
+    static func start(_ call: APICall, parameters: Parameters) throws {
+        let options = try options(from: parameters)
+        let isDryRun = try parameters.flag("dryRun")
+        let isForced = try parameters.flag("force")
+        let cursor = try parameters.text("cursor")
+        let opened = call.onSuccess { (redrive: Redrive) in
+            if let cursor {
+                let rest = try RecordSelection(cursor: cursor, of: redrive.rest.topic, for: call)
+                try redrive.resume(at: rest)
+            }
+            let request = RedriveCall(call: call, redrive: redrive, isDryRun: isDryRun)
+            if isDryRun, cursor == nil {
+                request.stepWithWarnings()
+            } else if isDryRun || isForced {
+                request.step()
+            } else {
+                request.stepUnlessForceIsNeeded()
+            }
+        }
+        Redrive.open(call[path: "group"], options, client: call.client, completion: opened)
+    }
+
+    private static func options(from parameters: Parameters) throws -> RedriveOptions {
+        var options = RedriveOptions()
+        let headers = try parameters.headerConditions()
+        options.filter = try RecordFilter(key: parameters.recordKey(), text: parameters.text("text"), headers: headers)
+        if let maximum = try parameters.integer("maxRedrives", in: 1...1_000_000) { options.maximumRedrives = maximum }
+        options.includesSent = try parameters.flag("again")
+        return options
+    }
+
+    /// Takes the first step of a dry run, which also says what a real run would be refused for.
+    private func stepWithWarnings() {
+        let foundReaders = call.onSuccess { (readers: [String]) in
+            let foundWarnings = call.onSuccess { (warnings: [String]) in step(otherReaders: readers, warnings: warnings)
+            }
+            redrive.findWarnings(completion: foundWarnings)
+        }
+        redrive.findOtherReaders(completion: foundReaders)
+    }
+
+    /// Takes a step, unless another group would get the records twice, or letters would be sent again.
+    private func stepUnlessForceIsNeeded() {
+        let foundReaders = call.onSuccess { (readers: [String]) in
+            guard readers.isEmpty else {
+                let names = readers.prefix(20).joined(separator: ", ")
+                throw Problem(
+                    .conflict, detail: "other groups would get the records too, which needs 'force': \(names)")
+            }
+            if let warning = redrive.repetitionWarning {
+                throw Problem(.conflict, detail: "this needs 'force': \(warning)")
+            }
+            step()
+        }
+        redrive.findOtherReaders(completion: foundReaders)
+    }
+
+    private func step(otherReaders: [String] = [], warnings: [String] = []) {
+        let topic = redrive.rest.topic
+        let respond = call.responding { (tally: Redrive.Tally) in
+            if let failure = tally.failure { throw failure }
+            let details = JSON(members: [
+                "topic": .string(topic),
+                "otherReaders": .strings(otherReaders),
+                "warnings": .strings(warnings),
+                "cursor": redrive.rest.nextCursor(for: call),
+            ])
+            return tally.json.merging(details)
+        }
+        let producer = isDryRun ? nil : call.user.producer(for: topic, compression: RecordSearch.replayCompression)
+        redrive.step(by: producer) { tally in respond(.success(tally)) }
+    }
+}
