@@ -86,7 +86,7 @@ extension TopicAdmin {
     ) {
         var request = DescribeUsageRequest()
         (request.topics, request.includePartitions) = (names, withPartitions)
-        client.admin.usage.describe(request) { result in
+        client.describeUsage(request) { result in
             guard case .failure(let error) = result, error.code == .unsupportedVersion else {
                 return completion(
                     result.map { PartialList(items: TopicSummary.all(in: $0.items), problems: $0.problems) })

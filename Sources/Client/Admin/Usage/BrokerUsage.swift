@@ -1,3 +1,0 @@
-import KafkaMessages
-
-typealias BrokerUsage = (broker: Int32, usage: DescribeUsageResponse)
