@@ -229,7 +229,7 @@ final class SchemaMirror {
         } then: { [self] result in
             switch result {
             case .success(let requests):
-                lastComparison = requests.isEmpty ? (inputs, conflict: nil) : nil
+                lastComparison = requests.isEmpty ? (inputs, nil) : nil
                 write(requests[...], completion: completion)
             case .failure(let conflict):
                 lastComparison = (inputs, conflict.message)

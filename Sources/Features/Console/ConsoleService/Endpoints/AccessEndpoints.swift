@@ -107,9 +107,10 @@ enum AccessEndpoints {
             ResourcePattern(type, text: text)
         }
         let permissions: [(String, AclPermission)] = [("allow", .allow), ("deny", .deny)]
-        let permission = try parameters.choice("permission", among: permissions) ?? parameters.missing("permission")
-        let principal = try principal(parameters) ?? parameters.missing("principal")
-        let requiredPattern = try pattern ?? parameters.missing("pattern")
+        let permission: AclPermission =
+            try parameters.choice("permission", among: permissions) ?? parameters.missing("permission")
+        let principal: Principal = try principal(parameters) ?? parameters.missing("principal")
+        let requiredPattern: ResourcePattern = try pattern ?? parameters.missing("pattern")
         let host = try parameters.text("host") ?? "*"
         return AclBinding(permission, principal, operation, requiredPattern, host: Name(host))
     }

@@ -67,7 +67,7 @@ enum GroupEndpoints {
             throw Problem(.badRequest, detail: "'partition' needs 'topic'")
         }
         let planned = call.onSuccess { (plan: GroupAdmin.OffsetPlan) in
-            let moves = try plan.mapError { Problem(.conflict, $0.description) }.get()
+            let moves = try plan.mapError { Problem(.conflict, detail: $0.description) }.get()
             let respond = call.responding { (errors: [ClientError]) in
                 if let error = errors.first { throw error }
                 return JSON(members: ["items": .array(moves.map(\.json))])

@@ -56,7 +56,7 @@ enum TopicEndpoints {
         let name = try parameters.requiredText("topic")
         let partitionCount = try parameters.integer("partitions", in: Int32(1)...10_000)
         let replicationFactor = try parameters.integer("replicationFactor", in: 1...Int16.max)
-        var configuration: [(String, String)] = []
+        var configuration: [(key: String, value: String)] = []
         for setting in try settings(parameters) {
             if let value = setting.value { configuration.append((setting.name, value)) }
         }

@@ -104,7 +104,7 @@ struct RecordEncoding: Sendable {
             throw Problem(.badRequest, detail: "the body is not JSON: \(error); nothing was written")
         }
         let listed = try body.list("records", of: "records", atMost: Self.maximumRecords) { json in json }
-        let given = try listed ?? body.missing("records")
+        let given: [JSON] = try listed ?? body.missing("records")
         let end = MonotonicTime.current() + Self.stepDuration
         for json in given {
             try append { try parser.record(json: json) }

@@ -36,7 +36,7 @@ struct TokenSigner: Sendable, Equatable {
         guard token.hasPrefix(purpose.rawValue),
             let bytes = Base64.decode(url: token.utf8.dropFirst(purpose.rawValue.count))
         else { return nil }
-        let givenTag = bytes.prefix(HashFunction.sha256.byteCount)
+        let givenTag = Array(bytes.prefix(HashFunction.sha256.byteCount))
         let signed = Array(bytes.dropFirst(HashFunction.sha256.byteCount))
         let expectedTag = tag(of: purpose.rawValue.utf8 + signed)
         // The duration of an ordinary comparison would tell a forger how many bytes are correct.
