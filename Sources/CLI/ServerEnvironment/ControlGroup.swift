@@ -36,13 +36,18 @@ package struct ControlGroup: Equatable {
     package func defaults(processors: Int) -> [String: ConfigurationInput.Derived] {
         var values: [String: Int64] = [:]
         let usable = min(allowedProcessors ?? processors, processorQuota.map { Int($0.rounded(.up)) } ?? processors)
-        if max(usable, 2) < processors { values["martlet.shards"] = Int64(max(usable - 1, 1)) }
-        let buffers: [(key: String, usual: Int64, divisor: Int64)] = [
-            ("queued.max.request.bytes", 320 << 20, 4), ("martlet.wal.buffer.bytes", 64 << 20, 8),
-            ("log.cleaner.dedupe.buffer.size", 128 << 20, 8),
-        ]
-        for (key, usual, divisor) in buffers {
-            if let memoryLimit, memoryLimit / divisor < usual { values[key] = max(memoryLimit / divisor, 4 << 20) }
+        let shards = BrokerConfiguration.defaultShardCount(processors: usable)
+        if shards < BrokerConfiguration.defaultShardCount(processors: processors) {
+            values[BrokerSetting.shards.name] = Int64(shards)
+        }
+        if let memoryLimit {
+            func lower(_ setting: BrokerSetting<Int64>, from usual: Int64? = nil, to bytes: Int64) {
+                if bytes < usual ?? setting.defaultValue { values[setting.name] = max(bytes, 4 << 20) }
+            }
+            let connectionMemory = Int64(BrokerConfiguration.Network.defaultMemoryBytes)
+            lower(.queuedMaxRequestBytes, from: connectionMemory, to: memoryLimit / 4)
+            lower(.walBufferBytes, to: memoryLimit / 8)
+            lower(.logCleanerDedupeBufferSize, to: memoryLimit / 8)
         }
         return values.mapValues { .init("\($0)", .derivedDefault("the control group's limits")) }
     }

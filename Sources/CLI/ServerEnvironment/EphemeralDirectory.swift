@@ -8,9 +8,10 @@ import Runtime
 /// A shell removes it when a pipe from this process is closed, so it is removed after `kill -9` too.
 package final class EphemeralDirectory {
     private static let defaults = [
-        "listeners": "PLAINTEXT://127.0.0.1:0", "martlet.http.listeners": "127.0.0.1:0",
-        "martlet.registry.listeners": "127.0.0.1:0",
-        "group.initial.rebalance.delay.ms": "0", "log.flush.interval.messages": "\(Int64.max)", "martlet.shards": "1",
+        BrokerSetting.listeners.name: "PLAINTEXT://127.0.0.1:0", BrokerSetting.httpListeners.name: "127.0.0.1:0",
+        BrokerSetting.registryListeners.name: "127.0.0.1:0",
+        BrokerSetting.groupInitialRebalanceDelayMs.name: "0", "log.flush.interval.messages": "\(Int64.max)",
+        BrokerSetting.shards.name: "1",
     ]
 
     private let remover: (process: pid_t, input: Int32)
@@ -20,13 +21,14 @@ package final class EphemeralDirectory {
     /// - Throws: `ConfigurationProblems` if the input has a place for data already; `SystemError` if there is no directory or shell.
     package static func create(for input: inout ConfigurationInput) throws -> EphemeralDirectory {
         let settings = try BrokerSettings(input)
-        let problems = ["log.dirs", "log.dir", "martlet.metadata.store"].compactMap { key in
-            settings.written[key].map {
-                ConfigurationProblem(
-                    key: key, origin: $0.origin,
-                    message: "cannot be set with --ephemeral, which removes the broker's data")
+        let problems = [BrokerSetting.logDirs.name, BrokerSetting.logDir.name, BrokerSetting.metadataStore.name]
+            .compactMap { key in
+                settings.written[key].map {
+                    ConfigurationProblem(
+                        key: key, origin: $0.origin,
+                        message: "cannot be set with --ephemeral, which removes the broker's data")
+                }
             }
-        }
         guard problems.isEmpty else { throw ConfigurationProblems(problems: problems) }
         let parent = absolutePath(
             input.environment["TMPDIR"].flatMap { $0.isEmpty || $0.contains(",") ? nil : $0 } ?? "/tmp")
@@ -38,7 +40,7 @@ package final class EphemeralDirectory {
         else {
             throw SystemError("create a directory in \(parent)", code: errno)
         }
-        for (key, value) in defaults.merging(["log.dirs": path], uniquingKeysWith: { $1 }) {
+        for (key, value) in defaults.merging([BrokerSetting.logDirs.name: path], uniquingKeysWith: { $1 }) {
             input.defaults[key] = .init(value, .derivedDefault("--ephemeral"))
         }
         return EphemeralDirectory(remover: try startRemover(of: path))

@@ -20,7 +20,7 @@ package struct KafkaEnvironment {
         "KAFKA_MOUNTED_CONF_DIR", "KAFKA_TLS_INTER_BROKER_AUTH",
     ]
     private static let httpPorts: [String: UInt16] = [
-        "martlet.http.listeners": 9644, "martlet.registry.listeners": 8081,
+        BrokerSetting.httpListeners.name: 9644, BrokerSetting.registryListeners.name: 8081,
     ]
 
     package private(set) var input: ConfigurationInput
@@ -31,6 +31,15 @@ package struct KafkaEnvironment {
     private let variables: KafkaVariables
     /// The text of `/proc/self/mountinfo`.
     private let mounts: String
+    /// Where the images keep their data by default, if a volume is mounted for it.
+    private let dataDirectory: String?
+
+    private init(_ input: ConfigurationInput, files: any HostFiles) {
+        self.input = input
+        variables = KafkaVariables(input.environment, files)
+        mounts = (try? files.read("/proc/self/mountinfo")) ?? ""
+        dataDirectory = Self.findDataDirectory(mounts: mounts, files: files)
+    }
 
     /// The variables that would configure Kafka, sorted.
     package static func settingVariables(in environment: [String: String], _ files: any HostFiles) -> [String] {
@@ -46,15 +55,16 @@ package struct KafkaEnvironment {
     package static func apply(to input: ConfigurationInput, _ files: any HostFiles) throws(ConfigurationProblems)
         -> KafkaEnvironment
     {
-        var environment = KafkaEnvironment(
-            input: input, variables: KafkaVariables(input.environment, files),
-            mounts: (try? files.read("/proc/self/mountinfo")) ?? "")
+        var environment = KafkaEnvironment(input, files: files)
         environment.translate()
-        environment.addPlaces(try BrokerSettings(environment.input))
-        environment.addSecurity(try BrokerSettings(environment.input))
+        let written = try BrokerSettings(environment.input)
+        environment.addClusterAndDirectory(written)
+        let listeners = environment.addListeners(written)
+        environment.addSecurity(written, listeners: listeners)
         guard environment.variables.problems.isEmpty else {
             throw ConfigurationProblems(problems: environment.variables.problems)
         }
+        // Whether HTTP is open depends on the defaults of security that were just added, so the input is read again.
         let configuration = try BrokerConfiguration(environment.input)
         environment.addHTTP(configuration)
         environment.warnOfSurprises(configuration)
@@ -71,10 +81,11 @@ package struct KafkaEnvironment {
         } else {
             input.kafkaVariables = variables.takeSettings()
         }
-        if let authorizer = input.kafkaVariables["authorizer.class.name"],
+        if let authorizer = input.kafkaVariables[BrokerSetting.authorizerClassName.name],
             Self.zooKeeperAuthorizers.contains(authorizer.value)
         {
-            input.kafkaVariables["authorizer.class.name"] = .init(BrokerKeys.standardAuthorizer, authorizer.origin)
+            input.kafkaVariables[BrokerSetting.authorizerClassName.name] = .init(
+                BrokerKeys.standardAuthorizer, authorizer.origin)
         }
         for variable in Self.unsupported.compactMap({ variables.take($0) }) {
             variables.refuse(
@@ -83,38 +94,47 @@ package struct KafkaEnvironment {
         }
     }
 
-    /// The broker's cluster, addresses and directory.
-    private mutating func addPlaces(_ settings: BrokerSettings) {
-        let isAlone = settings.written["martlet.metadata.store"]?.text.isEmpty ?? true
-        if isAlone {
+    private static func isStandalone(_ settings: BrokerSettings) -> Bool { settings[.metadataStore]?.isEmpty ?? true }
+
+    private mutating func addClusterAndDirectory(_ settings: BrokerSettings) {
+        if Self.isStandalone(settings) {
             KafkaTopology.refuseSeveralBrokers(settings, variables)
-            input.defaults["martlet.cluster.id"] = variables.take(
+            input.defaults[BrokerSetting.clusterId.name] = variables.take(
                 "CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID")
         }
         input.kafkaVariables = input.kafkaVariables.filter { !$0.key.hasPrefix("controller.quorum.") }
-        let advertised = settings.listeners(in: "advertised.listeners")
-        if settings.written["listeners"] == nil, input.advertisedAddress == nil, !variables.areBitnamis {
-            if !advertised.isEmpty {
-                setDefault("listeners", advertised.map { "\($0.name)://:\($0.port)" })
-            } else if isAlone {
-                setDefault("advertised.listeners", ["PLAINTEXT://localhost:9092"])
-            }
-        }
-        if let dataDirectory { setDefault("log.dir", [dataDirectory]) }
+        if let dataDirectory { setDefault(BrokerSetting.logDir.name, [dataDirectory]) }
     }
 
-    /// Where the images keep their data by default, if a volume is mounted for it.
-    private var dataDirectory: String? {
-        ["/bitnami/kafka/data", "/tmp/kraft-combined-logs", "/tmp/kafka-logs"]
-            .first { !["/", "/tmp", nil].contains(mountPoint(of: $0)) }
-            ?? ["/var/lib/kafka/data"].first(where: variables.files.exists)
+    /// Adds the default addresses, and returns listeners with the names and protocols that the broker will have.
+    private mutating func addListeners(_ settings: BrokerSettings) -> [MartletConfiguration.Listener] {
+        guard !settings.isSet(.listeners), input.advertisedAddress == nil, !variables.areBitnamis else {
+            return settings.wellFormedListeners
+        }
+        let advertised = settings.wellFormedAdvertisedListeners
+        if advertised.isEmpty {
+            if Self.isStandalone(settings) {
+                setDefault(BrokerSetting.advertisedListeners.name, ["PLAINTEXT://localhost:9092"])
+            }
+            return settings.wellFormedListeners
+        }
+        setDefault(BrokerSetting.listeners.name, advertised.map { "\($0.name)://:\($0.port)" })
+        return advertised
+    }
+
+    private static func findDataDirectory(mounts: String, files: any HostFiles) -> String? {
+        for path in ["/bitnami/kafka/data", "/tmp/kraft-combined-logs", "/tmp/kafka-logs"] {
+            if let point = Mount.holding(path, in: mounts)?.point, point != "/", point != "/tmp" { return path }
+        }
+        let fallback = "/var/lib/kafka/data"
+        return files.exists(fallback) ? fallback : nil
     }
 
     private func mountPoint(of path: String) -> String? { Mount.holding(path, in: mounts)?.point }
 
-    private mutating func addSecurity(_ settings: BrokerSettings) {
-        let logins = KafkaLogins(variables, settings)
-        let certificates = KafkaCertificates(variables: variables, listeners: settings.listeners(in: "listeners"))
+    private mutating func addSecurity(_ settings: BrokerSettings, listeners: [MartletConfiguration.Listener]) {
+        let logins = KafkaLogins(variables, settings: settings, listeners: listeners)
+        let certificates = KafkaCertificates(variables: variables, listeners: listeners)
         for defaults in [logins.defaults, certificates.defaults] { input.defaults.merge(defaults) { _, new in new } }
         warnings += logins.warnings
     }
@@ -131,10 +151,10 @@ package struct KafkaEnvironment {
         }
         for (key, port) in unset { setDefault(key, ["\(isOpen ? "" : "127.0.0.1"):\(port)"]) }
         setDefault(
-            "martlet.console.hosts",
+            BrokerSetting.consoleHosts.name,
             [ProcessSetup.hostName] + (configuration.advertisedListeners ?? []).map(\.host).filter { !$0.isEmpty })
         if isOpen {
-            setDefault("martlet.console.anonymous.remote", ["true"])
+            setDefault(BrokerSetting.consoleAnonymousRemote.name, ["true"])
             warnings.append(
                 "the console and the schema registry need no login by default, and listen on all addresses, as \(open[0].name) does"
             )

@@ -22,9 +22,10 @@ struct KafkaLogins {
     private var broker: User?
     private var file: (sections: [String: [JAASEntry]], origin: ConfigurationOrigin)?
 
-    init(_ variables: KafkaVariables, _ settings: BrokerSettings) {
-        (self.variables, self.settings) = (variables, settings)
-        let listeners = settings.listeners(in: "listeners").filter(\.securityProtocol.usesSASL)
+    init(_ variables: KafkaVariables, settings: BrokerSettings, listeners: [Listener]) {
+        self.variables = variables
+        self.settings = settings
+        let listeners = listeners.filter(\.securityProtocol.usesSASL)
         let names = variables.take("KAFKA_BROKER_USER", "KAFKA_CLIENT_USERS")
         guard !listeners.isEmpty else {
             if let names {
@@ -37,7 +38,7 @@ struct KafkaLogins {
         broker = users(variables.take("KAFKA_INTER_BROKER_USER"), variables.take("KAFKA_INTER_BROKER_PASSWORD")).first
         readFile()
         if variables.areBitnamis || !clients.isEmpty {
-            defaults["sasl.enabled.mechanisms"] =
+            defaults[BrokerSetting.saslEnabledMechanisms.name] =
                 variables.take("KAFKA_CFG_SASL_ENABLED_MECHANISMS") ?? .init(Self.bitnamiMechanisms, .bitnami)
             if clients.isEmpty, file == nil {
                 warnings.append(
@@ -84,20 +85,20 @@ struct KafkaLogins {
     }
 
     private func mechanisms(of listener: Listener) -> [SaslMechanism] {
-        let key = ListenerSettings(settings, listener: listener.name).name(of: "sasl.enabled.mechanisms")
+        let key = ListenerSettings(settings, listener: listener.name).name(of: BrokerSetting.saslEnabledMechanisms.name)
         return (settings.written[key]?.text ?? defaults[key]?.value ?? "").split(separator: ",")
             .compactMap { SaslMechanism(rawValue: String($0).trimmingSpace) }
     }
 
     private mutating func configure(_ mechanism: SaslMechanism, on listener: Listener) {
         let own = ListenerSettings(settings, listener: listener.name, mechanism: mechanism.rawValue)
-        let plainKey = "martlet.sasl.plain.without.tls"
-        if mechanism == .plain, !listener.securityProtocol.usesTLS, settings.written[own.name(of: plainKey)] == nil {
+        let plainKey = BrokerSetting.saslPlainWithoutTls.name
+        if mechanism == .plain, !listener.securityProtocol.usesTLS, own.explicit(.saslPlainWithoutTls) == nil {
             defaults[listener.prefix + plainKey] = .init("true", .container)
             warnings.append(
                 "passwords reach \(listener.name) unencrypted, since it has the mechanism PLAIN without TLS")
         }
-        guard settings.written[own.name(of: "sasl.jaas.config")] == nil, let entry = entry(for: mechanism, on: listener)
+        guard own.explicit(.saslJaasConfig) == nil, let entry = entry(for: mechanism, on: listener)
         else { return }
         defaults["\(listener.prefix)\(mechanism.rawValue.lowercased()).sasl.jaas.config"] = .init(
             entry.text, file?.origin ?? .environment(variable: "KAFKA_CLIENT_PASSWORDS"))
@@ -120,13 +121,13 @@ struct KafkaLogins {
     }
 
     private mutating func storeUsers() {
-        let brokerUsesScram = settings.written["sasl.mechanism.inter.broker.protocol"]?.text.hasPrefix("SCRAM") == true
+        let brokerUsesScram = settings.explicit(.saslMechanismInterBrokerProtocol)?.text.hasPrefix("SCRAM") == true
         let passwords = Dictionary(clients + [brokerUsesScram ? broker : nil].compactMap(\.self)) { _, last in last }
         let entries = passwords.sorted(by: <).map {
             NamedCredential.text(user: $0, password: $1, randomBytes: [UInt8].secureRandom)
         }
         guard !entries.isEmpty else { return }
-        defaults["martlet.sasl.initial.credentials"] = .init(entries.joined(separator: ","), .bitnami)
+        defaults[BrokerSetting.saslInitialCredentials.name] = .init(entries.joined(separator: ","), .bitnami)
         warnings.append(
             "the users of the first start stay stored with their passwords, whatever the variables say later: see 'martlet user'"
         )

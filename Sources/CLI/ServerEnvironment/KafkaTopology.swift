@@ -18,11 +18,14 @@ enum KafkaTopology {
             return variables.refuse(origin, "is a quorum of several KRaft voters. \(advice)")
         }
         let alone = "\(advice). If this is the only broker, remove the setting"
-        if let (_, origin) = quorums.first, settings.written["process.roles"]?.text == "broker" {
+        if let (_, origin) = quorums.first, settings.explicit(.processRoles)?.text == "broker" {
             return variables.refuse(origin, "names a separate controller, which several brokers may share. \(alone)")
         }
-        let hasOthers = ["broker.id", "node.id", "default.replication.factor", "offsets.topic.replication.factor"]
-            .compactMap { settings.written[$0].flatMap { Int($0.text) } }.contains { $0 > 1 && $0 != firstGeneratedID }
+        let hasOthers = [
+            BrokerSetting.brokerId.name, BrokerSetting.nodeId.name, BrokerSetting.defaultReplicationFactor.name,
+            BrokerSetting.offsetsTopicReplicationFactor.name,
+        ]
+        .compactMap { settings.written[$0].flatMap { Int($0.text) } }.contains { $0 > 1 && $0 != firstGeneratedID }
         if hasOthers, let zooKeeper = variables.take("KAFKA_ZOOKEEPER_CONNECT", "KAFKA_CFG_ZOOKEEPER_CONNECT") {
             variables.refuse(
                 zooKeeper.origin,

@@ -6,28 +6,31 @@ import Metadata
 /// Settings on which decisions depend. In a cluster every broker decides, so all must use the same values: the metadata has
 /// them as settings for all brokers. A broker that is alone uses its own configuration.
 enum ClusterDefaults {
-    static let partitionCount = "num.partitions"
-    static let replicationFactor = "default.replication.factor"
-    static let uncleanElection = "unclean.leader.election.enable"
+    static let partitionCount = BrokerSetting.numPartitions.name
+    static let replicationFactor = BrokerSetting.defaultReplicationFactor.name
+    static let uncleanElection = TopicKey.uncleanLeaderElectionEnable.name
 
     /// The settings that the first broker of a cluster stores. Factors of internal topics are stored only if they are set.
     private static let always = [partitionCount, replicationFactor, uncleanElection]
 
     static let internalFactors = [
-        "__consumer_offsets": "offsets.topic.replication.factor", "_schemas": "martlet.registry.replication.factor",
-        "__transaction_state": "transaction.state.log.replication.factor",
+        "__consumer_offsets": BrokerSetting.offsetsTopicReplicationFactor.name,
+        "_schemas": BrokerSetting.registryReplicationFactor.name,
+        "__transaction_state": BrokerSetting.transactionStateLogReplicationFactor.name,
     ]
 
     /// How many replicas an internal topic gets without a chosen factor, if there are as many brokers.
-    static let automaticFactor = 3
+    static let automaticFactor = Int(InternalTopic.defaultReplicationFactor)
 
     static let names = Set(always).union(internalFactors.values)
 
     /// The values of a broker's own configuration.
     static func values(of settings: BrokerSettings) -> [(name: String, text: String)] {
-        let live = LiveSettings(settings: settings)
         let set = internalFactors.values.sorted().filter { settings.written[$0] != nil }
-        return (always + set).compactMap { name in live.text(of: name).map { (name, $0) } }
+        return (always + set).compactMap { name in
+            guard let text = settings.written[name]?.text ?? BrokerKeys.key(name)?.defaultText else { return nil }
+            return (name, text)
+        }
     }
 
     /// Checks a change of the settings for all brokers. Kafka's brokers have these settings in their files, so Kafka

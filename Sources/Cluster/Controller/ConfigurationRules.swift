@@ -82,7 +82,7 @@ struct ConfigurationRules {
     private func checkGroup(_ name: String, _ texts: [String: String]) throws(ControllerError) {
         if name.isEmpty { throw ControllerError(.invalidRequest, "Default group resources are not allowed.") }
         do {
-            try GroupSettings(controller.liveSettings).check(texts)
+            try GroupSettings(controller.liveSettings, own: texts).check()
         } catch {
             throw ControllerError(.invalidConfig, error.message)
         }

@@ -16,7 +16,7 @@ extension Controller {
         guard image.isShared else { return ControllerResult(reply: ()) }
         let growth = internalReplicas()
         let balances =
-            balancesLeaders && configuration.settings.value(of: "auto.leader.rebalance.enable")?.boolean == true
+            balancesLeaders && configuration.settings[.autoLeaderRebalanceEnable]
         let repairs = changePartitions(
             of: image.topics.all, balances ? .preferred : .available, limit: Controller.maximumPartitionsPerUpkeep,
             where: { state in

@@ -1,20 +1,19 @@
 import TextFormats
 
 extension BrokerSettings {
-    public var hasAuthorizer: Bool { value(of: "authorizer.class.name")?.text == BrokerKeys.standardAuthorizer }
-    public var auditFile: String? { nonEmpty("martlet.audit.file") }
-    public var auditTopic: String? { nonEmpty("martlet.audit.topic") }
+    public var hasAuthorizer: Bool { self[.authorizerClassName] == BrokerKeys.standardAuthorizer }
+    public var auditFile: String? { self[.auditFile].nilIfEmpty }
+    public var auditTopic: String? { self[.auditTopic].nilIfEmpty }
 
     /// Whether requests pass that the ACLs refuse. `enforce` in these settings wins: a principal that may change
     /// settings while the rules are observed must not be able to keep them so.
     ///
     /// - Parameter storedMode: the value of `martlet.authorizer.mode` that is set for all brokers at run time.
     public func observesRules(storedMode: String?) -> Bool {
-        let own = written[BrokerKeys.authorizerMode]?.text
+        let own = explicit(.authorizerMode)?.text
         return own != "enforce" && (storedMode?.trimmed ?? own) == "observe"
     }
 
-    private func nonEmpty(_ name: String) -> String? { written[name].flatMap { $0.text.isEmpty ? nil : $0.text } }
 }
 
 extension BrokerConfiguration {
@@ -49,7 +48,7 @@ extension BrokerConfiguration {
     ///   - storedMode: the value of `martlet.authorizer.mode` that is set for all brokers at run time.
     ///   - history: where the protections are known from. It begins the message.
     public func refusal(ofDataWith earlier: [Protection], storedMode: String? = nil, history: String) -> String? {
-        guard settings.value(of: "martlet.security.accept.open") != .boolean(true) else { return nil }
+        guard !settings[.securityAcceptOpen] else { return nil }
         let loss: String
         // While the rules are only observed, the brokers of a cluster get their authorizers one by one.
         if earlier.contains(.authorizer), !settings.hasAuthorizer, storedMode?.trimmed != "observe" {
@@ -65,13 +64,13 @@ extension BrokerConfiguration {
             """
     }
 
-    /// The listeners on which a client without a login has rights that no ACL has given.
+    /// The listeners on which a client without a login has permissions that no ACL has given.
     public func openListeners(storedMode: String? = nil) -> [Listener] {
-        let superUsers = settings.value(of: "super.users")?.text.split(separator: ";").map { String($0).trimmed } ?? []
+        let superUsers = settings[.superUsers].split(separator: ";").map { String($0).trimmed }
         let restrictsAnonymous =
             settings.hasAuthorizer && !settings.observesRules(storedMode: storedMode)
             && !superUsers.contains("User:ANONYMOUS")
-            && settings.value(of: "allow.everyone.if.no.acl.found") != .boolean(true)
+            && !settings[.allowEveryoneIfNoAclFound]
         return restrictsAnonymous ? [] : listeners.filter { !settings.authenticates(on: $0) }
     }
 }

@@ -16,17 +16,13 @@ extension BrokerConfiguration {
         public let bytesPerSecond: Double?
 
         init(_ settings: BrokerSettings) {
-            func value(_ name: String) -> ConfigurationValue {
-                guard let value = settings.value(of: name) else { preconditionFailure("\(name) has no default") }
-                return value
-            }
-            isEnabled = value("log.cleaner.enable").boolean
-            threads = Int(value("log.cleaner.threads").integer)
-            backoff = value("log.cleaner.backoff.ms").integer
-            mapBytes = Int(value("log.cleaner.dedupe.buffer.size").integer)
-            mapLoadFactor = value("log.cleaner.io.buffer.load.factor").double
-            bufferBytes = Int(value("log.cleaner.io.buffer.size").integer)
-            let rate = value("log.cleaner.io.max.bytes.per.second").double
+            isEnabled = settings[.logCleanerEnable]
+            threads = Int(settings[.logCleanerThreads])
+            backoff = settings[.logCleanerBackoffMs]
+            mapBytes = Int(settings[.logCleanerDedupeBufferSize])
+            mapLoadFactor = settings[.logCleanerIoBufferLoadFactor]
+            bufferBytes = Int(settings[.logCleanerIoBufferSize])
+            let rate = settings[.logCleanerIoMaxBytesPerSecond]
             bytesPerSecond = rate > 0 && rate < 1e15 ? rate : nil
         }
     }

@@ -14,33 +14,32 @@ extension BrokerConfiguration {
         /// Whether old revisions may be deleted.
         public let compactsHistory: Bool
 
-        private enum Key {
-            static let user = "martlet.metadata.store.user"
-            static let password = "martlet.metadata.store.password.file"
-            static let authorities = "martlet.metadata.store.ca.file"
-            static let certificate = "martlet.metadata.store.certificate.file"
-            static let key = "martlet.metadata.store.key.file"
-        }
-
         /// Returns nil for a broker that is alone. It may have the other keys, for the store that it grows to.
         init?(_ settings: BrokerSettings, _ problems: inout [ConfigurationProblem]) {
-            for (one, other) in [(Key.user, Key.password), (Key.certificate, Key.key)] {
-                for (key, needed) in [(one, other), (other, one)] where settings.filledText(needed) == nil {
-                    problems += settings.problemsIfSet(key, "needs \(needed)")
-                }
+            func require(_ needed: BrokerSetting<String?>, for setting: BrokerSetting<String?>) {
+                guard settings[needed]?.nilIfEmpty == nil else { return }
+                problems += settings.problemsIfSet(setting, message: "needs \(needed.name)")
             }
-            guard let address = settings.filledText("martlet.metadata.store") else { return nil }
+            require(.metadataStorePasswordFile, for: .metadataStoreUser)
+            require(.metadataStoreUser, for: .metadataStorePasswordFile)
+            require(.metadataStoreKeyFile, for: .metadataStoreCertificateFile)
+            require(.metadataStoreCertificateFile, for: .metadataStoreKeyFile)
+            guard let address = settings[.metadataStore]?.nilIfEmpty else { return nil }
             self.init(at: address, settings, &problems)
         }
 
         fileprivate init(at address: String, _ settings: BrokerSettings, _ problems: inout [ConfigurationProblem]) {
             self.address = address
-            (user, passwordFile) = (settings.filledText(Key.user), settings.filledText(Key.password))
-            authoritiesFile = settings.filledText(Key.authorities)
-            (certificateFile, keyFile) = (settings.filledText(Key.certificate), settings.filledText(Key.key))
-            compactsHistory = settings.value(of: "martlet.metadata.store.compact")?.boolean ?? true
-            for key in [Key.authorities, Key.certificate] where !address.hasPrefix("etcds://") {
-                problems += settings.problemsIfSet(key, "needs an address with etcds://")
+            user = settings[.metadataStoreUser]?.nilIfEmpty
+            passwordFile = settings[.metadataStorePasswordFile]?.nilIfEmpty
+            authoritiesFile = settings[.metadataStoreCaFile]?.nilIfEmpty
+            certificateFile = settings[.metadataStoreCertificateFile]?.nilIfEmpty
+            keyFile = settings[.metadataStoreKeyFile]?.nilIfEmpty
+            compactsHistory = settings[.metadataStoreCompact]
+            if !address.hasPrefix("etcds://") {
+                let message = "needs an address with etcds://"
+                problems += settings.problemsIfSet(.metadataStoreCaFile, message: message)
+                problems += settings.problemsIfSet(.metadataStoreCertificateFile, message: message)
             }
         }
     }
@@ -64,10 +63,10 @@ extension BrokerConfiguration {
             return listeners.map(\.name).first { (advertised ?? listeners).map(\.name).contains($0) }
         }
         let served = listeners.first { $0.name == name }?.securityProtocol.rawValue
-        if let served, let wanted = settings.written["security.inter.broker.protocol"], wanted.text != served {
+        if let served, let wanted = settings.explicit(.securityInterBrokerProtocol), wanted.text != served {
             problems.append(
                 ConfigurationProblem(
-                    key: "security.inter.broker.protocol", origin: wanted.origin,
+                    key: BrokerSetting.securityInterBrokerProtocol.name, origin: wanted.origin,
                     message: "the listener \(name) speaks \(served)"))
         }
         if !listeners.contains(where: { $0.name == name }) {
@@ -80,17 +79,14 @@ extension BrokerConfiguration {
 }
 
 extension BrokerSettings {
-    /// Returns nil for an empty value too.
-    fileprivate func filledText(_ key: String) -> String? { value(of: key).flatMap { $0.text.isEmpty ? nil : $0.text } }
-
-    fileprivate func problemsIfSet(_ key: String, _ message: String) -> [ConfigurationProblem] {
-        filledText(key) == nil ? [] : [ConfigurationProblem(key: key, origin: origin(of: key), message: message)]
+    fileprivate func problemsIfSet(_ setting: BrokerSetting<String?>, message: String) -> [ConfigurationProblem] {
+        self[setting]?.nilIfEmpty == nil ? [] : [problem(with: setting, message: message)]
     }
 
     /// The name of the listener that is chosen for brokers, and the key that chooses it. As in Kafka, a protocol stands for
     /// the listener of its name.
     package var chosenInterBrokerListener: (key: String, name: String)? {
-        ["inter.broker.listener.name", "security.inter.broker.protocol"]
+        [BrokerSetting.interBrokerListenerName.name, BrokerSetting.securityInterBrokerProtocol.name]
             .map { (key: $0, name: written[$0]?.text.uppercased() ?? "") }.first { !$0.name.isEmpty }
     }
 }

@@ -20,15 +20,15 @@ extension BrokerConfiguration {
         public let listener: String?
 
         init(_ settings: BrokerSettings) {
-            maximumLag = settings.number("replica.lag.time.max.ms")
-            fetchWait = settings.number("replica.fetch.wait.max.ms")
-            fetchMinimumBytes = Int(settings.number("replica.fetch.min.bytes"))
-            fetchMaximumBytes = Int(settings.number("replica.fetch.max.bytes"))
-            fetchResponseMaximumBytes = Int(settings.number("replica.fetch.response.max.bytes"))
-            diskTimeout = settings.number("martlet.disk.timeout.ms")
-            fetchBackoff = settings.number("replica.fetch.backoff.ms")
-            requestTimeout = settings.number("replica.socket.timeout.ms")
-            offersReplicasByRack = settings.value(of: "replica.selector.class") != nil
+            maximumLag = settings[.replicaLagTimeMaxMs]
+            fetchWait = settings[.replicaFetchWaitMaxMs]
+            fetchMinimumBytes = Int(settings[.replicaFetchMinBytes])
+            fetchMaximumBytes = Int(settings[.replicaFetchMaxBytes])
+            fetchResponseMaximumBytes = Int(settings[.replicaFetchResponseMaxBytes])
+            diskTimeout = settings[.diskTimeoutMs]
+            fetchBackoff = settings[.replicaFetchBackoffMs]
+            requestTimeout = settings[.replicaSocketTimeoutMs]
+            offersReplicasByRack = settings[.replicaSelectorClass] != nil
             listener = settings.chosenInterBrokerListener?.name
         }
     }

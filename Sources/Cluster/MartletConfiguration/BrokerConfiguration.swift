@@ -70,6 +70,9 @@ public struct BrokerConfiguration: Sendable {
 
     /// The limits for connections and requests.
     public struct Network: Sendable {
+        /// What a negative `queued.max.request.bytes` stands for.
+        public static let defaultMemoryBytes = 320 << 20
+
         public let maximumRequestBytes: Int
         public let listenBacklog: Int
         /// nil if idle connections are never closed.
@@ -126,7 +129,7 @@ public struct BrokerConfiguration: Sendable {
         problems += BrokerConfiguration.checkTopicDefaults(settings)
         let overrides = BrokerConfiguration.connectionOverrides(settings, &problems)
         let observability = Observability(settings, &problems)
-        registryListeners = settings.httpListeners("martlet.registry.listeners", &problems)
+        registryListeners = settings.httpListeners(.registryListeners, &problems)
         let metadataStore = MetadataStore(settings, &problems)
         let interBrokerListener = BrokerConfiguration.interBrokerListener(settings, listeners, advertised, &problems)
         initialClusterID = BrokerConfiguration.initialClusterID(settings, &problems)
@@ -137,10 +140,10 @@ public struct BrokerConfiguration: Sendable {
         advertisedListeners = advertised
         warnings = settings.warnings + reader.warnings + safeguards.warnings
         nodeId = BrokerConfiguration.nodeId(settings)
-        rack = settings.value(of: "broker.rack")?.text
+        rack = settings[.brokerRack]
         logDirectories = BrokerConfiguration.logDirectories(settings)
-        acceptsLostDirectories = settings.flag("martlet.log.dirs.accept.lost")
-        shardCount = settings.value(of: "martlet.shards").map { Int($0.integer) }
+        acceptsLostDirectories = settings[.logDirsAcceptLost]
+        shardCount = settings[.shards].map { Int($0) }
         topics = Topics(settings)
         logs = Logs(settings)
         compaction = Compaction(settings)
@@ -150,7 +153,7 @@ public struct BrokerConfiguration: Sendable {
         self.observability = observability
         self.metadataStore = metadataStore
         self.interBrokerListener = interBrokerListener
-        leaderBalanceInterval = settings.number("leader.imbalance.check.interval.seconds") * 1_000
+        leaderBalanceInterval = settings[.leaderImbalanceCheckIntervalSeconds] * 1_000
     }
 
     /// Returns the configuration after changes at run time. `settings` still has the settings from the start of the
@@ -172,16 +175,17 @@ public struct BrokerConfiguration: Sendable {
         (advertisedListeners ?? listeners).first { $0.name == listener.name }
     }
 
+    /// The number of shards if `martlet.shards` is not set.
+    public static func defaultShardCount(processors: Int) -> Int { max(processors - 1, 1) }
+
     private static func nodeId(_ settings: BrokerSettings) -> Int32 {
-        if settings.written["node.id"] == nil, let old = settings.value(of: "broker.id"), old.integer >= 0 {
-            return Int32(clamping: old.integer)
-        }
-        return Int32(clamping: settings.number("node.id"))
+        if !settings.isSet(.nodeId), settings[.brokerId] >= 0 { return Int32(clamping: settings[.brokerId]) }
+        return Int32(clamping: settings[.nodeId])
     }
 
     static func logDirectories(_ settings: BrokerSettings) -> [String] {
-        let several = settings.value(of: "log.dirs")?.list ?? []
-        let all = several.isEmpty ? settings.value(of: "log.dir")?.list ?? [] : several
+        let several = settings[.logDirs] ?? []
+        let all = several.isEmpty ? settings[.logDir] : several
         var kept: [String] = []
         for directory in all where !directory.isEmpty && !kept.contains(directory) { kept.append(directory) }
         return kept
@@ -190,25 +194,19 @@ public struct BrokerConfiguration: Sendable {
     private static func initialClusterID(_ settings: BrokerSettings, _ problems: inout [ConfigurationProblem])
         -> String?
     {
-        let key = "martlet.cluster.id"
-        guard let setting = settings.written[key], !setting.text.isEmpty else { return nil }
-        if setting.text.count > 128
-            || !setting.text.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-+/=".contains($0)) })
-        {
-            problems.append(
-                ConfigurationProblem(
-                    key: key, origin: setting.origin, message: "may have up to 128 letters, digits and ._-+/="))
+        guard let id = settings[.clusterId], !id.isEmpty else { return nil }
+        let hasValidCharacters = id.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-+/=".contains($0)) }
+        if id.count > 128 || !hasValidCharacters {
+            let message = "may have up to 128 letters, digits and ._-+/="
+            problems.append(settings.problem(with: .clusterId, message: message))
         }
-        return setting.text
+        return id
     }
 
     private static func checkRoles(_ settings: BrokerSettings) -> [ConfigurationProblem] {
-        guard let roles = settings.value(of: "process.roles")?.list, !roles.contains("broker") else { return [] }
-        return [
-            ConfigurationProblem(
-                key: "process.roles", origin: settings.origin(of: "process.roles"),
-                message: "must contain broker: there is no process that only controls")
-        ]
+        if settings[.processRoles].contains("broker") { return [] }
+        let message = "must contain broker: there is no process that only controls"
+        return [settings.problem(with: .processRoles, message: message)]
     }
 
     private static func checkTopicDefaults(_ settings: BrokerSettings) -> [ConfigurationProblem] {
@@ -224,16 +222,14 @@ public struct BrokerConfiguration: Sendable {
     static func connectionOverrides(
         _ settings: BrokerSettings, _ problems: inout [ConfigurationProblem]
     ) -> [String: Int] {
-        let key = "max.connections.per.ip.overrides"
+        let setting = BrokerSetting.maxConnectionsPerIpOverrides
         var limits: [String: Int] = [:]
-        for element in settings.value(of: key)?.text.split(separator: ",") ?? [] {
+        for element in settings[setting].split(separator: ",") {
             let text = String(element).trimmed
             guard let colon = text.lastIndex(of: ":"), colon > text.startIndex,
                 let limit = Int32(text[colon...].dropFirst()), limit >= 0
             else {
-                problems.append(
-                    ConfigurationProblem(
-                        key: key, origin: settings.origin(of: key), message: "\(text) is not address:count"))
+                problems.append(settings.problem(with: setting, message: "\(text) is not address:count"))
                 continue
             }
             limits[String(text[..<colon])] = Int(limit)
@@ -244,10 +240,10 @@ public struct BrokerConfiguration: Sendable {
 
 extension BrokerConfiguration.Topics {
     init(_ settings: BrokerSettings) {
-        partitionCount = Int32(clamping: settings.number("num.partitions"))
-        replicationFactor = Int16(clamping: settings.number("default.replication.factor"))
-        autoCreates = settings.flag("auto.create.topics.enable")
-        deletes = settings.flag("delete.topic.enable")
+        partitionCount = Int32(clamping: settings[.numPartitions])
+        replicationFactor = Int16(clamping: settings[.defaultReplicationFactor])
+        autoCreates = settings[.autoCreateTopicsEnable]
+        deletes = settings[.deleteTopicEnable]
         defaults = TopicSettings(settings: settings).defaults()
         internalTopics = [
             "__consumer_offsets": InternalTopic(offsets: settings), "_schemas": InternalTopic(schemas: settings),
@@ -258,74 +254,63 @@ extension BrokerConfiguration.Topics {
 
 extension BrokerConfiguration.Logs {
     init(_ settings: BrokerSettings) {
-        retentionCheckInterval = settings.number("log.retention.check.interval.ms")
-        initialTaskDelay = settings.number("log.initial.task.delay.ms")
-        producerIdExpiration = settings.number("producer.id.expiration.ms")
-        producerIdExpirationCheckInterval = settings.number("producer.id.expiration.check.interval.ms")
-        verifiesCompressed = settings.flag("martlet.produce.verify.compressed")
-        maximumDecompressedBytes = Int(settings.number("martlet.produce.maximum.decompressed.bytes"))
-        writeAheadBytes = Int(settings.number("martlet.wal.max.bytes"))
-        writeBufferBytes = Int(settings.number("martlet.wal.buffer.bytes"))
-        fewestBufferedPartitions = Int(settings.number("martlet.wal.buffer.min.partitions"))
-        cordonedDirectories = settings.value(of: "cordoned.log.dirs")?.list ?? []
+        retentionCheckInterval = settings[.logRetentionCheckIntervalMs]
+        initialTaskDelay = settings[.logInitialTaskDelayMs]
+        producerIdExpiration = settings[.producerIdExpirationMs]
+        producerIdExpirationCheckInterval = settings[.producerIdExpirationCheckIntervalMs]
+        verifiesCompressed = settings[.produceVerifyCompressed]
+        maximumDecompressedBytes = Int(settings[.produceMaximumDecompressedBytes])
+        writeAheadBytes = Int(settings[.walMaxBytes])
+        writeBufferBytes = Int(settings[.walBufferBytes])
+        fewestBufferedPartitions = Int(settings[.walBufferMinPartitions])
+        cordonedDirectories = settings[.cordonedLogDirs]
     }
 }
 
 extension BrokerConfiguration.Quotas {
     init(_ settings: BrokerSettings) {
         clients = Window(
-            samples: Int(settings.number("quota.window.num")),
-            sampleSeconds: settings.number("quota.window.size.seconds"))
+            samples: Int(settings[.quotaWindowNum]),
+            sampleSeconds: settings[.quotaWindowSizeSeconds])
         mutations = Window(
-            samples: Int(settings.number("controller.quota.window.num")),
-            sampleSeconds: settings.number("controller.quota.window.size.seconds"))
-        moveBytesPerSecond = settings.rate("replica.alter.log.dirs.io.max.bytes.per.second")
-        leaderBytesPerSecond = settings.rate("leader.replication.throttled.rate")
-        followerBytesPerSecond = settings.rate("follower.replication.throttled.rate")
+            samples: Int(settings[.controllerQuotaWindowNum]),
+            sampleSeconds: settings[.controllerQuotaWindowSizeSeconds])
+        moveBytesPerSecond = settings.rate(.replicaAlterLogDirsIoMaxBytesPerSecond)
+        leaderBytesPerSecond = settings.rate(.leaderReplicationThrottledRate)
+        followerBytesPerSecond = settings.rate(.followerReplicationThrottledRate)
     }
 }
 
 extension BrokerConfiguration.Network {
     init(_ settings: BrokerSettings, _ overrides: [String: Int]) {
-        maximumRequestBytes = Int(settings.number("socket.request.max.bytes"))
-        listenBacklog = Int(settings.number("socket.listen.backlog.size"))
-        maximumIdle = settings.limit("connections.max.idle.ms")
-        maximumConnections = Int(settings.number("max.connections"))
-        maximumConnectionsPerAddress = Int(settings.number("max.connections.per.ip"))
+        maximumRequestBytes = Int(settings[.socketRequestMaxBytes])
+        listenBacklog = Int(settings[.socketListenBacklogSize])
+        maximumIdle = settings.limit(.connectionsMaxIdleMs)
+        maximumConnections = Int(settings[.maxConnections])
+        maximumConnectionsPerAddress = Int(settings[.maxConnectionsPerIp])
         connectionOverrides = overrides
-        maximumConnectionRate = Int(settings.number("max.connection.creation.rate"))
-        connectionMemoryBytes = settings.limit("queued.max.request.bytes").map { max(Int($0), 1) } ?? 320 << 20
-        firstRequestTimeout = settings.limit("martlet.connection.first.request.timeout.ms")
-        requestProgressTimeout = settings.limit("martlet.connection.request.progress.timeout.ms")
-        maximumFetchBytes = Int(settings.number("fetch.max.bytes"))
-        fetchSessionSlots = Int(settings.number("max.incremental.fetch.session.cache.slots"))
-        fetchedPartitionsInTick = Int(settings.number("martlet.fetch.tick.partitions"))
-        partitionsPerDescribePage = Int(settings.number("max.request.partition.size.limit"))
+        maximumConnectionRate = Int(settings[.maxConnectionCreationRate])
+        connectionMemoryBytes =
+            settings.limit(.queuedMaxRequestBytes).map { max(Int($0), 1) } ?? Self.defaultMemoryBytes
+        firstRequestTimeout = settings.limit(.connectionFirstRequestTimeoutMs)
+        requestProgressTimeout = settings.limit(.connectionRequestProgressTimeoutMs)
+        maximumFetchBytes = Int(settings[.fetchMaxBytes])
+        fetchSessionSlots = Int(settings[.maxIncrementalFetchSessionCacheSlots])
+        fetchedPartitionsInTick = Int(settings[.fetchTickPartitions])
+        partitionsPerDescribePage = Int(settings[.maxRequestPartitionSizeLimit])
     }
 }
 
 extension BrokerSettings {
-    /// The value of an integer key that has a default.
-    func number(_ name: String) -> Int64 {
-        guard let value = value(of: name) else { preconditionFailure("\(name) has no default") }
-        return value.integer
-    }
-
-    /// The value of an integer key that has a default; nil if it is negative, which means no limit.
-    fileprivate func limit(_ name: String) -> Int64? {
-        let number = number(name)
+    /// The value of a limit; nil if it is negative, which means no limit.
+    fileprivate func limit(_ setting: BrokerSetting<Int64>) -> Int64? {
+        let number = self[setting]
         return number < 0 ? nil : number
     }
 
-    /// The value of a key for bytes per second, at least 1; nil for no limit.
-    fileprivate func rate(_ name: String) -> Int64? {
-        let number = number(name)
+    /// A number of bytes per second, at least 1; nil for no limit.
+    fileprivate func rate(_ setting: BrokerSetting<Int64>) -> Int64? {
+        let number = self[setting]
         return number == .max ? nil : max(number, 1)
-    }
-
-    /// The value of a boolean key that has a default.
-    fileprivate func flag(_ name: String) -> Bool {
-        guard let value = value(of: name) else { preconditionFailure("\(name) has no default") }
-        return value.boolean
     }
 }

@@ -1,60 +1,55 @@
-extension BrokerKeys {
-    static let observability: [ConfigurationKey] = [
+extension BrokerSetting<[String]> {
+    public static let httpListeners = Self(
         list(
             "martlet.http.listeners", "",
             about:
                 "Addresses that serve the console, the HTTP API, /metrics and /health: host:port or https://host:port, comma separated; empty: none."
-        ),
-        boolean(
-            "martlet.console.enable", true, about: "Whether martlet.http.listeners serve the console and the HTTP API."),
-        boolean(
-            "martlet.console.anonymous.remote", false,
-            about:
-                "Whether other machines may use the console and the HTTP API without a login, if a listener of Kafka's protocol needs none."
-        ),
+        ))
+
+    public static let consoleHosts = Self(
         list(
             "martlet.console.hosts", "",
             about:
                 "Names by which the console is reached without TLS or through a proxy, besides localhost, IP addresses and those in martlet.http.listeners."
-        ),
+        ))
+}
+
+extension BrokerSetting<Bool> {
+    public static let consoleEnable = Self(
+        boolean(
+            "martlet.console.enable", true, about: "Whether martlet.http.listeners serve the console and the HTTP API.")
+    )
+
+    public static let consoleAnonymousRemote = Self(
+        boolean(
+            "martlet.console.anonymous.remote", false,
+            about:
+                "Whether other machines may use the console and the HTTP API without a login, if a listener of Kafka's protocol needs none."
+        ))
+}
+
+extension BrokerSetting<Int64> {
+    public static let metricsTopics = Self(
         int(
             "martlet.metrics.topics", 1_000, .atLeast(0),
-            about: "Number of topics with series of their own in /metrics; all others are summed up."),
+            about: "Number of topics with series of their own in /metrics; all others are summed up."))
+
+    public static let metricsPartitions = Self(
         int(
             "martlet.metrics.partitions", 10_000, .atLeast(0),
             about: """
                 Number of partitions with series of their own in /metrics; all others are summed up. The same number \
                 limits the partitions in the series of groups.
-                """),
+                """))
+
+    public static let metricsGroups = Self(
         int(
             "martlet.metrics.groups", 1_000, .atLeast(0),
-            about: "Number of groups whose members, offsets and lag have series of their own in /metrics."),
-    ]
+            about: "Number of groups whose members, offsets and lag have series of their own in /metrics."))
 }
 
-extension BrokerConfiguration {
-    /// The settings for the metrics of the broker, and for the addresses that serve them.
-    public struct Observability: Sendable {
-        /// Empty if HTTP is not served.
-        public let httpListeners: [HTTPListener]
-        public let hasConsole: Bool
-        public let admitsRemoteAnonymous: Bool
-        /// In lower case, without ports.
-        public let consoleHosts: [String]
-        public let maximumTopicSeries: Int
-        public let maximumPartitionSeries: Int
-        public let maximumGroupSeries: Int
-    }
-}
-
-extension BrokerConfiguration.Observability {
-    init(_ settings: BrokerSettings, _ problems: inout [ConfigurationProblem]) {
-        httpListeners = settings.httpListeners("martlet.http.listeners", &problems)
-        hasConsole = settings.value(of: "martlet.console.enable") == .boolean(true)
-        admitsRemoteAnonymous = settings.value(of: "martlet.console.anonymous.remote") == .boolean(true)
-        consoleHosts = (settings.value(of: "martlet.console.hosts")?.list ?? []).map { $0.lowercased() }
-        maximumTopicSeries = Int(settings.number("martlet.metrics.topics"))
-        maximumPartitionSeries = Int(settings.number("martlet.metrics.partitions"))
-        maximumGroupSeries = Int(settings.number("martlet.metrics.groups"))
-    }
+extension BrokerKeys {
+    static let observability = definitions(
+        .httpListeners, .consoleEnable, .consoleAnonymousRemote, .consoleHosts, .metricsTopics, .metricsPartitions,
+        .metricsGroups)
 }

@@ -1,25 +1,42 @@
-extension BrokerKeys {
-    static let quotas: [ConfigurationKey] = [
-        int("quota.window.num", 11, .atLeast(1), about: "Number of samples over which client quotas are measured."),
+extension BrokerSetting<Int64> {
+    public static let quotaWindowNum = Self(
+        int("quota.window.num", 11, .atLeast(1), about: "Number of samples over which client quotas are measured."))
+
+    public static let quotaWindowSizeSeconds = Self(
         int(
             "quota.window.size.seconds", 1, .atLeast(1),
-            about: "Length in seconds of each sample over which client quotas are measured."),
+            about: "Length in seconds of each sample over which client quotas are measured."))
+
+    public static let controllerQuotaWindowNum = Self(
         int(
             "controller.quota.window.num", 11, .atLeast(1),
-            about: "Number of samples over which quotas for creating and deleting partitions are measured."),
+            about: "Number of samples over which quotas for creating and deleting partitions are measured."))
+
+    public static let controllerQuotaWindowSizeSeconds = Self(
         int(
             "controller.quota.window.size.seconds", 1, .atLeast(1),
-            about: "Length in seconds of each sample for quotas on creating and deleting partitions."),
+            about: "Length in seconds of each sample for quotas on creating and deleting partitions."))
+
+    public static let replicaAlterLogDirsIoMaxBytesPerSecond = Self(
         long(
             "replica.alter.log.dirs.io.max.bytes.per.second", Int64.max, .atLeast(0), update: .clusterWide,
-            about: "Bytes per second that the broker may copy when it moves replicas between its log directories."),
+            about: "Bytes per second that the broker may copy when it moves replicas between its log directories."))
+
+    public static let leaderReplicationThrottledRate = Self(
         long(
             "leader.replication.throttled.rate", Int64.max, .atLeast(0), update: .clusterWide,
-            about: "Bytes per second that the broker may send to followers of leader.replication.throttled.replicas."),
+            about: "Bytes per second that the broker may send to followers of leader.replication.throttled.replicas."))
+
+    public static let followerReplicationThrottledRate = Self(
         long(
             "follower.replication.throttled.rate", Int64.max, .atLeast(0), update: .clusterWide,
-            about: "Bytes per second that the broker may fetch for follower.replication.throttled.replicas."),
-    ]
+            about: "Bytes per second that the broker may fetch for follower.replication.throttled.replicas."))
+}
+
+extension BrokerKeys {
+    static let quotas = definitions(
+        .quotaWindowNum, .quotaWindowSizeSeconds, .controllerQuotaWindowNum, .controllerQuotaWindowSizeSeconds,
+        .replicaAlterLogDirsIoMaxBytesPerSecond, .leaderReplicationThrottledRate, .followerReplicationThrottledRate)
 
     static let operations: [ConfigurationKey] = [
         int(

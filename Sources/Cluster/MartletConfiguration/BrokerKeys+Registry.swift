@@ -1,12 +1,20 @@
-extension BrokerKeys {
-    static let registry: [ConfigurationKey] = [
+extension BrokerSetting<[String]> {
+    public static let registryListeners = Self(
         list(
             "martlet.registry.listeners", "",
             about:
                 "Addresses that serve the schema registry: host:port or https://host:port, comma separated; empty: none."
-        ),
+        ))
+}
+
+extension BrokerSetting<Int64> {
+    public static let registryReplicationFactor = Self(
         short(
-            "martlet.registry.replication.factor", 3, .atLeast(1),
-            about: "Number of replicas of _schemas; when not set, 3, or one per broker if there are fewer."),
-    ]
+            "martlet.registry.replication.factor", InternalTopic.defaultReplicationFactor, .atLeast(1),
+            about: "Number of replicas of _schemas; when not set, 3, or one per broker if there are fewer."))
+}
+
+extension BrokerKeys {
+    static let registry = definitions(
+        .registryListeners, .registryReplicationFactor)
 }

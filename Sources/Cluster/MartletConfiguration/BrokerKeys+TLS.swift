@@ -1,19 +1,40 @@
-extension BrokerKeys {
-    static let tls: [ConfigurationKey] = [
+extension BrokerSetting<Bool> {
+    public static let sslAllowDnChanges = Self(
         boolean(
             "ssl.allow.dn.changes", false,
-            about: "Whether a certificate that is replaced by a changed setting may get another distinguished name."),
+            about: "Whether a certificate that is replaced by a changed setting may get another distinguished name."))
+
+    public static let sslAllowSanChanges = Self(
         boolean(
             "ssl.allow.san.changes", false,
-            about: "Whether a certificate that is replaced by a changed setting may get other alternative names."),
+            about: "Whether a certificate that is replaced by a changed setting may get other alternative names."))
+}
+
+extension BrokerSetting<String> {
+    public static let sslClientAuth = Self(
+        string(
+            "ssl.client.auth", "none", .oneOf(["required", "requested", "none"]), update: .perBroker,
+            about: "Whether clients must show a TLS certificate (required), may show one (requested) or need none."))
+
+    public static let sslPrincipalMappingRules = Self(
+        string(
+            "ssl.principal.mapping.rules", "DEFAULT",
+            about: "Rules that turn the names in client certificates into user names; the first that matches applies."))
+}
+
+extension BrokerKeys {
+    static let tls = typedTLS + sharedTLS
+
+    private static let typedTLS = definitions(
+        .sslAllowDnChanges, .sslAllowSanChanges, .sslClientAuth, .sslPrincipalMappingRules)
+
+    /// The keys that `TLSSettings` looks up by name, because it reads the properties of clients too.
+    private static let sharedTLS: [ConfigurationKey] = [
         list(
             "ssl.cipher.suites", "", update: .perBroker,
             about:
                 "Cipher suites that TLS connections may use, comma separated; empty: those with forward secrecy and AEAD."
         ),
-        string(
-            "ssl.client.auth", "none", .oneOf(["required", "requested", "none"]), update: .perBroker,
-            about: "Whether clients must show a TLS certificate (required), may show one (requested) or need none."),
         list(
             "ssl.enabled.protocols", "TLSv1.2,TLSv1.3", update: .perBroker,
             about: "TLS versions that connections may use, comma separated."),
@@ -32,9 +53,6 @@ extension BrokerKeys {
             about: "Key store: the file with the broker's private key and certificates for TLS."),
         password(
             "ssl.keystore.password", update: .perBroker, about: "Password of the key store in ssl.keystore.location."),
-        string(
-            "ssl.principal.mapping.rules", "DEFAULT",
-            about: "Rules that turn the names in client certificates into user names; the first that matches applies."),
         password(
             "ssl.truststore.certificates", update: .perBroker,
             about: "Certificates that the broker trusts in TLS connections, in PEM."),

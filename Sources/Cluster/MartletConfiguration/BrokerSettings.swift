@@ -29,27 +29,43 @@ public struct BrokerSettings: Sendable {
         reader.resolvePlaceholders(input)
         reader.read(input.defaults.filter { reader.settings[$0.key] == nil })
         reader.warnOfReplacedProtection()
-        reader.setAddress(input.listenAddress, of: "listeners", option: "--listen")
-        reader.setAddress(input.advertisedAddress, of: "advertised.listeners", option: "--advertise")
+        reader.setAddress(input.listenAddress, of: BrokerSetting.listeners.name, option: "--listen")
+        reader.setAddress(input.advertisedAddress, of: BrokerSetting.advertisedListeners.name, option: "--advertise")
         guard reader.problems.isEmpty else { throw ConfigurationProblems(problems: reader.problems) }
         written = reader.settings
         warnings = reader.warnings
     }
 
-    /// The value of a key, or its default if it is not set; nil if it has neither.
-    public func value(of name: String) -> ConfigurationValue? {
-        guard let key = BrokerKeys.key(name) else { preconditionFailure("\(name) is not a broker key") }
-        return written[name]?.value ?? key.defaultValue
+    /// The value of a setting, or its default if it is not set.
+    public subscript<Value>(setting: BrokerSetting<Value>) -> Value {
+        guard let explicit = explicit(setting) else { return setting.defaultValue }
+        return Value.converting(explicit.value)
     }
 
-    /// The well-formed elements of `listeners` or `advertised.listeners`, without those of Kafka's controllers.
-    package func listeners(in key: String) -> [Listener] {
+    /// The text and the origin of a setting; nil if it is not set.
+    public func explicit<Value>(_ setting: BrokerSetting<Value>) -> Setting? { written[setting.name] }
+
+    /// Whether any source has set the setting, even if to its default.
+    public func isSet<Value>(_ setting: BrokerSetting<Value>) -> Bool { explicit(setting) != nil }
+
+    /// The well-formed elements of `listeners`, without those of Kafka's controllers.
+    package var wellFormedListeners: [Listener] {
         var reader = ListenerReader(self)
-        return reader.read(key)
+        return reader.parseListeners()
+    }
+
+    /// The well-formed elements of `advertised.listeners`, without those of Kafka's controllers.
+    package var wellFormedAdvertisedListeners: [Listener] {
+        var reader = ListenerReader(self)
+        return reader.parseAdvertisedListeners()
     }
 
     /// Where the value of a key was set.
     public func origin(of name: String) -> ConfigurationOrigin { written[name]?.origin ?? .defaultValue }
+
+    func problem<Value>(with setting: BrokerSetting<Value>, message: String) -> ConfigurationProblem {
+        ConfigurationProblem(key: setting.name, origin: origin(of: setting.name), message: message)
+    }
 }
 
 /// Reads the sources of settings. Each source replaces values of the earlier ones.
@@ -141,18 +157,20 @@ private struct SettingsReader {
         if key.isSensitive, Placeholder.hasShellVariable(text) {
             fail(name, origin, "has ${NAME}, which nothing replaces: write ${env:NAME}, and set config.providers")
         } else if Placeholder.occurs(in: text) {
-            (unresolved[name], settings[name]) = ((text, origin), nil)
+            unresolved[name] = (text, origin)
+            settings[name] = nil
         } else {
-            store(text, shownAs: shown ?? text, name, key, origin)
+            store(text, shownAs: shown ?? text, name: name, key: key, origin: origin)
         }
     }
 
     private mutating func store(
-        _ text: String, shownAs shown: String, _ name: String, _ key: ConfigurationKey, _ origin: ConfigurationOrigin
+        _ text: String, shownAs shown: String, name: String, key: ConfigurationKey, origin: ConfigurationOrigin
     ) {
         do {
             let setting = BrokerSettings.Setting(text: text.trimmed, value: try key.parse(text), origin: origin)
-            (settings[name], firstSettings[name]) = (setting, firstSettings[name] ?? setting)
+            settings[name] = setting
+            if firstSettings[name] == nil { firstSettings[name] = setting }
             if name.hasPrefix("controller.quorum.") {
                 warn(name, origin, "is not used: there is no Raft quorum", .unused)
             }
@@ -164,7 +182,8 @@ private struct SettingsReader {
 
     mutating func resolvePlaceholders(_ input: ConfigurationInput) {
         let providers = ConfigurationProviders(
-            names: settings["config.providers"]?.value.list ?? [], settings: providerSettings.mapValues(\.text),
+            names: settings[BrokerSetting.configProviders.name]?.value.list ?? [],
+            settings: providerSettings.mapValues(\.text),
             environment: input.environment, system: input.providerSystem)
         for (name, setting) in providerSettings.sorted(by: { $0.key < $1.key }) {
             if !providers.uses(name) {
@@ -176,7 +195,9 @@ private struct SettingsReader {
         for (name, setting) in unresolved.sorted(by: { $0.key < $1.key }) {
             guard let key = BrokerKeys.definition(name) else { continue }
             do {
-                store(try providers.resolve(setting.text), shownAs: setting.text, name, key, setting.origin)
+                store(
+                    try providers.resolve(setting.text), shownAs: setting.text, name: name, key: key,
+                    origin: setting.origin)
             } catch {
                 fail(name, setting.origin, error.message)
             }
@@ -191,8 +212,8 @@ private struct SettingsReader {
             if case .file = last.origin { continue }
             var reader = listenerReader(with: [name: first])
             let isProtection =
-                name == "listeners"
-                ? reader.read(name).contains { $0.securityProtocol != .plaintext }
+                name == BrokerSetting.listeners.name
+                ? reader.parseListeners().contains { $0.securityProtocol != .plaintext }
                 : BrokerKeys.protections.contains(BrokerKeys.definition(name)?.name ?? name)
             if isProtection { warn(name, last.origin, "replaces the security setting of \(first.origin)") }
         }
@@ -202,16 +223,19 @@ private struct SettingsReader {
     mutating func setAddress(_ address: String?, of key: String, option: String) {
         guard let address else { return }
         var reader = listenerReader()
-        let (present, origin) = (reader.read("listeners"), ConfigurationOrigin.argument(option: option))
+        let present = reader.parseListeners()
+        let origin = ConfigurationOrigin.argument(option: option)
         // A misspelt listener may have been meant to be secured.
         guard reader.problems.isEmpty else {
             problems += reader.problems.filter { !problems.contains($0) }
             return
         }
-        let areReplaceable = key == "listeners" && present.allSatisfy { $0.securityProtocol == .plaintext }
+        let areReplaceable =
+            key == BrokerSetting.listeners.name && present.allSatisfy { $0.securityProtocol == .plaintext }
         guard present.count < 2 || areReplaceable else {
             let names = present.map(\.name).joined(separator: ", ")
-            return fail(key, origin, "is one address, but the listeners are \(names): write --set \(key)=… instead")
+            fail(key, origin, "is one address, but the listeners are \(names): write --set \(key)=… instead")
+            return
         }
         let name = (present.first { $0.name == "PLAINTEXT" } ?? present.first)?.name ?? "PLAINTEXT"
         set(key, "\(name)://\(address)", origin, isUnknownKeyAnError: true)

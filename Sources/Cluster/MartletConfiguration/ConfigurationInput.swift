@@ -19,7 +19,10 @@ public struct ConfigurationInput: Sendable {
         public let value: String
         public let origin: ConfigurationOrigin
 
-        public init(_ value: String, _ origin: ConfigurationOrigin) { (self.value, self.origin) = (value, origin) }
+        public init(_ value: String, _ origin: ConfigurationOrigin) {
+            self.value = value
+            self.origin = origin
+        }
     }
 
     /// A file in .properties syntax.

@@ -9,8 +9,8 @@ public struct HTTPListener: Sendable, Equatable {
 }
 
 extension BrokerSettings {
-    func httpListeners(_ key: String, _ problems: inout [ConfigurationProblem]) -> [HTTPListener] {
-        (value(of: key)?.list ?? []).filter { !$0.isEmpty }.compactMap { element in
+    func httpListeners(_ setting: BrokerSetting<[String]>, _ problems: inout [ConfigurationProblem]) -> [HTTPListener] {
+        self[setting].filter { !$0.isEmpty }.compactMap { element in
             // The address has the same form as that of a Kafka listener, whose name may be left out.
             if let address = ListenerAddress(element) ?? ListenerAddress("HTTP://\(element)"),
                 ["HTTP", "HTTPS"].contains(address.name)
@@ -18,8 +18,8 @@ extension BrokerSettings {
                 return HTTPListener(host: address.host, port: address.port, usesTLS: address.name == "HTTPS")
             }
             problems.append(
-                ConfigurationProblem(
-                    key: key, origin: origin(of: key),
+                problem(
+                    with: setting,
                     message:
                         "\(element) is not host:port or https://host:port (an IPv6 host in brackets, ports to 65535)"))
             return nil

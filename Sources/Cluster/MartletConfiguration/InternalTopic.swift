@@ -1,5 +1,8 @@
 /// The settings with which the broker creates an internal topic.
 public struct InternalTopic: Sendable {
+    /// The number of replicas if none is set, and if there are as many brokers.
+    public static let defaultReplicationFactor: Int64 = 3
+
     public let partitionCount: Int32
     /// nil if it is not set. The factor is then three, or the number of brokers if there are fewer.
     public let replicationFactor: Int16?
@@ -7,33 +10,33 @@ public struct InternalTopic: Sendable {
 
     /// The settings of `__consumer_offsets`.
     init(offsets settings: BrokerSettings) {
-        partitionCount = Int32(clamping: settings.number("offsets.topic.num.partitions"))
-        replicationFactor = settings.written["offsets.topic.replication.factor"].map {
+        partitionCount = Int32(clamping: settings[.offsetsTopicNumPartitions])
+        replicationFactor = settings.explicit(.offsetsTopicReplicationFactor).map {
             Int16(clamping: $0.value.integer)
         }
         self.settings = [
             "cleanup.policy": "compact", "compression.type": "producer",
-            "segment.bytes": String(settings.number("offsets.topic.segment.bytes")),
+            "segment.bytes": String(settings[.offsetsTopicSegmentBytes]),
         ]
     }
 
     /// The settings of `__transaction_state`.
     init(transactions settings: BrokerSettings) {
-        partitionCount = Int32(clamping: settings.number("transaction.state.log.num.partitions"))
-        replicationFactor = settings.written["transaction.state.log.replication.factor"].map {
+        partitionCount = Int32(clamping: settings[.transactionStateLogNumPartitions])
+        replicationFactor = settings.explicit(.transactionStateLogReplicationFactor).map {
             Int16(clamping: $0.value.integer)
         }
         self.settings = [
             "cleanup.policy": "compact", "compression.type": "uncompressed", "unclean.leader.election.enable": "false",
-            "min.insync.replicas": String(settings.number("transaction.state.log.min.isr")),
-            "segment.bytes": String(settings.number("transaction.state.log.segment.bytes")),
+            "min.insync.replicas": String(settings[.transactionStateLogMinIsr]),
+            "segment.bytes": String(settings[.transactionStateLogSegmentBytes]),
         ]
     }
 
     /// The settings of `_schemas`.
     init(schemas settings: BrokerSettings) {
         partitionCount = 1
-        replicationFactor = settings.written["martlet.registry.replication.factor"].map {
+        replicationFactor = settings.explicit(.registryReplicationFactor).map {
             Int16(clamping: $0.value.integer)
         }
         // An id that was given out must not be lost, whatever the defaults of other topics are.

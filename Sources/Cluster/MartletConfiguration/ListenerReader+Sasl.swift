@@ -10,23 +10,24 @@ extension ListenerReader {
         for listener in listeners where listener.securityProtocol.usesSASL {
             byName[listener.name] = sasl(of: listener)
         }
-        let secretKey = Array((settings.value(of: "delegation.token.secret.key")?.text ?? "").utf8)
+        let secretKey = Array((settings[.delegationTokenSecretKey] ?? "").utf8)
         return SaslSettings(
             listeners: byName,
             commonRealm: commonRealm(beside: byName),
             delegationTokens: SaslSettings.DelegationTokens(
                 secretKey: secretKey.isEmpty ? nil : secretKey,
-                maximumLifetimeMs: settings.number("delegation.token.max.lifetime.ms"),
-                renewalPeriodMs: settings.number("delegation.token.expiry.time.ms"),
-                expiryCheckIntervalMs: settings.number("delegation.token.expiry.check.interval.ms")),
+                maximumLifetimeMs: settings[.delegationTokenMaxLifetimeMs],
+                renewalPeriodMs: settings[.delegationTokenExpiryTimeMs],
+                expiryCheckIntervalMs: settings[.delegationTokenExpiryCheckIntervalMs]),
             initialCredentials: initialCredentials(),
-            refusalDelayMs: settings.number("connection.failed.authentication.delay.ms"))
+            refusalDelayMs: settings[.connectionFailedAuthenticationDelayMs])
     }
 
     private mutating func commonRealm(beside listeners: [String: SaslSettings.Listener]) -> SaslSettings.Realm {
         let own = ListenerSettings(settings, listener: "")
-        let (common, key) = (provider(own), "martlet.registry.listeners")
-        guard settings.written[key]?.text.isEmpty == false else { return SaslSettings.Realm(provider: common) }
+        let common = provider(own)
+        let key = BrokerSetting.registryListeners.name
+        guard !settings[.registryListeners].isEmpty else { return SaslSettings.Realm(provider: common) }
         requireExpectedClaims(common?.rules, own)
         let others = listeners.filter { _, listener in
             listener.realm.provider?.keys.url == common?.keys.url && listener.realm.provider?.rules != common?.rules
@@ -44,7 +45,10 @@ extension ListenerReader {
     private mutating func refuseSaslWithoutListener(_ listeners: [Listener]) {
         for (name, setting) in settings.written.sorted(by: { $0.key < $1.key }) {
             guard let key = BrokerKeys.definition(name), setting.value != key.defaultValue, !setting.text.isEmpty,
-                ["sasl.enabled.mechanisms", "sasl.jaas.config", "connections.max.reauth.ms"].contains(key.name)
+                [
+                    BrokerSetting.saslEnabledMechanisms.name, BrokerSetting.saslJaasConfig.name,
+                    BrokerSetting.connectionsMaxReauthMs.name,
+                ].contains(key.name)
             else { continue }
             let concerned = listeners.filter { $0.name == BrokerKeys.listener(of: name) ?? $0.name }
             if !concerned.isEmpty, !concerned.contains(where: \.securityProtocol.usesSASL) {
@@ -54,9 +58,9 @@ extension ListenerReader {
     }
 
     private mutating func initialCredentials() -> [NamedCredential] {
-        let key = "martlet.sasl.initial.credentials"
+        let key = BrokerSetting.saslInitialCredentials.name
         do {
-            return try NamedCredential.list(settings.value(of: key)?.text ?? "")
+            return try NamedCredential.list(settings[.saslInitialCredentials] ?? "")
         } catch {
             fail(key, error.description)
             return []
@@ -70,7 +74,8 @@ extension ListenerReader {
         var lifetimes: [SaslMechanism: Int64] = [:]
         for mechanism in mechanisms {
             let own = ListenerSettings(settings, listener: listener.name, mechanism: mechanism.rawValue)
-            if let lifetime = own.value(of: "connections.max.reauth.ms")?.integer, lifetime > 0 {
+            let lifetime = own[.connectionsMaxReauthMs]
+            if lifetime > 0 {
                 lifetimes[mechanism] = lifetime
             }
             let options = loginOptions(own)
@@ -82,18 +87,18 @@ extension ListenerReader {
         }
         if mechanisms.contains(.oauthBearer), realm.provider == nil {
             fail(
-                "sasl.oauthbearer.jwks.endpoint.url",
+                BrokerSetting.saslOauthbearerJwksEndpointUrl.name,
                 "is needed for OAUTHBEARER on \(listener.name): tokens without a signature are never accepted")
         }
-        let limit = settings.written[own.name(of: "sasl.server.max.receive.size")].map { Int($0.value.integer) }
+        let limit = own.explicit(.saslServerMaxReceiveSize).map { Int($0.value.integer) }
         return SaslSettings.Listener(
             mechanisms: mechanisms, realm: realm, loginLifetimeMs: lifetimes,
             maximumFrameBytes: limit ?? Self.maximumLoginFrameBytes)
     }
 
     private mutating func mechanisms(of listener: Listener, _ own: ListenerSettings) -> [SaslMechanism] {
-        let key = own.name(of: "sasl.enabled.mechanisms")
-        let names = own.value(of: "sasl.enabled.mechanisms")?.list ?? []
+        let key = own.name(of: BrokerSetting.saslEnabledMechanisms.name)
+        let names = own[.saslEnabledMechanisms]
         let mechanisms = names.compactMap(SaslMechanism.init)
         let others = names.filter { SaslMechanism(rawValue: $0) == nil }.joined(separator: ", ")
         if mechanisms.isEmpty {
@@ -102,10 +107,10 @@ extension ListenerReader {
                 key,
                 "gives \(listener.name) no mechanism that is served\(reason); write \(key)=SCRAM-SHA-512,SCRAM-SHA-256")
         } else if !others.isEmpty {
-            noteUnused(key, "has \(others), which \(listener.name) does not serve")
+            warnOfUnused(key, "has \(others), which \(listener.name) does not serve")
         }
         if mechanisms.contains(.plain), listener.securityProtocol != .saslTLS,
-            own.value(of: "martlet.sasl.plain.without.tls")?.boolean != true
+            !own[.saslPlainWithoutTls]
         {
             fail(
                 key,
@@ -116,7 +121,7 @@ extension ListenerReader {
     }
 
     private mutating func loginOptions(_ own: ListenerSettings) -> [String: String] {
-        guard let text = own.text(of: "sasl.jaas.config"), !text.isEmpty else { return [:] }
+        guard let text = own.explicit(.saslJaasConfig)?.text, !text.isEmpty else { return [:] }
         do throws(SaslError) {
             let entry = try JAASEntry(text)
             guard entry.loginModule.hasPrefix("org.apache.kafka.common.security.") else {
@@ -124,7 +129,7 @@ extension ListenerReader {
             }
             return entry.options
         } catch {
-            fail(own.name(of: "sasl.jaas.config"), "cannot be used: \(error)")
+            fail(own.name(of: BrokerSetting.saslJaasConfig.name), "cannot be used: \(error)")
             return [:]
         }
     }
@@ -137,49 +142,49 @@ extension ListenerReader {
         }
         if !digests.isEmpty {
             warn(
-                own.name(of: "sasl.jaas.config"),
+                own.name(of: BrokerSetting.saslJaasConfig.name),
                 "has passwords in plain text (user_NAME); 'martlet user add' stores them salted")
         }
         return digests
     }
 
     private mutating func provider(_ own: ListenerSettings) -> (keys: SaslSettings.KeySource, rules: BearerRules)? {
-        func text(_ key: String) -> String? { own.text(of: key).flatMap { $0.isEmpty ? nil : $0 } }
-        func milliseconds(_ key: String) -> Int64 { max(own.value(of: key)?.integer ?? 0, 10) }
-        let key = "sasl.oauthbearer.jwks.endpoint.url"
-        guard let url = text(key) else { return nil }
+        func milliseconds(_ setting: BrokerSetting<Int64>) -> Int64 { max(own[setting], 10) }
+        let key = BrokerSetting.saslOauthbearerJwksEndpointUrl.name
+        guard let url = own[.saslOauthbearerJwksEndpointUrl]?.nilIfEmpty else { return nil }
         if url.hasPrefix("http://") {
             warn(own.name(of: key), "is not https: whoever can change the response can log in as anybody")
         } else if !url.hasPrefix("https://"), !url.hasPrefix("file:/") {
             fail(own.name(of: key), "must begin with https://, http:// or file:/")
         }
         var rules = BearerRules()
-        rules.audiences = own.value(of: "sasl.oauthbearer.expected.audience")?.list.filter { !$0.isEmpty } ?? []
-        rules.issuer = text("sasl.oauthbearer.expected.issuer")
-        rules.clockSkewSeconds = Int32(clamping: own.value(of: "sasl.oauthbearer.clock.skew.seconds")?.integer ?? 0)
-        rules.userClaim = text("sasl.oauthbearer.sub.claim.name") ?? rules.userClaim
-        rules.groupsClaim = text("martlet.sasl.oauthbearer.groups.claim")
+        rules.audiences = own[.saslOauthbearerExpectedAudience].filter { !$0.isEmpty }
+        rules.issuer = own[.saslOauthbearerExpectedIssuer]?.nilIfEmpty
+        rules.clockSkewSeconds = Int32(clamping: own[.saslOauthbearerClockSkewSeconds])
+        rules.userClaim = own[.saslOauthbearerSubClaimName].nilIfEmpty ?? rules.userClaim
+        rules.groupsClaim = own[.saslOauthbearerGroupsClaim]?.nilIfEmpty
         let keys = SaslSettings.KeySource(
-            url: url, authoritiesFile: text("martlet.sasl.oauthbearer.jwks.ca.file"),
-            refreshMs: milliseconds("sasl.oauthbearer.jwks.endpoint.refresh.ms"),
-            backoffMs: milliseconds("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"),
-            maximumBackoffMs: milliseconds("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"))
+            url: url, authoritiesFile: own[.saslOauthbearerJwksCaFile]?.nilIfEmpty,
+            refreshMs: milliseconds(.saslOauthbearerJwksEndpointRefreshMs),
+            backoffMs: milliseconds(.saslOauthbearerJwksEndpointRetryBackoffMs),
+            maximumBackoffMs: milliseconds(.saslOauthbearerJwksEndpointRetryBackoffMaxMs))
         return (keys, rules)
     }
 
     /// A provider signs the tokens of all its tenants and applications with the same keys. As in Kafka 4.4.
     private mutating func requireExpectedClaims(_ rules: BearerRules?, _ own: ListenerSettings) {
         guard let rules else { return }
-        for (isMissing, key, exemption) in [
-            (rules.issuer == nil, "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.allow.unverified.issuer"),
-            (
-                rules.audiences.isEmpty, "sasl.oauthbearer.expected.audience",
-                "sasl.oauthbearer.allow.unverified.audience"
-            ),
-        ] where isMissing && own.value(of: exemption) != .boolean(true) {
+        func require(_ key: String, unless exemption: BrokerSetting<Bool>) {
+            if own[exemption] { return }
             fail(
-                own.name(of: "sasl.oauthbearer.jwks.endpoint.url"),
-                "needs \(key), or else tokens that were made for others log in; \(exemption)=true allows that")
+                own.name(of: BrokerSetting.saslOauthbearerJwksEndpointUrl.name),
+                "needs \(key), or else tokens that were made for others log in; \(exemption.name)=true allows that")
+        }
+        if rules.issuer == nil {
+            require(BrokerSetting.saslOauthbearerExpectedIssuer.name, unless: .saslOauthbearerAllowUnverifiedIssuer)
+        }
+        if rules.audiences.isEmpty {
+            require(BrokerSetting.saslOauthbearerExpectedAudience.name, unless: .saslOauthbearerAllowUnverifiedAudience)
         }
     }
 }

@@ -11,9 +11,9 @@ struct ListenerReader {
 
     /// Returns the listeners to open, without those of Kafka's controllers.
     mutating func listeners() -> [Listener] {
-        let listeners = read("listeners")
+        let listeners = parseListeners()
         if listeners.isEmpty, problems.isEmpty {
-            fail("listeners", "at least one listener of the broker is needed")
+            fail(BrokerSetting.listeners.name, "at least one listener of the broker is needed")
         }
         checkPorts(listeners)
         checkUses(listeners)
@@ -22,35 +22,42 @@ struct ListenerReader {
 
     /// Returns the advertised addresses, in any order; nil if none are set.
     mutating func advertisedListeners(of listeners: [Listener]) -> [Listener]? {
-        guard settings.value(of: "advertised.listeners") != nil else { return nil }
-        let advertised = read("advertised.listeners")
+        guard settings[.advertisedListeners] != nil else { return nil }
+        let key = BrokerSetting.advertisedListeners.name
+        let advertised = parseAdvertisedListeners()
         for address in advertised where address.isWildcard && !address.host.isEmpty {
-            fail("advertised.listeners", "\(address.name) needs an address that clients can connect to")
+            fail(key, "\(address.name) needs an address that clients can connect to")
         }
         for listener in listeners where !advertised.contains(where: { $0.name == listener.name }) {
             if advertised.isEmpty || listener.name == settings.chosenInterBrokerListener?.name {
-                fail("advertised.listeners", "has no address for listener \(listener.name)")
+                fail(key, "has no address for listener \(listener.name)")
             } else {
-                warn("advertised.listeners", "has no address for \(listener.name), whose clients are told of no broker")
+                warn(key, "has no address for \(listener.name), whose clients are told of no broker")
             }
         }
         for address in advertised where !listeners.contains(where: { $0.name == address.name }) {
-            fail("advertised.listeners", "\(address.name) is not in listeners")
+            fail(key, "\(address.name) is not in listeners")
         }
         return advertised
     }
 
-    mutating func read(_ key: String) -> [Listener] {
-        let controllers = Set(list("controller.listener.names").map { $0.uppercased() })
+    mutating func parseListeners() -> [Listener] { parse(settings[.listeners], of: BrokerSetting.listeners.name) }
+
+    mutating func parseAdvertisedListeners() -> [Listener] {
+        parse(settings[.advertisedListeners] ?? [], of: BrokerSetting.advertisedListeners.name)
+    }
+
+    private mutating func parse(_ elements: [String], of key: String) -> [Listener] {
+        let controllers = Set(settings[.controllerListenerNames].map { $0.uppercased() })
         let protocols = self.protocols()
         var listeners: [Listener] = []
-        for element in list(key) where !element.isEmpty {
+        for element in elements where !element.isEmpty {
             guard let address = ListenerAddress(element) else {
                 fail(key, "\(element) is not of the form NAME://host:port (an IPv6 host in brackets, ports to 65535)")
                 continue
             }
             if controllers.contains(address.name) {
-                noteUnused(key, "\(address.name) is a controller's and is not opened")
+                warnOfUnused(key, "\(address.name) is a controller's and is not opened")
                 continue
             }
             guard let security = protocols[address.name] else {
@@ -65,9 +72,9 @@ struct ListenerReader {
     }
 
     private mutating func protocols() -> [String: SecurityProtocol] {
-        let key = "listener.security.protocol.map"
+        let key = BrokerSetting.listenerSecurityProtocolMap.name
         var protocols: [String: SecurityProtocol] = [:]
-        let elements = settings.value(of: key)?.text.split(separator: ",").map { String($0).trimmed } ?? []
+        let elements = settings[.listenerSecurityProtocolMap].split(separator: ",").map { String($0).trimmed }
         for element in elements where !element.isEmpty {
             let parts = element.split(separator: ":", omittingEmptySubsequences: false).map { String($0).trimmed }
             guard parts.count == 2, let security = SecurityProtocol(rawValue: parts[1].uppercased()) else {
@@ -94,7 +101,7 @@ struct ListenerReader {
             for other in listeners[..<index] where other.port == listener.port {
                 let isPair = listener.host.isIPv6 != other.host.isIPv6
                 if listener.host.isEmpty || other.host.isEmpty || !isPair {
-                    fail("listeners", "\(other.name) and \(listener.name) have the same port")
+                    fail(BrokerSetting.listeners.name, "\(other.name) and \(listener.name) have the same port")
                 }
             }
         }
@@ -106,21 +113,19 @@ struct ListenerReader {
             guard let key = BrokerKeys.definition(name)?.name else { continue }
             let own = BrokerKeys.listener(of: name)
             let concerned = listeners.filter { own == nil || $0.name == own }.map(\.securityProtocol)
-            let asksForCertificates = key == "ssl.client.auth" && setting.text != "none"
-            let controllers = list("controller.listener.names").map { $0.uppercased() } + ["CONTROLLER"]
+            let asksForCertificates = key == BrokerSetting.sslClientAuth.name && setting.text != "none"
+            let controllers = settings[.controllerListenerNames].map { $0.uppercased() } + ["CONTROLLER"]
             if concerned.isEmpty, asksForCertificates, let own, !controllers.contains(own) {
                 fail(name, "names no listener: no client has to show a certificate")
             } else if concerned.isEmpty {
-                if BrokerKeys.isServedForOneListener(name) { noteUnused(name, "is accepted, without effect") }
+                if BrokerKeys.isServedForOneListener(name) { warnOfUnused(name, "is accepted, without effect") }
             } else if !concerned.contains(where: \.usesTLS) {
                 if asksForCertificates { fail(name, "needs a listener with SSL: no client has to show a certificate") }
             } else if asksForCertificates, own == nil, concerned.contains(.saslTLS) {
-                noteUnused(name, "is not used by a listener with SASL_SSL: write listener.name.NAME.ssl.client.auth")
+                warnOfUnused(name, "is not used by a listener with SASL_SSL: write listener.name.NAME.ssl.client.auth")
             }
         }
     }
-
-    private func list(_ key: String) -> [String] { settings.value(of: key)?.list ?? [] }
 
     /// Each problem is reported once, although several listeners may share the setting.
     mutating func fail(_ key: String, _ message: String) {
@@ -133,7 +138,7 @@ struct ListenerReader {
         if !warnings.contains(warning) { warnings.append(warning) }
     }
 
-    mutating func noteUnused(_ key: String, _ message: String) {
+    mutating func warnOfUnused(_ key: String, _ message: String) {
         warnings.append(
             ConfigurationProblem(key: key, origin: settings.origin(of: key), message: message, kind: .unused))
     }

@@ -20,12 +20,18 @@ public struct ListenerSettings: Sendable {
             .first ?? key
     }
 
-    /// The value of a key, or its default; nil if it has neither, or is unknown.
-    public func value(of key: String) -> ConfigurationValue? {
-        settings.written[name(of: key)]?.value ?? BrokerKeys.key(key)?.defaultValue
+    /// The value that applies to the listener.
+    public subscript<Value>(setting: BrokerSetting<Value>) -> Value {
+        guard let explicit = explicit(setting) else { return setting.defaultValue }
+        return Value.converting(explicit.value)
     }
 
-    /// The same value as it is written in a file.
+    /// The text and the origin of a setting; nil if it is set neither with a prefix nor without.
+    public func explicit<Value>(_ setting: BrokerSetting<Value>) -> BrokerSettings.Setting? {
+        settings.written[name(of: setting.name)]
+    }
+
+    /// Looks up a value as it is written in a file, for the readers of TLS and login settings that clients use too.
     public func text(of key: String) -> String? {
         settings.written[name(of: key)]?.text ?? BrokerKeys.key(key)?.defaultText
     }
@@ -35,14 +41,16 @@ extension BrokerSettings {
     /// Whether each client of a listener has to authenticate.
     public func authenticates(on listener: Listener) -> Bool {
         listener.securityProtocol.usesSASL
-            || listener.securityProtocol == .tls && tlsLookup(for: listener)("ssl.client.auth") == "required"
+            || listener.securityProtocol == .tls
+                && tlsLookup(for: listener)(BrokerSetting.sslClientAuth.name) == "required"
     }
 
     /// Looks up the `ssl.*` settings of a listener. With SASL, `ssl.client.auth` needs the listener's prefix (KIP-684).
     public func tlsLookup(for listener: Listener) -> (String) -> String? {
         let own = ListenerSettings(self, listener: listener.name)
         return { key in
-            let isLeftOut = listener.securityProtocol == .saslTLS && own.name(of: key) == "ssl.client.auth"
+            let isLeftOut =
+                listener.securityProtocol == .saslTLS && own.name(of: key) == BrokerSetting.sslClientAuth.name
             return isLeftOut ? nil : own.text(of: key)
         }
     }
@@ -52,7 +60,7 @@ extension BrokerKeys {
     /// Whether the name has the prefix of a listener, and a key that has an effect with it.
     static func isServedForOneListener(_ name: String) -> Bool {
         guard listener(of: name) != nil, let key = definition(name), key.hasEffect else { return false }
-        return ["ssl.", "sasl.", "martlet.ssl.", "martlet.sasl.", "connections.max.reauth.ms"]
+        return ["ssl.", "sasl.", "martlet.ssl.", "martlet.sasl.", BrokerSetting.connectionsMaxReauthMs.name]
             .contains { key.name.hasPrefix($0) }
     }
 }

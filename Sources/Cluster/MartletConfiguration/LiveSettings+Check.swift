@@ -56,7 +56,7 @@ extension LiveSettings {
     private func refuseSafeguards(_ texts: [String: String], before: [String: String]) throws(SettingRefusal) {
         for (name, text) in texts.sorted(by: { $0.key < $1.key }) where text != before[name] {
             let key = BrokerKeys.definition(name)?.name ?? name
-            if key == "ssl.client.auth" || key.hasPrefix("config.providers")
+            if key == BrokerSetting.sslClientAuth.name || key.hasPrefix(BrokerSetting.configProviders.name)
                 || BrokerKeys.sasl.contains(where: { $0.name == key })
             {
                 throw SettingRefusal(message: "\(name) changes at a restart only")
@@ -74,23 +74,21 @@ extension LiveSettings {
     private func checkTogether(before: LiveSettings) throws(SettingRefusal) {
         try checkThreads(before: before)
         let now = inForce
-        if let buffer = now.value(of: "log.cleaner.dedupe.buffer.size")?.integer,
-            let threads = now.value(of: "log.cleaner.threads")?.integer, buffer / max(threads, 1) < 1 << 20
-        {
+        if now[.logCleanerDedupeBufferSize] / max(now[.logCleanerThreads], 1) < 1 << 20 {
             throw SettingRefusal(message: "log.cleaner.dedupe.buffer.size must be at least 1MB per cleaner thread.")
         }
         var problems: [ConfigurationProblem] = []
         let overrides = BrokerConfiguration.connectionOverrides(now, &problems)
         if let problem = problems.first { throw SettingRefusal(message: "\(problem.key): \(problem.message)") }
         let directories = BrokerConfiguration.logDirectories(now)
-        let cordoned = now.value(of: "cordoned.log.dirs")?.list ?? []
+        let cordoned = now[.cordonedLogDirs]
         let missing = cordoned.filter { !directories.contains($0) }
         guard cordoned == ["*"] || missing.isEmpty else {
             throw SettingRefusal(
                 message: "All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries: "
                     + missing.joined(separator: ", "))
         }
-        if now.value(of: "max.connections.per.ip")?.integer == 0, overrides.isEmpty {
+        if now[.maxConnectionsPerIp] == 0, overrides.isEmpty {
             let message =
                 "max.connections.per.ip can be set to zero only if max.connections.per.ip.overrides property is set."
             throw SettingRefusal(message: message)

@@ -10,6 +10,9 @@ public struct LiveSettings: Sendable {
     /// The settings from the start of the process.
     public var settings: BrokerSettings
 
+    /// The settings of a broker for which nothing is set.
+    public static let defaults = LiveSettings(settings: BrokerSettings())
+
     public init(settings: BrokerSettings, broker: [String: String] = [:], cluster: [String: String] = [:]) {
         self.settings = settings
         self.broker = broker
@@ -20,8 +23,15 @@ public struct LiveSettings: Sendable {
     /// stored, but perhaps by a later version.
     public var inForce: BrokerSettings { settings.overridden(by: cluster.merging(broker) { _, own in own }) }
 
+    /// The present value of a setting. An invalid one from run time is ignored, as in `inForce`.
+    public subscript<Value>(setting: BrokerSetting<Value>) -> Value {
+        guard let text = broker[setting.name] ?? cluster[setting.name], let value = try? setting.definition.parse(text)
+        else { return settings[setting] }
+        return Value.converting(value)
+    }
+
     /// The text of a key's present value; nil if it has none.
-    public func text(of name: String) -> String? {
+    func text(of name: String) -> String? {
         broker[name] ?? cluster[name] ?? settings.written[name]?.text ?? BrokerKeys.key(name)?.defaultText
     }
 
@@ -29,12 +39,12 @@ public struct LiveSettings: Sendable {
     /// precedence comes first.
     public func synonyms(of name: String) -> [SettingDescription.Synonym] {
         let names = BrokerKeys.alternatives(to: name)
-        let places: [(ConfigurationSource, (String) -> String?)] = [
+        let sources: [(ConfigurationSource, (String) -> String?)] = [
             (.dynamicBroker, { broker[$0] }), (.dynamicDefaultBroker, { cluster[$0] }),
             (.staticBroker, { settings.written[$0]?.text }), (.defaultValue, { BrokerKeys.key($0)?.defaultText }),
         ]
         let isSensitive = BrokerKeys.isSensitive(name)
-        let all = places.flatMap { source, text in
+        let all = sources.flatMap { source, text in
             names.compactMap { name in
                 text(name).map {
                     SettingDescription.Synonym(name: name, value: isSensitive ? nil : $0, source: source)
@@ -94,7 +104,9 @@ extension BrokerSettings {
             guard let key = BrokerKeys.definition(name), let value = try? key.parse(text) else { continue }
             // Earlier versions stored this key. It must not open a listener that the broker's own settings close.
             let own = ListenerSettings(self, listener: BrokerKeys.listener(of: name) ?? "")
-            if key.name == "ssl.client.auth", value != .text("required"), own.text(of: key.name) == "required" {
+            if key.name == BrokerSetting.sslClientAuth.name, value != .text("required"),
+                own[.sslClientAuth] == "required"
+            {
                 continue
             }
             settings.written[name] = Setting(text: text.trimmed, value: value, origin: .runTime)

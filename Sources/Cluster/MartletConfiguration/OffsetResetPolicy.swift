@@ -29,16 +29,18 @@ public enum OffsetResetPolicy: Sendable, Equatable {
 
     /// Adds up numbers with units, which have to be in this order. Only seconds may have a fraction.
     private static func seconds(in text: Substring, units: [(letter: Character, seconds: Double)]) -> Double? {
-        var (rest, units, sum) = (text, units[...], 0.0)
+        var rest = text
+        var units = units[...]
+        var sum = 0.0
         while !rest.isEmpty {
             let number = rest.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
             rest = rest.dropFirst(number.count)
             let pieces = number.split(separator: ".", omittingEmptySubsequences: false)
-            guard let letter = rest.popFirst(), let place = units.firstIndex(where: { $0.letter == letter }),
+            guard let letter = rest.popFirst(), let index = units.firstIndex(where: { $0.letter == letter }),
                 pieces.count <= (letter == "S" ? 2 : 1), pieces.allSatisfy({ !$0.isEmpty }), let value = Double(number)
             else { return nil }
-            sum += value * units[place].seconds
-            units = units[(place + 1)...]
+            sum += value * units[index].seconds
+            units = units[(index + 1)...]
         }
         return sum
     }

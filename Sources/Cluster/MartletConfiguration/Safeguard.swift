@@ -47,17 +47,16 @@ extension BrokerSettings {
         var problems: [ConfigurationProblem] = []
         var warnings: [ConfigurationProblem] = []
         for (name, harmless) in [
-            ("super.users", ""), ("allow.everyone.if.no.acl.found", "true"), (BrokerKeys.authorizerMode, ""),
+            (BrokerSetting.superUsers.name, ""), (BrokerSetting.allowEveryoneIfNoAclFound.name, "true"),
+            (BrokerKeys.authorizerMode, ""),
         ] {
             guard !hasAuthorizer, let setting = written[name], setting.text.lowercased() != harmless else { continue }
             let message = "protects nothing without authorizer.class.name=\(BrokerKeys.standardAuthorizer)"
             problems.append(ConfigurationProblem(key: name, origin: setting.origin, message: message, kind: .unserved))
         }
-        let acceptsOpen = "martlet.security.accept.open"
-        if let setting = written[acceptsOpen], setting.value == .boolean(true) {
+        if self[.securityAcceptOpen] {
             let message = "lets data that was secured be served without logins or ACLs: remove it after this start"
-            warnings.append(
-                ConfigurationProblem(key: acceptsOpen, origin: setting.origin, message: message))
+            warnings.append(problem(with: .securityAcceptOpen, message: message))
         }
         for (name, setting) in written.sorted(by: { $0.key < $1.key }) {
             guard let safeguard = Safeguard.required(by: setting.value, of: name) else { continue }

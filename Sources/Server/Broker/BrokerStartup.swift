@@ -133,7 +133,8 @@ struct BrokerStartup {
                     writeAheadBytes: configuration.logs.writeAheadBytes, pool: pool))
         }
         let limits = shareDescriptors()
-        let shardCount = configuration.shardCount ?? max(1, ProcessSetup.processorCount - 1)
+        let shardCount =
+            configuration.shardCount ?? BrokerConfiguration.defaultShardCount(processors: ProcessSetup.processorCount)
         var random = ProcessRandomNumberGenerator()
         return BrokerContext(
             configuration: configuration, build: build, cluster: cluster, makeEtcdClient: makeEtcdClient,
@@ -171,7 +172,7 @@ struct BrokerStartup {
         let (limit, shares) = (descriptorLimit, descriptors)
         let wanted = configuration.network.maximumConnections
         if shares.connections < wanted {
-            let isWanted = configuration.settings.origin(of: "max.connections") != .defaultValue
+            let isWanted = configuration.settings.isSet(.maxConnections)
             log.log(
                 level: isWanted ? .warning : .debug,
                 "fewer connections than max.connections are possible: raise the limit of open files",

@@ -85,7 +85,7 @@ enum DescribeConfigsHandler {
             return ClientMetricsSettings.describe(own)
         case .group:
             if name.isEmpty { throw ControllerError(.invalidRequest, "Group name must not be empty") }
-            return GroupSettings(live).describe(own)
+            return GroupSettings(live, own: own).describe()
         }
     }
 

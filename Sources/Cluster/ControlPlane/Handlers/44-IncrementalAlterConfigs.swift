@@ -3,6 +3,7 @@ import Bytes
 import Controller
 import KafkaMessages
 import KafkaProtocol
+import MartletConfiguration
 import MartletLogging
 import Metadata
 
@@ -24,7 +25,7 @@ enum IncrementalAlterConfigsHandler {
         }
         guard let refused else { return }
         let controllerChannel = context.shard.controllerChannel
-        if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.store", body, context) {
+        if refused.isEmpty, let change = onlyChange(of: BrokerSetting.metadataStore.name, body, context) {
             let store = change.configOperation == 0 ? change.value : nil
             return controllerChannel.moveMetadata(
                 to: store, isTrial: body.validateOnly, then: respondLater(change.name, body, context))

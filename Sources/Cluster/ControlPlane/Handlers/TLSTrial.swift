@@ -71,13 +71,15 @@ struct TLSTrial: Sendable {
         let new = try ListenerTLS(listener, after).context.identities.map(\.certificate)
         // The old files may be gone already.
         guard let old = try? ListenerTLS(listener, before).context.identities.map(\.certificate) else { return }
-        let keepsNames = [
-            "ssl.allow.dn.changes": Set(old.map(\.subject)).isSubset(of: new.map(\.subject)),
-            "ssl.allow.san.changes": Set(old.flatMap(\.alternativeNames)).isSubset(of: new.flatMap(\.alternativeNames)),
-        ]
         let own = ListenerSettings(after, listener: listener.name)
-        if let key = keepsNames.filter({ !$0.value && own.value(of: $0.key) != .boolean(true) }).keys.min() {
-            throw TLSError("listener \(listener.name): the new certificate has other names, and \(key) is not true")
+        func require(_ key: BrokerSetting<Bool>) throws(TLSError) {
+            if own[key] { return }
+            throw TLSError(
+                "listener \(listener.name): the new certificate has other names, and \(key.name) is not true")
         }
+        let keepsSubjects = Set(old.map(\.subject)).isSubset(of: new.map(\.subject))
+        if !keepsSubjects { try require(.sslAllowDnChanges) }
+        let keepsAlternatives = Set(old.flatMap(\.alternativeNames)).isSubset(of: new.flatMap(\.alternativeNames))
+        if !keepsAlternatives { try require(.sslAllowSanChanges) }
     }
 }

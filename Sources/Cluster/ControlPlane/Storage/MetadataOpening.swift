@@ -164,7 +164,7 @@ struct MetadataOpening {
         guard !lost.isEmpty else { return admitted(nil) }
         let marker = ReplacementMarker(replacing: registered, context.partitions.fileSystem)
         let isReplacement = !isAlone && lost == registered && context.directories.allSatisfy(marker.fits)
-        let hasID = ["node.id", "broker.id"].contains { context.configuration.settings.written[$0] != nil }
+        let hasID = context.configuration.settings.isSet(.nodeId) || context.configuration.settings.isSet(.brokerId)
         if isReplacement, !hasID { return then(.failure(idTaken(in: follower.image, isSet: false))) }
         guard isReplacement, !context.configuration.acceptsLostDirectories else {
             do throws(StartupError) { try giveUp(lost, follower.image) } catch { return then(.failure(error)) }

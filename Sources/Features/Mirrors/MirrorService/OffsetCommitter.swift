@@ -72,7 +72,7 @@ final class OffsetCommitter {
                 }
             }
             let ledger = ledgers[mirror]?[group] ?? OffsetLedger()
-            let minutes = view.liveSettings.text(of: "offsets.retention.minutes").flatMap { Int32($0) } ?? 1
+            let minutes = view.liveSettings[.offsetsRetentionMinutes]
             let due = offsets.filter { offset in
                 view.image.topics[offset.topic]?.partitions.indices.contains(Int(offset.partition)) == true
                     && ledger.isDue(

@@ -37,7 +37,7 @@ final class RegistryAuthenticator {
         self.logins = HTTPAuthenticator(loop, logins, access.audit, listener: "registry")
         self.isMetadataCurrent = isMetadataCurrent
         admitsAnonymous = configuration.admitsAnonymous
-        needsTLS = configuration.settings.value(of: "martlet.sasl.plain.without.tls") != .boolean(true)
+        needsTLS = !configuration.settings[.saslPlainWithoutTls]
     }
 
     func serve(_ operation: RegistryOperation, of caller: RegistryCaller, then: @escaping (RegistryResponse) -> Void) {

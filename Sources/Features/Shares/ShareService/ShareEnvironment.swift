@@ -6,7 +6,6 @@ import Metadata
 import Partitions
 import Runtime
 import ShareDelivery
-import TextFormats
 
 /// The parts of a shard that its share partitions use.
 final class ShareEnvironment {
@@ -49,16 +48,15 @@ struct ShareSettings {
 
     init(_ view: ClusterView) {
         let live = view.liveSettings
-        func text(_ name: String) -> String { live.text(of: name)?.trimmed ?? "" }
-        maximumSessions = Int(text("group.share.max.share.sessions")) ?? 2_000
-        writeTimeout = Int64(text("share.coordinator.write.timeout.ms")) ?? 5_000
-        maximumRequestBytes = Int(text("socket.request.max.bytes")) ?? .max
-        deadLetterPrefix = text("errors.deadletterqueue.topic.name.prefix")
-        createsDeadLetterTopics = text("errors.deadletterqueue.auto.create.topics.enable").lowercased() == "true"
-        standard = ShareRules().overridden { live.text(of: "group.\($0)") }
+        maximumSessions = Int(live[.groupShareMaxShareSessions])
+        writeTimeout = live[.shareCoordinatorWriteTimeoutMs]
+        maximumRequestBytes = Int(live[.socketRequestMaxBytes])
+        deadLetterPrefix = live[.errorsDeadletterqueueTopicNamePrefix]
+        createsDeadLetterTopics = live[.errorsDeadletterqueueAutoCreateTopicsEnable]
+        standard = ShareRules(GroupSettings(live))
         for resource in view.image.configuredResources where resource.kind == .group {
             let own = view.image.configuration(of: resource)
-            overrides[resource.name] = standard.overridden { own[$0] }
+            overrides[resource.name] = ShareRules(GroupSettings(live, own: own))
         }
     }
 

@@ -10,25 +10,23 @@ public struct TransactionRules: Sendable {
     /// How long the coordinator waits before it writes again what its log has refused.
     static let writeBackoff: Int64 = 500
 
-    public var maximumTimeout: Int64 = 900_000
-    public var idExpiration: Int64 = 604_800_000
-    public var idExpiryInterval: Int64 = 3_600_000
+    public var maximumTimeout: Int64
+    public var idExpiration: Int64
+    public var idExpiryInterval: Int64
     /// The memory for transactional ids, in bytes.
-    public var maximumBytes = 1 << 30
-    public var verifiesPartitions = true
-    public var fencesConnections = true
+    public var maximumBytes: Int
+    public var verifiesPartitions: Bool
+    public var fencesConnections: Bool
 
     /// The defaults.
-    public init() {}
+    public init() { self.init(.defaults) }
 
-    public init(_ live: LiveSettings) {
-        func number(_ name: String) -> Int64? { live.text(of: name).flatMap { Int64($0) } }
-        func isOn(_ name: String) -> Bool { live.text(of: name)?.lowercased() != "false" }
-        maximumTimeout = number("transaction.max.timeout.ms") ?? maximumTimeout
-        idExpiration = number("transactional.id.expiration.ms") ?? idExpiration
-        idExpiryInterval = number("transaction.remove.expired.transaction.cleanup.interval.ms") ?? idExpiryInterval
-        maximumBytes = number("martlet.transaction.state.max.bytes").map { Int($0) } ?? maximumBytes
-        verifiesPartitions = isOn("transaction.partition.verification.enable")
-        fencesConnections = isOn("martlet.transaction.connection.fencing.enable")
+    public init(_ settings: LiveSettings) {
+        maximumTimeout = settings[.transactionMaxTimeoutMs]
+        idExpiration = settings[.transactionalIdExpirationMs]
+        idExpiryInterval = settings[.transactionRemoveExpiredTransactionCleanupIntervalMs]
+        maximumBytes = Int(settings[.transactionStateMaxBytes])
+        verifiesPartitions = settings[.transactionPartitionVerificationEnable]
+        fencesConnections = settings[.transactionConnectionFencingEnable]
     }
 }

@@ -31,8 +31,8 @@ package final class AccessManager {
         let settings = view.context.configuration.settings
         guard settings.hasAuthorizer else { return }
         authorizer = Authorizer(
-            AclsImage(), superUsers: settings.value(of: "super.users")?.text ?? "",
-            allowsUnguarded: settings.value(of: "allow.everyone.if.no.acl.found") == .boolean(true))
+            AclsImage(), superUsers: settings[.superUsers],
+            allowsUnguarded: settings[.allowEveryoneIfNoAclFound])
         readMode()
     }
 

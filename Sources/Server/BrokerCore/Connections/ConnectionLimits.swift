@@ -15,9 +15,9 @@ struct ConnectionLimits {
 
         var limit: String {
             switch self {
-            case .total: "max.connections"
-            case .address: "max.connections.per.ip"
-            case .rate: "max.connection.creation.rate"
+            case .total: BrokerSetting.maxConnections.name
+            case .address: BrokerSetting.maxConnectionsPerIp.name
+            case .rate: BrokerSetting.maxConnectionCreationRate.name
             case .quota: "connection_creation_rate"
             }
         }

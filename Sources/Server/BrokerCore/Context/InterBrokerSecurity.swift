@@ -15,8 +15,8 @@ package struct InterBrokerSecurity: Sendable {
     init(_ configuration: BrokerConfiguration) {
         guard let listener = configuration.listeners.first(where: { $0.name == configuration.interBrokerListener })
         else { return }
-        let key = "sasl.mechanism.inter.broker.protocol"
-        let mechanism = configuration.settings.value(of: key)?.text
+        let key = BrokerSetting.saslMechanismInterBrokerProtocol.name
+        let mechanism = configuration.settings[.saslMechanismInterBrokerProtocol]
         let settings = ListenerSettings(configuration.settings, listener: listener.name, mechanism: mechanism)
         do {
             let login = listener.securityProtocol.usesSASL ? try LoginMethod(mechanism, setBy: key, settings.text) : nil

@@ -19,7 +19,7 @@ package struct ListenerTLS: Sendable {
             } else {
                 (settings, context) = (read, try TLSContext(server: read))
             }
-            let rules = lookup("ssl.principal.mapping.rules") ?? ""
+            let rules = ListenerSettings(all, listener: listener.name)[.sslPrincipalMappingRules]
             mapping = listener.securityProtocol == .tls ? try PrincipalMapping(rules) : nil
         } catch {
             throw TLSError("listener \(listener.name): \(error)")

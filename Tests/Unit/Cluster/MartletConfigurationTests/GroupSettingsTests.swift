@@ -3,7 +3,9 @@ import Testing
 @testable import MartletConfiguration
 
 @Suite struct GroupSettingsTests {
-    private let groups = GroupSettings(LiveSettings(settings: BrokerSettings()))
+    private func group(_ own: [String: String], cluster: [String: String] = [:]) -> GroupSettings {
+        GroupSettings(LiveSettings(settings: BrokerSettings(), cluster: cluster), own: own)
+    }
 
     /// Responses of Kafka 4.3.1.
     static let refused = [
@@ -44,12 +46,12 @@ import Testing
     ]
 
     @Test(arguments: refused) func isRefused(_ name: String, _ value: String, _ message: String) {
-        #expect(throws: SettingRefusal(message: message)) { try groups.check([name: value]) }
+        #expect(throws: SettingRefusal(message: message)) { try group([name: value]).check() }
     }
 
     @Test(arguments: ["earliest", "latest", "by_duration:PT1H", "by_duration:P1DT2H3M4.5S", "by_duration:P2D"])
     func anOffsetResetIsTaken(_ text: String) throws {
-        try groups.check(["share.auto.offset.reset": text])
+        try group(["share.auto.offset.reset": text]).check()
     }
 
     @Test(arguments: [
@@ -57,23 +59,43 @@ import Testing
         "by_duration:P1.5D", "by_duration:PTH", "by_duration:1H",
     ])
     func noOtherOffsetResetIs(_ text: String) {
-        #expect(throws: SettingRefusal.self) { try groups.check(["share.auto.offset.reset": text]) }
+        #expect(throws: SettingRefusal.self) { try group(["share.auto.offset.reset": text]).check() }
     }
 
     @Test func aSessionOutlastsAHeartbeat() {
-        let wide = GroupSettings(
-            LiveSettings(
-                settings: BrokerSettings(), cluster: ["group.consumer.max.heartbeat.interval.ms": "60000"]))
-        #expect(throws: SettingRefusal.self) {
-            try wide.check(["consumer.heartbeat.interval.ms": "50000", "consumer.session.timeout.ms": "50000"])
-        }
+        let settings = group(
+            ["consumer.heartbeat.interval.ms": "50000", "consumer.session.timeout.ms": "50000"],
+            cluster: ["group.consumer.max.heartbeat.interval.ms": "60000"])
+        #expect(throws: SettingRefusal.self) { try settings.check() }
+    }
+
+    @Test func eachSourceReplacesTheWeakerOnes() throws {
+        let setting = GroupSetting.shareAssignmentIntervalMs
+        let brokerKey = "group.share.assignment.interval.ms"
+        #expect(GroupSettings.defaults[setting] == 1_000)
+        var input = ConfigurationInput()
+        input.arguments = [.init(key: brokerKey, value: "1")]
+        var live = LiveSettings(settings: try BrokerSettings(input))
+        #expect(GroupSettings(live)[setting] == 1)
+        live.cluster[brokerKey] = "2"
+        #expect(GroupSettings(live)[setting] == 2)
+        live.broker[brokerKey] = " 3 "
+        #expect(GroupSettings(live)[setting] == 3)
+        #expect(GroupSettings(live, own: [setting.name: "4"])[setting] == 4)
+    }
+
+    @Test func invalidStoredValuesAreIgnored() {
+        let settings = group(
+            ["share.assignment.interval.ms": "-1", "share.auto.offset.reset": "never"],
+            cluster: ["group.share.assignment.interval.ms": "x"])
+        #expect(settings[.shareAssignmentIntervalMs] == 1_000)
+        #expect(settings[.shareAutoOffsetReset] == .latest)
     }
 
     @Test func theBrokerHasTheDefaults() throws {
-        let groups = GroupSettings(
-            LiveSettings(
-                settings: BrokerSettings(), cluster: ["group.consumer.assignment.interval.ms": "2000"]))
-        let described = groups.describe(["consumer.session.timeout.ms": "50000"])
+        let settings = group(
+            ["consumer.session.timeout.ms": "50000"], cluster: ["group.consumer.assignment.interval.ms": "2000"])
+        let described = settings.describe()
         #expect(described.count == 17)
         let session = try #require(described.first { $0.name == "consumer.session.timeout.ms" })
         #expect(session.value == "50000")

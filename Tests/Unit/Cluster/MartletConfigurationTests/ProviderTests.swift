@@ -64,7 +64,7 @@ import Testing
     ])
     func isReplaced(_ text: String, _ value: String) throws {
         let read = try settings("ssl.key.password=\(text)\n" + Self.providers)
-        #expect(read.value(of: "ssl.key.password") == .text(value))
+        #expect(read.written["ssl.key.password"]?.value == .text(value))
         #expect(read.warnings.isEmpty)
     }
 
@@ -87,7 +87,7 @@ import Testing
     }
 
     @Test func aValueIsCheckedWithoutBeingShown() throws {
-        #expect(try settings(Self.providers + "node.id=${env:APP_NUMBER}").value(of: "node.id") == .integer(7))
+        #expect(try settings(Self.providers + "node.id=${env:APP_NUMBER}")[.nodeId] == 7)
         let text = refusal(Self.providers + "node.id=${env:APP_A}")
         #expect(text.contains("Invalid value ${env:APP_A}") && !text.contains("from-env"))
     }
@@ -99,7 +99,7 @@ import Testing
                 "MARTLET_NODE_ID": "3", "MARTLET_BROKER_RACK": "${e:APP_A}", "MARTLET_CONFIG_PROVIDERS": "e",
                 "MARTLET_CONFIG_PROVIDERS_E_CLASS": "org.apache.kafka.common.config.provider.EnvVarConfigProvider",
             ])
-        #expect(read.value(of: "node.id") == .integer(3) && read.value(of: "broker.rack") == .text("from-env"))
+        #expect(read[.nodeId] == 3 && read[.brokerRack] == "from-env")
     }
 
     @Test(arguments: [

@@ -127,7 +127,7 @@ extension Diagnosis {
                 why: "Batches of that size are refused when they are compressed.",
                 fix: "--set martlet.produce.maximum.decompressed.bytes=\(batch)")
         }
-        let replica = Int(clamping: configuration.settings.value(of: "replica.fetch.max.bytes")?.integer ?? .max)
+        let replica = Int(clamping: configuration.settings[.replicaFetchMaxBytes])
         // Kafka's own defaults differ by these 12 bytes, the offset and length before a batch.
         if batch - 12 > replica {
             find(

@@ -26,7 +26,9 @@ final class StreamsApplication {
 
     init(_ subtopologies: [Request.Subtopology], topics: KeyValuePairs<String, Int32>, standbys: Int64 = 0) throws {
         var rules = GroupRules()
-        rules.defaults[.streams] = .init(assignmentInterval: 0, standbyCount: standbys)
+        rules.defaults[.streams]?.assignmentInterval = 0
+        rules.defaults[.streams]?.initialDelay = 0
+        rules.defaults[.streams]?.standbyCount = standbys
         bench = GroupBench(rules: rules)
         topology.subtopologies = subtopologies
         for (name, count) in topics { try bench.create(name, partitions: count) }
