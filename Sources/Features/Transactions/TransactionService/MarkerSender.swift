@@ -9,8 +9,15 @@ import Replication
 import Runtime
 import TransactionCoordinator
 
-/// Sends the markers of prepared transactions to the leaders of their partitions, again and again until each is committed
-/// or its topic is gone. It stops when the coordinator ends: the next one sends all markers anew.
+/// Sends the markers of prepared transactions to the leaders of their partitions, and retries until each is committed
+/// or its topic is gone. This is the second phase of a commit or an abort (KIP-98).
+///
+/// Its progress is not stored, because the outcome is:
+///
+/// 1. The coordinator stores PrepareCommit, and the producer is told that the transaction has committed.
+/// 2. One of two partitions gets its marker. Then the coordinator crashes or is replaced.
+/// 3. The next coordinator loads PrepareCommit, and sends both markers. The repeated one ends nothing, since the
+///    producer's next transaction cannot begin until all markers are committed.
 final class MarkerSender {
     /// The markers of one transaction.
     private final class Delivery {
@@ -18,13 +25,15 @@ final class MarkerSender {
         let transaction: Transaction
         let coordinator: LocalCoordinator<TransactionMachine>
         let decisionOffset: Int64
-        /// Partitions without a committed marker. Each is either being sent, or in `failed`.
+        /// The number of partitions without a committed marker. Each is either being sent, or in `failed`.
         var missing = 0
         var failed: [TopicPartition] = []
         var retries: Int64 = 0
 
-        init(_ id: Name, _ transaction: Transaction, _ coordinator: LocalCoordinator<TransactionMachine>) {
-            (self.id, self.transaction, self.coordinator) = (id, transaction, coordinator)
+        init(id: Name, transaction: Transaction, coordinator: LocalCoordinator<TransactionMachine>) {
+            self.id = id
+            self.transaction = transaction
+            self.coordinator = coordinator
             decisionOffset = coordinator.hosted.replica.highWatermark
         }
 
@@ -36,7 +45,7 @@ final class MarkerSender {
         }
     }
 
-    /// The wait grows by 10 ms with each retry, up to this many. By then some ten seconds have passed.
+    /// The number of retries without a warning, about ten seconds in all. The backoff grows by 10 ms with each of them.
     private static let quietRetries: Int64 = 45
 
     let links: BatchingLinks<WriteTxnMarkersRequest>
@@ -46,80 +55,104 @@ final class MarkerSender {
     private let log = Logger(label: "transaction")
     private var warnings = LogLimiter(interval: 10_000)
 
-    init(_ view: ClusterView, _ markers: MarkerWriter, _ topics: TopicTable, _ writer: PartitionWriter) {
-        (self.markers, self.topics, self.writer) = (markers, topics, writer)
+    init(view: ClusterView, markers: MarkerWriter, topics: TopicTable, writer: PartitionWriter) {
+        self.markers = markers
+        self.topics = topics
+        self.writer = writer
         links = BatchingLinks(view, writer, purpose: "transactions")
     }
 
-    /// Sends `markersWritten` to the coordinator, never before this call has returned.
-    func send(_ id: Name, _ transaction: Transaction, _ coordinator: LocalCoordinator<TransactionMachine>) {
-        let (delivery, partitions) = (Delivery(id, transaction, coordinator), transaction.partitions.all)
+    /// Sends all markers of a transaction. The coordinator then gets `markersWritten`, never before this call returns.
+    func sendMarkers(of transaction: Transaction, id: Name, from coordinator: LocalCoordinator<TransactionMachine>) {
+        let delivery = Delivery(id: id, transaction: transaction, coordinator: coordinator)
+        let partitions = transaction.partitions.all
         delivery.missing = partitions.count
         writer.beforeWrites { [self] in
-            if partitions.isEmpty { finish(delivery) } else { send(delivery, to: partitions) }
+            if partitions.isEmpty {
+                finish(delivery)
+            } else {
+                send(delivery, to: partitions)
+            }
         }
     }
 
     private func send(_ delivery: Delivery, to partitions: [TopicPartition]) {
         guard delivery.coordinator.isRunning else { return }
-        var elsewhere: [NodeID: [TopicPartition]] = [:]
+        var byRemoteLeader: [NodeID: [TopicPartition]] = [:]
         for partition in partitions {
             switch topics[partition.topic]?.route(partition.partition)?.leader {
-            case nil: handleResponse(delivery, partition, .none)
+            case nil:
+                // The topic was deleted, and needs no marker.
+                countCompletedPartition(of: delivery)
             case topics.nodeID:
-                markers.write(delivery.order, to: partition) { [self] in handleResponse(delivery, partition, $0) }
-            case let leader?: elsewhere[leader, default: []].append(partition)
+                markers.write(delivery.order, to: partition) { [self] error in
+                    handleResponse(error, from: partition, for: delivery)
+                }
+            case let leader?:
+                byRemoteLeader[leader, default: []].append(partition)
             }
         }
-        for (leader, partitions) in elsewhere.sorted(by: { $0.key < $1.key }) {
-            links.send(row(delivery, PartitionSet(partitions)), weight: partitions.count, to: leader) {
-                [self] result in
+        for (leader, partitions) in byRemoteLeader.sorted(by: { $0.key < $1.key }) {
+            let row = requestRow(for: delivery, partitions: PartitionSet(partitions))
+            links.send(row, weight: partitions.count, to: leader) { [self] result in
                 let errors = result?.errors ?? [:]
                 for partition in partitions {
-                    handleResponse(delivery, partition, errors[partition] ?? .leaderNotAvailable)
+                    handleResponse(errors[partition] ?? .leaderNotAvailable, from: partition, for: delivery)
                 }
             }
         }
     }
 
-    private func row(_ delivery: Delivery, _ partitions: PartitionSet) -> WriteTxnMarkersRequest.WritableTxnMarker {
+    private func requestRow(
+        for delivery: Delivery, partitions: PartitionSet
+    ) -> WriteTxnMarkersRequest.WritableTxnMarker {
         let marker = delivery.order.marker
-        var row = WriteTxnMarkersRequest.WritableTxnMarker()
-        (row.producerId, row.producerEpoch) = (marker.producer.id, marker.producer.epoch)
-        (row.transactionResult, row.coordinatorEpoch) = (marker.isCommit, marker.coordinatorEpoch)
-        (row.transactionVersion, row.decisionOffset) = (
-            Int8(delivery.transaction.version.rawValue), delivery.decisionOffset
-        )
-        row.topics = partitions.topics.map { topic in
-            var row = WriteTxnMarkersRequest.WritableTxnMarkerTopic()
-            (row.name, row.partitionIndexes) = (topic.name.text, topic.partitions)
+        let topicRows = partitions.topics.map { topic in
             let entry = topics[topic.name.text]
-            row.leaderEpochs = topic.partitions.map { entry?.route($0)?.leaderEpoch.rawValue ?? -1 }
-            return row
+            let leaderEpochs = topic.partitions.map { index in entry?.route(index)?.leaderEpoch.rawValue ?? -1 }
+            return WriteTxnMarkersRequest.WritableTxnMarkerTopic(
+                name: topic.name.text, partitionIndexes: topic.partitions, leaderEpochs: leaderEpochs)
         }
-        return row
+        return WriteTxnMarkersRequest.WritableTxnMarker(
+            producerId: marker.producer.id, producerEpoch: marker.producer.epoch, transactionResult: marker.isCommit,
+            topics: topicRows, coordinatorEpoch: marker.coordinatorEpoch,
+            transactionVersion: Int8(delivery.transaction.version.rawValue), decisionOffset: delivery.decisionOffset)
     }
 
-    private func handleResponse(_ delivery: Delivery, _ partition: TopicPartition, _ error: ErrorCode) {
+    private func handleResponse(_ error: ErrorCode, from partition: TopicPartition, for delivery: Delivery) {
         guard delivery.coordinator.isRunning else { return }
-        if error == .none || error == .invalidProducerEpoch {
+        switch error {
+        case .none:
+            countCompletedPartition(of: delivery)
+        case .invalidProducerEpoch:
             // A partition that knows a later epoch will never take the marker.
-            if error != .none {
-                warn("a marker was left out: its partition has a later epoch", delivery, partition, error)
-            }
-            delivery.missing -= 1
-            if delivery.missing == 0 { finish(delivery) }
-            return
+            let message = "a marker was left out: its partition has a later epoch"
+            warn(message, about: delivery, partition: partition, error: error)
+            countCompletedPartition(of: delivery)
+        default:
+            scheduleRetry(of: partition, for: delivery, after: error)
         }
+    }
+
+    private func countCompletedPartition(of delivery: Delivery) {
+        delivery.missing -= 1
+        if delivery.missing == 0 { finish(delivery) }
+    }
+
+    private func scheduleRetry(of partition: TopicPartition, for delivery: Delivery, after error: ErrorCode) {
+        // The first failure starts a timer, and those that follow before it fires share its retry.
+        let isScheduled = !delivery.failed.isEmpty
         delivery.failed.append(partition)
-        guard delivery.failed.count == 1 else { return }
-        if delivery.retries < MarkerSender.quietRetries {
+        if isScheduled { return }
+        if delivery.retries < Self.quietRetries {
             delivery.retries += 1
         } else {
-            warn("a transaction cannot end: its marker is sent again until it is written", delivery, partition, error)
+            let message = "a transaction cannot end: its marker is sent again until it is written"
+            warn(message, about: delivery, partition: partition, error: error)
         }
         writer.loop.schedule(after: .milliseconds(10 * delivery.retries)) { [self] in
-            send(delivery, to: exchange(&delivery.failed, with: []))
+            let failed = exchange(&delivery.failed, with: [])
+            send(delivery, to: failed)
         }
     }
 
@@ -127,7 +160,7 @@ final class MarkerSender {
         delivery.coordinator.send(TransactionCommand(delivery.id, .markersWritten))
     }
 
-    private func warn(_ message: String, _ delivery: Delivery, _ partition: TopicPartition, _ error: ErrorCode) {
+    private func warn(_ message: String, about delivery: Delivery, partition: TopicPartition, error: ErrorCode) {
         guard let suppressed = warnings.admit(at: writer.loop.nowMs) else { return }
         log.warning(
             message,
@@ -140,8 +173,7 @@ final class MarkerSender {
 
 extension WriteTxnMarkersRequest: BatchedRequest {
     package init(_ rows: [WritableTxnMarker]) {
-        self.init()
-        markers = rows
+        self.init(markers: rows)
     }
 
     package static func rowResponses(in response: Response) -> [Response.WritableTxnMarkerResult] { response.markers }
@@ -149,11 +181,13 @@ extension WriteTxnMarkersRequest: BatchedRequest {
 
 extension WriteTxnMarkersResponse.WritableTxnMarkerResult {
     fileprivate var errors: [TopicPartition: ErrorCode] {
-        let rows = topics.flatMap { topic in
-            topic.partitions.map {
-                (TopicPartition(topic: topic.name, partition: $0.partitionIndex), $0.errorCode)
+        var errors: [TopicPartition: ErrorCode] = [:]
+        for topic in topics {
+            for row in topic.partitions {
+                let partition = TopicPartition(topic: topic.name, partition: row.partitionIndex)
+                if errors[partition] == nil { errors[partition] = row.errorCode }
             }
         }
-        return Dictionary(rows) { first, _ in first }
+        return errors
     }
 }

@@ -17,8 +17,8 @@ import TransactionCoordinator
 struct MarkerOrder: Sendable {
     let marker: TransactionMarker
     let version: TransactionVersion
-    /// Rises with each transaction of the producer. Given by another broker, which sends a marker again if the response is
-    /// late: with version 1 the first copy could then arrive in the next transaction.
+    /// The high watermark of the coordinator's log when the markers became due, which rises with each transaction of
+    /// the producer. Only markers from the coordinators of other brokers have it.
     var decisionOffset: Int64?
     /// The only leader epoch in which the marker may be written: another leader would not know its copies.
     var leaderEpoch = LeaderEpoch.unknown
@@ -26,85 +26,136 @@ struct MarkerOrder: Sendable {
     var isOfTool = false
 }
 
-/// Writes markers into the partitions that this broker leads.
+/// Writes markers into the partitions that this broker leads (KIP-98).
+///
+/// A marker ends whichever transaction its producer has open, so a late copy must not be written:
+///
+/// 1. A coordinator's request with an abort marker is delayed, and the coordinator sends it again.
+/// 2. The second copy is written, and the producer begins its next transaction.
+/// 3. The first copy arrives, and aborts records that the producer will be told are committed.
+///
+/// With transaction version 2 the producer's epoch reveals such a copy. With version 1 its `Decision` does. Decisions
+/// are only kept in memory, so such a marker is valid for one leader epoch.
 final class MarkerWriter {
+    /// Orders the outcomes of one producer's transactions.
+    private struct Decision: Comparable {
+        let coordinatorEpoch: Int32
+        let offset: Int64
+
+        static func < (left: Decision, right: Decision) -> Bool {
+            (left.coordinatorEpoch, left.offset) < (right.coordinatorEpoch, right.offset)
+        }
+    }
+
     private let verification: VerificationGuard
     private let topics: TopicTable
     private let groups: CoordinatorRegistry<GroupMachine>
     private let writer: PartitionWriter
     private let peers: Peers<MarkerWriter>
-    /// The newest committed marker of version 1 that came from another broker.
-    private var written = RecentlyUsed<PartitionProducer, (coordinatorEpoch: Int32, decisionOffset: Int64)>(
-        capacity: 98_304)
+    /// The decision of the newest committed marker of version 1 that came from another broker.
+    private var newestDecisions = RecentlyUsed<PartitionProducer, Decision>(capacity: 98_304)
 
-    init(
-        _ verification: VerificationGuard, _ topics: TopicTable, _ coordinators: GroupManager,
-        _ peers: Peers<MarkerWriter>
-    ) {
-        (self.verification, self.topics, self.peers) = (verification, topics, peers)
-        (groups, writer) = (coordinators.groups, coordinators.writer)
+    init(verification: VerificationGuard, topics: TopicTable, groupService: GroupManager, peers: Peers<MarkerWriter>) {
+        self.verification = verification
+        self.topics = topics
+        self.peers = peers
+        groups = groupService.groups
+        writer = groupService.writer
     }
 
-    /// `then` runs once, on this shard; without an error when all in-sync replicas have the marker.
-    func write(_ order: MarkerOrder, to partition: TopicPartition, then: @escaping (ErrorCode) -> Void) {
+    /// Writes a marker into a partition of any shard.
+    ///
+    /// - Parameter completion: runs once, on this shard; without an error when all in-sync replicas have the marker.
+    func write(_ order: MarkerOrder, to partition: TopicPartition, completion: @escaping (ErrorCode) -> Void) {
         guard let entry = topics[partition.topic], let route = entry.route(partition.partition),
             route.state.replicas.contains(topics.nodeID)
         else {
-            return then(.unknownTopicOrPartition)
+            completion(.unknownTopicOrPartition)
+            return
         }
         let key = PartitionKey(topicID: entry.id, partition: partition.partition)
         peers.call(
             route.shard,
-            { markers, reply in markers.writer.beforeWrites { markers.writeHere(order, to: key, then: reply) } },
-            then: then)
+            { markers, reply in
+                markers.writer.beforeWrites { markers.writeHere(order, to: key, completion: reply) }
+            },
+            then: completion)
     }
 
-    private func writeHere(_ order: MarkerOrder, to partition: PartitionKey, then: @escaping (ErrorCode) -> Void) {
-        let hosted: HostedPartition
-        switch topics.served(partition.topicID, partition.partition) {
-        case .success(let found): hosted = found
-        case .failure(let refused): return then(refused.error)
-        }
-        // A mirrored topic has no records of this cluster's transactions, and the source's are not for this cluster to end.
-        if hosted.isReadOnly { return then(order.isOfTool ? .policyViolation : .none) }
-        if let error = refusal(of: order, by: hosted) { return then(error) }
-        guard order.version == .one, let offset = order.decisionOffset else {
-            return append(order, to: hosted, then: then)
-        }
-        let (key, place) = (PartitionProducer(hosted, order.marker.producer), (order.marker.coordinatorEpoch, offset))
-        if let newest = written.use(key), place <= newest, !PlantedBug.markerWrittenTwice.isOn { return then(.none) }
-        append(order, to: hosted) { [self] error in
-            if error == .none { written.set(key, place) }
-            then(error)
+    private func writeHere(_ order: MarkerOrder, to key: PartitionKey, completion: @escaping (ErrorCode) -> Void) {
+        switch topics.served(key.topicID, key.partition) {
+        case .failure(let refused):
+            completion(refused.error)
+        case .success(let hosted) where hosted.isReadOnly:
+            // A mirrored topic has no records of this cluster's transactions, and only its source may end the others.
+            completion(order.isOfTool ? .policyViolation : .none)
+        case .success(let hosted):
+            if let error = refusal(of: order, by: hosted) {
+                completion(error)
+            } else {
+                appendUnlessRepeated(order, to: hosted, completion: completion)
+            }
         }
     }
 
     private func refusal(of order: MarkerOrder, by hosted: HostedPartition) -> ErrorCode? {
-        if let error = hosted.checkLeaderEpoch(order.leaderEpoch) ?? hosted.appender.refusal { return error }
+        if let error = hosted.checkLeaderEpoch(order.leaderEpoch) { return error }
+        if let error = hosted.appender.refusal { return error }
         let producer = order.marker.producer
         guard producer.id >= 0, producer.epoch >= 0 else { return .invalidProducerEpoch }
         guard let known = hosted.log.producer(producer.id) else { return nil }
+        if producer.epoch < known.epoch { return .invalidProducerEpoch }
         // A marker of version 2 has the epoch of the next transaction, which it must not end (KIP-1228).
-        let isOfEarlier = order.version == .two && producer.epoch == known.epoch && known.transactionStart != nil
-        if producer.epoch < known.epoch || isOfEarlier && !PlantedBug.markerWrittenTwice.isOn {
-            return .invalidProducerEpoch
-        }
-        return order.marker.coordinatorEpoch < known.coordinatorEpoch ? .transactionCoordinatorFenced : nil
+        let isLateCopy = order.version == .two && producer.epoch == known.epoch && known.transactionStart != nil
+        if isLateCopy, !PlantedBug.markerWrittenTwice.isOn { return .invalidProducerEpoch }
+        // A newer coordinator has written a marker for this producer, so the sender has been replaced.
+        if order.marker.coordinatorEpoch < known.coordinatorEpoch { return .transactionCoordinatorFenced }
+        return nil
     }
 
-    private func append(_ order: MarkerOrder, to hosted: HostedPartition, then: @escaping (ErrorCode) -> Void) {
-        if order.version == .one { verification.ended(order.marker.producer, in: hosted) }
-        if hosted.id.topic == CoordinatorTopic.groups.name { return endOffsets(order.marker, in: hosted, then: then) }
-        writer.commit(order.marker.batch(at: writer.loop.wallClockMs), to: hosted, then: then)
-    }
-
-    /// The coordinator of the groups writes the marker, so that its state and its log change in the same order.
-    private func endOffsets(
-        _ marker: TransactionMarker, in hosted: HostedPartition, then: @escaping (ErrorCode) -> Void
+    private func appendUnlessRepeated(
+        _ order: MarkerOrder, to hosted: HostedPartition, completion: @escaping (ErrorCode) -> Void
     ) {
-        guard let coordinator = groups.running[hosted.id.partition] else { return then(.notLeaderOrFollower) }
+        guard order.version == .one, let offset = order.decisionOffset else {
+            append(order, to: hosted, completion: completion)
+            return
+        }
+        let key = PartitionProducer(order.marker.producer, in: hosted)
+        let decision = Decision(coordinatorEpoch: order.marker.coordinatorEpoch, offset: offset)
+        let newest = newestDecisions.use(key)
+        if let newest, decision <= newest, !PlantedBug.markerWrittenTwice.isOn {
+            completion(.none)
+            return
+        }
+        append(order, to: hosted) { [self] error in
+            if error == .none { newestDecisions.set(key, decision) }
+            completion(error)
+        }
+    }
+
+    private func append(_ order: MarkerOrder, to hosted: HostedPartition, completion: @escaping (ErrorCode) -> Void) {
+        if order.version == .one { verification.markerWillBeWritten(for: order.marker.producer, in: hosted) }
+        if hosted.id.topic == CoordinatorTopic.groups.name {
+            appendThroughGroupCoordinator(order.marker, to: hosted, completion: completion)
+        } else {
+            let batch = order.marker.batch(at: writer.loop.wallClockMs)
+            writer.commit(batch, to: hosted, then: completion)
+        }
+    }
+
+    /// Lets the coordinator of the groups write the marker, so that its state and its log change in the same order.
+    private func appendThroughGroupCoordinator(
+        _ marker: TransactionMarker, to hosted: HostedPartition, completion: @escaping (ErrorCode) -> Void
+    ) {
+        guard let coordinator = groups.running[hosted.id.partition] else {
+            completion(.notLeaderOrFollower)
+            return
+        }
         coordinator.call(.endTransaction(marker)) { result in
-            if case .success = result { then(.none) } else { then(.notLeaderOrFollower) }
+            switch result {
+            case .success: completion(.none)
+            case .failure: completion(.notLeaderOrFollower)
+            }
         }
         coordinator.appendDecisions()
     }

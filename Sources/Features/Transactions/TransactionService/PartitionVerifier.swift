@@ -6,7 +6,7 @@ import KafkaProtocol
 import Partitions
 import TransactionCoordinator
 
-/// The transaction of which a write says that it is a part.
+/// The transaction that a write claims to belong to. Only its coordinator knows whether that is true.
 struct TransactionClaim: Hashable, Sendable {
     let id: Name
     let producer: ProducerIDAndEpoch
@@ -16,7 +16,10 @@ struct TransactionClaim: Hashable, Sendable {
 /// Verifies with coordinators, on any broker, that partitions are part of a transaction; with version 2 the request
 /// adds them (KIP-890). The partitions of one transaction and tick share a request.
 final class PartitionVerifier {
-    private typealias Waiter = (partition: TopicPartition, then: (ErrorCode) -> Void)
+    private struct Waiter {
+        let partition: TopicPartition
+        let completion: (ErrorCode) -> Void
+    }
 
     let links: BatchingLinks<AddPartitionsToTxnRequest>
     private let host: TransactionHost
@@ -24,16 +27,26 @@ final class PartitionVerifier {
     private let writer: PartitionWriter
     private var unsent: [TransactionClaim: [Waiter]] = [:]
 
-    init(_ view: ClusterView, _ host: TransactionHost, _ topics: TopicTable, _ writer: PartitionWriter) {
-        (self.host, self.topics, self.writer) = (host, topics, writer)
+    init(view: ClusterView, host: TransactionHost, topics: TopicTable, writer: PartitionWriter) {
+        self.host = host
+        self.topics = topics
+        self.writer = writer
         links = BatchingLinks(view, writer, purpose: "transactions")
     }
 
-    /// `then` runs once, after this call has returned, with the coordinator's error.
-    func verify(_ partition: TopicPartition, _ claim: TransactionClaim, then: @escaping (ErrorCode) -> Void) {
-        if claim.version == .one, !host.rules.verifiesPartitions { return writer.beforeWrites { then(.none) } }
-        if unsent[claim] == nil { writer.beforeWrites { [self] in requestVerification(claim) } }
-        unsent[claim, default: []].append((partition, then))
+    /// Has the coordinator confirm that the partition belongs to the transaction.
+    ///
+    /// - Parameter completion: runs once, after this call has returned, with the coordinator's error.
+    func verify(_ partition: TopicPartition, for claim: TransactionClaim, completion: @escaping (ErrorCode) -> Void) {
+        // Version 2 cannot do without the request, because nothing else adds the partition.
+        if claim.version == .one, !host.rules.verifiesPartitions {
+            writer.beforeWrites { completion(.none) }
+            return
+        }
+        if unsent[claim] == nil {
+            writer.beforeWrites { [self] in requestVerification(claim) }
+        }
+        unsent[claim, default: []].append(Waiter(partition: partition, completion: completion))
     }
 
     /// The epoch of the coordinator that would receive a request now.
@@ -44,26 +57,28 @@ final class PartitionVerifier {
     private func requestVerification(_ claim: TransactionClaim) {
         let waiters = unsent.removeValue(forKey: claim) ?? []
         let partitions = PartitionSet(waiters.map(\.partition))
-        let command = TransactionCommand(
-            claim.id, claim.version == .two ? .add(partitions, claim.producer) : .verify(partitions, claim.producer))
-        guard let leader = CoordinatorTopic.transactions.locate(claim.id.text, in: topics)?.route.leader,
-            leader != topics.nodeID, command.refusal(by: host.rules) == nil
-        else {
-            return host.call(command) { reply in
-                for waiter in waiters { waiter.then(reply.error(of: waiter.partition)) }
+        let action: TransactionCommand.Action =
+            claim.version == .two ? .add(partitions, claim.producer) : .verify(partitions, claim.producer)
+        let command = TransactionCommand(claim.id, action)
+        let leader = CoordinatorTopic.transactions.locate(claim.id.text, in: topics)?.route.leader
+        guard let leader, leader != topics.nodeID, command.refusal(by: host.rules) == nil else {
+            // The host also has the errors for a command that is invalid or has no coordinator.
+            host.call(command) { reply in
+                for waiter in waiters { waiter.completion(reply.error(of: waiter.partition)) }
             }
+            return
         }
-        links.send(.init(claim, partitions), weight: waiters.count, to: leader) { result in
+        let row = AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction(claim, partitions: partitions)
+        links.send(row, weight: waiters.count, to: leader) { result in
             let errors = result?.errors ?? [:]
-            for waiter in waiters { waiter.then(errors[waiter.partition] ?? .coordinatorNotAvailable) }
+            for waiter in waiters { waiter.completion(errors[waiter.partition] ?? .coordinatorNotAvailable) }
         }
     }
 }
 
 extension AddPartitionsToTxnRequest: BatchedRequest {
     package init(_ rows: [AddPartitionsToTxnTransaction]) {
-        self.init()
-        transactions = rows
+        self.init(transactions: rows)
     }
 
     package static func rowResponses(in response: Response) -> [Response.AddPartitionsToTxnResult] {
@@ -72,15 +87,13 @@ extension AddPartitionsToTxnRequest: BatchedRequest {
 }
 
 extension AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction {
-    fileprivate init(_ claim: TransactionClaim, _ partitions: PartitionSet) {
-        self.init()
-        (transactionalId, producerId, producerEpoch) = (claim.id.text, claim.producer.id, claim.producer.epoch)
-        verifyOnly = claim.version == .one
-        topics = partitions.topics.map { topic in
-            var row = AddPartitionsToTxnRequest.AddPartitionsToTxnTopic()
-            (row.name, row.partitions) = (topic.name.text, topic.partitions)
-            return row
+    fileprivate init(_ claim: TransactionClaim, partitions: PartitionSet) {
+        let topics = partitions.topics.map { topic in
+            AddPartitionsToTxnRequest.AddPartitionsToTxnTopic(name: topic.name.text, partitions: topic.partitions)
         }
+        self.init(
+            transactionalId: claim.id.text, producerId: claim.producer.id, producerEpoch: claim.producer.epoch,
+            verifyOnly: claim.version == .one, topics: topics)
     }
 }
 
@@ -89,8 +102,8 @@ extension AddPartitionsToTxnResponse.AddPartitionsToTxnResult {
         var errors: [TopicPartition: ErrorCode] = [:]
         for topic in topicResults {
             for row in topic.resultsByPartition {
-                errors[TopicPartition(topic: topic.name, partition: row.partitionIndex)] = ErrorCode(
-                    rawValue: row.partitionErrorCode)
+                let partition = TopicPartition(topic: topic.name, partition: row.partitionIndex)
+                errors[partition] = row.partitionErrorCode
             }
         }
         return errors

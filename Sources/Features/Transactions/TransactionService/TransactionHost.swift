@@ -29,13 +29,15 @@ final class TransactionHost {
     }
 
     init(
-        _ rules: TransactionRules, _ host: PartitionHost, _ writer: PartitionWriter,
-        _ controllerChannel: ControllerChannel,
-        _ peers: Peers<TransactionHost>
+        rules: TransactionRules, partitions: PartitionHost, writer: PartitionWriter,
+        controllerChannel: ControllerChannel, peers: Peers<TransactionHost>
     ) {
-        (self.rules, self.controllerChannel, self.peers) = (rules, controllerChannel, peers)
-        (loop, topics) = (writer.loop, host.topics)
-        coordinators = CoordinatorRegistry(.transactions, host, writer)
+        self.rules = rules
+        self.controllerChannel = controllerChannel
+        self.peers = peers
+        loop = writer.loop
+        topics = partitions.topics
+        coordinators = CoordinatorRegistry(.transactions, partitions, writer)
         coordinators.loadEnded = { [unowned self] in logLoaded() }
     }
 
@@ -46,15 +48,17 @@ final class TransactionHost {
     }
 
     private func makeMachine(_ id: TopicPartition) -> TransactionMachine {
-        var share = rules
-        share.maximumBytes /= max(topics[id.topic]?.partitions.count ?? 1, 1)
+        // The limit is for the whole cluster, so each coordinator gets an equal part.
+        var ownRules = rules
+        ownRules.maximumBytes /= max(topics[id.topic]?.partitions.count ?? 1, 1)
         return TransactionMachine(
-            rules: share,
+            rules: ownRules,
             isReplicated: { [topics] in topics[id.topic]?.route(id.partition)?.state.replicas.count != 1 },
             exists: { [topics] in topics[$0.topic]?.route($0.partition) != nil },
             observer: { [unowned self] in handle($0, of: id.partition) })
     }
 
+    /// Reports a finished load to shard 0, which logs those of all shards.
     func logLoaded() {
         guard let load = coordinators.takeFinishedLoad() else { return }
         peers.send(0) { $0.loads.add(load) }
@@ -63,7 +67,11 @@ final class TransactionHost {
     private func handle(_ event: TransactionEvent, of partition: Int32) {
         switch event {
         case .markersDue(let id, let transaction):
-            if transaction.state == .prepareCommit { counts.commits += 1 } else { counts.aborts += 1 }
+            if transaction.state == .prepareCommit {
+                counts.commits += 1
+            } else {
+                counts.aborts += 1
+            }
             if let coordinator = coordinators.running[partition] { sendMarkers(id, transaction, coordinator) }
         case .timedOut(let id, let transaction):
             counts.timeouts += 1
@@ -95,36 +103,51 @@ final class TransactionHost {
 
     // MARK: Requests
 
-    /// Submits the command to the coordinator of its id, on any shard. `then` runs once, on this shard.
-    func call(_ command: TransactionCommand, then: @escaping (TransactionReply) -> Void) {
-        if let error = command.refusal(by: rules) { return then(.refused(error)) }
+    /// Submits the command to the coordinator of its id, on any shard. `completion` runs once, on this shard.
+    func call(_ command: TransactionCommand, completion: @escaping (TransactionReply) -> Void) {
+        if let error = command.refusal(by: rules) {
+            completion(.refused(error))
+            return
+        }
         let id = command.id.text
         peers.call(
-            coordinators.shard(of: id), { $0.coordinators.call(id, command, then: $1) },
+            coordinators.shard(of: id),
+            { host, reply in host.coordinators.call(id, command, then: reply) },
             then: { [self] (result: LocalCoordinator<TransactionMachine>.Response) in
                 switch result {
-                case .failure(let failure): then(.refused(failure.errorCode))
-                case .success(.needsProducerID): callWithProducerID(command, then: then)
-                case .success(let reply): then(reply)
+                case .failure(let failure): completion(.refused(failure.errorCode))
+                case .success(.needsProducerID): callWithProducerID(command, completion: completion)
+                case .success(let reply): completion(reply)
                 }
             })
     }
 
-    private func callWithProducerID(_ command: TransactionCommand, then: @escaping (TransactionReply) -> Void) {
+    /// Repeats a command with a new producer id. The state machine does no I/O, so it cannot get one itself.
+    private func callWithProducerID(_ command: TransactionCommand, completion: @escaping (TransactionReply) -> Void) {
         controllerChannel.nextProducerID { [self] unused in
-            guard let unused else { return then(.refused(.coordinatorNotAvailable)) }
+            guard let unused else {
+                completion(.refused(.coordinatorNotAvailable))
+                return
+            }
             var command = command
             command.unusedProducerID = unused
-            call(command, then: then)
+            call(command, completion: completion)
         }
     }
 
     /// Lists the transactional ids of all shards; nil if a coordinator is still loading.
-    func list(_ filter: TransactionFilter, then: @escaping ([ListTransactionsResponse.TransactionState]?) -> Void) {
+    func list(_ filter: TransactionFilter, completion: @escaping ([ListTransactionsResponse.TransactionState]?) -> Void)
+    {
         peers.callAll(
-            { host in
-                host.coordinators.machines?.flatMap { filter.rows(of: $0.transactions, at: host.loop.expiryClockMs) }
-            },
-            then: { lists in then(lists.contains { $0 == nil } ? nil : lists.flatMap { $0 ?? [] }) })
+            { host in host.listHere(filter) },
+            then: { lists in
+                let loaded = lists.compactMap { $0 }
+                completion(loaded.count == lists.count ? Array(loaded.joined()) : nil)
+            })
+    }
+
+    private func listHere(_ filter: TransactionFilter) -> [ListTransactionsResponse.TransactionState]? {
+        guard let machines = coordinators.machines else { return nil }
+        return machines.flatMap { filter.rows(of: $0.transactions, at: loop.expiryClockMs) }
     }
 }

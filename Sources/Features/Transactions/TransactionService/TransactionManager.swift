@@ -27,17 +27,27 @@ package final class TransactionManager: ShardService {
     private var warnings = LogLimiter(interval: 10_000)
 
     package init(_ shard: ShardContext, _: Void, _ peers: Peers<TransactionManager>) {
-        let (partitions, writer, coordinators) = (shard.partitions, shard.writer, shard.service(GroupManager.self))
-        (view, self.peers, loop, topics) = (shard.view, peers, shard.loop, shard.topics)
+        let partitions = shard.partitions
+        let writer = shard.writer
+        let groupService = shard.service(GroupManager.self)
+        view = shard.view
+        loop = shard.loop
+        topics = shard.topics
+        self.peers = peers
         host = TransactionHost(
-            TransactionRules(view.liveSettings), partitions, writer, shard.controllerChannel, peers.map { $0.host })
-        verifier = PartitionVerifier(view, host, topics, writer)
-        let verification = VerificationGuard(verifier, writer)
-        appender = TransactionalAppender(verification, partitions, coordinators.groups, peers.map { $0.appender })
-        markers = MarkerWriter(verification, topics, coordinators, peers.map { $0.markers })
-        sender = MarkerSender(view, markers, topics, writer)
-        watch = OpenTransactionWatch(loop, topics)
-        host.sendMarkers = { [unowned sender] in sender.send($0, $1, $2) }
+            rules: TransactionRules(view.liveSettings), partitions: partitions, writer: writer,
+            controllerChannel: shard.controllerChannel, peers: peers.map { $0.host })
+        verifier = PartitionVerifier(view: view, host: host, topics: topics, writer: writer)
+        let verification = VerificationGuard(verifier: verifier, writer: writer)
+        appender = TransactionalAppender(
+            verification: verification, host: partitions, groups: groupService.groups, peers: peers.map { $0.appender })
+        markers = MarkerWriter(
+            verification: verification, topics: topics, groupService: groupService, peers: peers.map { $0.markers })
+        sender = MarkerSender(view: view, markers: markers, topics: topics, writer: writer)
+        watch = OpenTransactionWatch(loop: loop, topics: topics)
+        host.sendMarkers = { [unowned sender] id, transaction, coordinator in
+            sender.sendMarkers(of: transaction, id: id, from: coordinator)
+        }
         shard.transactionalProduce = self
     }
 
@@ -75,11 +85,18 @@ package final class TransactionManager: ShardService {
         sender.links.end()
     }
 
-    /// Whether a request of transaction version 1 has come by a connection that its producer has replaced.
+    /// Records the connection of a request, and returns whether its producer has replaced that connection.
     ///
-    /// The caller then responds with an error after which clients try again, and closes the connection. So a client
-    /// that still uses the connection loses nothing: its next one is the newest.
-    func isStale(_ claim: TransactionClaim, _ purpose: ConnectionFence.Purpose, on session: ClientSession) -> Bool {
+    /// With transaction version 1 a producer keeps its epoch from one transaction to the next, so a late request could
+    /// act on the wrong one (KAFKA-17754):
+    ///
+    /// 1. An EndTxn that commits is delayed on connection 1.
+    /// 2. The producer times out, repeats it on connection 2, and begins the next transaction.
+    /// 3. The first EndTxn arrives, and commits half of that transaction.
+    ///
+    /// The caller responds to a stale request with an error after which clients retry, and closes the connection. So a
+    /// client that still uses the connection loses nothing: its next one is the newest.
+    func isStale(_ claim: TransactionClaim, purpose: ConnectionFence.Purpose, on session: ClientSession) -> Bool {
         guard host.rules.fencesConnections, claim.version == .one, claim.producer.id >= 0, !claim.id.text.isEmpty else {
             return false
         }
@@ -88,21 +105,21 @@ package final class TransactionManager: ShardService {
         switch verdict {
         case .known: break
         case .newest: peers.sendToOthers { _ = $0.fence.judge(claim.id, claim.producer, purpose, on: connection) }
-        case .stale: noteStale(claim.producer, session)
+        case .stale: reportStaleRequest(claim.producer, on: session)
         }
         return verdict == .stale
     }
 
-    /// The same for the marker of a tool.
+    /// Whether a tool's marker has come on a connection that is older than one of the producer's.
     func isStale(_ order: MarkerOrder, on session: ClientSession) -> Bool {
-        guard host.rules.fencesConnections, order.version == .one, order.decisionOffset == nil,
+        guard host.rules.fencesConnections, order.version == .one, order.isOfTool,
             fence.isStale(markerFor: order.marker.producer, on: session.identity.ordinal)
         else { return false }
-        noteStale(order.marker.producer, session)
+        reportStaleRequest(order.marker.producer, on: session)
         return true
     }
 
-    private func noteStale(_ producer: ProducerIDAndEpoch, _ session: ClientSession) {
+    private func reportStaleRequest(_ producer: ProducerIDAndEpoch, on session: ClientSession) {
         staleRequests += 1
         guard let suppressed = warnings.admit(at: loop.nowMs) else { return }
         Logger(label: "transaction").info(
@@ -113,13 +130,15 @@ package final class TransactionManager: ShardService {
     }
 
     package func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
-        peers.callAll({ $0.report() }, then: { then(.success(MetricsSection($0.write))) })
+        peers.callAll(
+            { service in service.report() },
+            then: { reports in then(.success(MetricsSection(reports.write))) })
     }
 
     private func report() -> TransactionsReport {
         var report = TransactionsReport(counts: host.counts, staleRequests: staleRequests)
         report.add(host.coordinators.running.values.compactMap(\.machine?.transactions), at: loop.expiryClockMs)
-        report.add(watch.look(), maximumTimeout: host.rules.maximumTimeout)
+        report.add(watch.measure(), maximumTimeout: host.rules.maximumTimeout)
         return report
     }
 }
@@ -129,13 +148,15 @@ extension TransactionManager: TransactionalProduceHandler {
         _ records: UnsafeMutableRawBufferPointer, id: Name, _ options: ProduceOptions, to partition: Int32,
         of topic: TopicEntry, from session: ClientSession
     ) -> TransactionalAppend {
-        guard let batch = TransactionalAppender.Batch(records, id: id, options) else { return .unhandled }
-        if isStale(batch.claim, .produce, on: session) { return .staleConnection }
+        guard let batch = TransactionalAppender.Batch(records, id: id, options: options) else { return .unhandled }
+        if isStale(batch.claim, purpose: .produce, on: session) { return .staleConnection }
         switch topics.destination(topic, partition) {
         case .here(let hosted):
-            if let outcome = appender.append(records, batch, to: hosted) { return .accepted(outcome) }
+            let outcome = appender.append(records, of: batch, to: hosted)
+            if let outcome { return .accepted(outcome) }
         case .shard(let owner):
-            appender.append(records, batch, to: PartitionKey(topicID: topic.id, partition: partition), on: owner)
+            let key = PartitionKey(topicID: topic.id, partition: partition)
+            appender.append(records, of: batch, to: key, on: owner)
         case .broker, .nobody: return .unhandled
         }
         return .accepted(ProducedPartition(index: partition, isWaiting: options.acks != 0))

@@ -19,13 +19,14 @@ final class TransactionalAppender {
         let sequence: Int32
         let options: ProduceOptions
 
-        /// nil unless the records begin with the header of a transactional batch.
-        init?(_ records: UnsafeMutableRawBufferPointer, id: Name, _ options: ProduceOptions) {
+        /// Reads the first header of the records. Fails unless it is that of a transactional batch.
+        init?(_ records: UnsafeMutableRawBufferPointer, id: Name, options: ProduceOptions) {
             guard let header = try? RecordBatchHeader(UnsafeRawBufferPointer(records)),
                 header.attributes.isTransactional
             else { return nil }
             claim = TransactionClaim(id: id, producer: header.producer, version: options.version >= 12 ? .two : .one)
-            (sequence, self.options) = (header.baseSequence, options)
+            sequence = header.baseSequence
+            self.options = options
         }
     }
 
@@ -33,66 +34,100 @@ final class TransactionalAppender {
     private let host: PartitionHost
     private let groups: CoordinatorRegistry<GroupMachine>
     private let peers: Peers<TransactionalAppender>
-    /// The lowest sequence that a producer unknown to the log has to send again. A log takes any sequence from such a
-    /// producer, so a later batch could overtake that one, which its client would then take for a duplicate.
+    /// The lowest sequence that a producer unknown to the log has to send again. See `highestFirstSequence`.
     private var awaitedSequences = RecentlyUsed<PartitionProducer, Int32>(capacity: 49_152)
 
     init(
-        _ verification: VerificationGuard, _ host: PartitionHost, _ groups: CoordinatorRegistry<GroupMachine>,
-        _ peers: Peers<TransactionalAppender>
+        verification: VerificationGuard, host: PartitionHost, groups: CoordinatorRegistry<GroupMachine>,
+        peers: Peers<TransactionalAppender>
     ) {
-        (self.verification, self.host, self.groups, self.peers) = (verification, host, groups, peers)
+        self.verification = verification
+        self.host = host
+        self.groups = groups
+        self.peers = peers
     }
 
     // MARK: Batches
 
-    /// Returns the outcome; nil if it is delivered later through `ProduceOptions.report`.
-    func append(_ records: UnsafeMutableRawBufferPointer, _ batch: Batch, to hosted: HostedPartition)
-        -> ProducedPartition?
-    {
+    /// Appends a batch to a partition of this shard. The records are copied if they have to wait for a verification.
+    ///
+    /// - Returns: the outcome; nil if it is delivered through `ProduceOptions.report`.
+    func append(
+        _ records: UnsafeMutableRawBufferPointer, of batch: Batch, to hosted: HostedPartition
+    ) -> ProducedPartition? {
         if verification.isOpen(hosted, for: batch.claim.producer) {
             return host.append(records, to: hosted, batch.options, index: hosted.id.partition)
         }
-        hold(BufferParcel(copying: UnsafeRawBufferPointer(records)), batch, for: hosted)
+        let parcel = BufferParcel(copying: UnsafeRawBufferPointer(records))
+        verifyAndAppend(parcel, of: batch, to: hosted)
         return nil
     }
 
-    /// Appends the batch on another shard. The outcome is delivered through `ProduceOptions.report`.
-    func append(_ records: UnsafeMutableRawBufferPointer, _ batch: Batch, to key: PartitionKey, on shard: ShardIndex) {
+    /// Appends a batch on another shard. The outcome is delivered through `ProduceOptions.report`.
+    func append(_ records: UnsafeMutableRawBufferPointer, of batch: Batch, to key: PartitionKey, on shard: ShardIndex) {
         let parcel = BufferParcel(copying: UnsafeRawBufferPointer(records))
-        peers.send(shard) { appender in
-            let host = appender.host
-            switch host.topics.served(key.topicID, key.partition) {
-            case .failure(let refused):
-                batch.options.report(host.refuse(parcel, for: key, with: refused.error), from: host)
-            case .success(let hosted) where appender.verification.isOpen(hosted, for: batch.claim.producer):
-                batch.options.report(hosted.appender.append(parcel, batch.options), from: host)
-            case .success(let hosted): appender.hold(parcel, batch, for: hosted)
-            }
+        peers.send(shard) { appender in appender.appendForwarded(parcel, of: batch, to: key) }
+    }
+
+    private func appendForwarded(_ parcel: BufferParcel, of batch: Batch, to key: PartitionKey) {
+        switch host.topics.served(key.topicID, key.partition) {
+        case .failure(let refused):
+            let outcome = host.refuse(parcel, for: key, with: refused.error)
+            batch.options.report(outcome, from: host)
+        case .success(let hosted) where verification.isOpen(hosted, for: batch.claim.producer):
+            let outcome = hosted.appender.append(parcel, batch.options)
+            batch.options.report(outcome, from: host)
+        case .success(let hosted):
+            verifyAndAppend(parcel, of: batch, to: hosted)
         }
     }
 
-    private func hold(_ parcel: BufferParcel, _ batch: Batch, for hosted: HostedPartition) {
-        // The guard would judge the batch by the producers of another cluster.
-        if hosted.isReadOnly { return batch.options.report(hosted.appender.append(parcel, batch.options), from: host) }
+    private func verifyAndAppend(_ parcel: BufferParcel, of batch: Batch, to hosted: HostedPartition) {
+        // A mirrored partition refuses the batch itself. The guard would check it against another cluster's producers.
+        if hosted.isReadOnly {
+            let outcome = hosted.appender.append(parcel, batch.options)
+            batch.options.report(outcome, from: host)
+            return
+        }
         verification.admit(batch.claim, to: hosted, bytes: parcel.count) { [self] admission in
-            let key = PartitionProducer(hosted, batch.claim.producer)
-            let isUnknown = hosted.log.producer(batch.claim.producer.id) == nil
-            let highest = !isUnknown ? .max : batch.claim.version == .two ? 0 : awaitedSequences.use(key) ?? .max
-            var outcome = ProducedPartition(index: hosted.id.partition)
-            if admission != .admitted {
-                outcome.refuse(admission, version: batch.options.version)
-            } else if batch.sequence > highest {
-                (outcome.error, outcome.logStartOffset) = (.outOfOrderSequenceNumber, hosted.log.logStartOffset)
-            } else {
-                outcome = hosted.appender.append(parcel, batch.options)
-            }
-            if isUnknown, batch.claim.version == .one {
-                if outcome.error.isRetriable { awaitedSequences.set(key, min(batch.sequence, highest)) }
-                if outcome.error == .none { awaitedSequences.remove(key) }
-            }
+            let outcome = appendHeld(parcel, of: batch, to: hosted, admission: admission)
             batch.options.report(outcome, from: host)
         }
+    }
+
+    private func appendHeld(
+        _ parcel: BufferParcel, of batch: Batch, to hosted: HostedPartition, admission: VerificationGuard.Admission
+    ) -> ProducedPartition {
+        let key = PartitionProducer(batch.claim.producer, in: hosted)
+        let isNewProducer = hosted.log.producer(batch.claim.producer.id) == nil
+        let highestSequence = isNewProducer ? highestFirstSequence(of: key, version: batch.claim.version) : .max
+        var outcome = ProducedPartition(index: hosted.id.partition)
+        if admission != .admitted {
+            outcome.refuse(admission, version: batch.options.version)
+        } else if batch.sequence > highestSequence {
+            outcome.error = .outOfOrderSequenceNumber
+            outcome.logStartOffset = hosted.log.logStartOffset
+        } else {
+            outcome = hosted.appender.append(parcel, batch.options)
+        }
+        if isNewProducer, batch.claim.version == .one {
+            if outcome.error.isRetriable { awaitedSequences.set(key, min(batch.sequence, highestSequence)) }
+            if outcome.error == .none { awaitedSequences.remove(key) }
+        }
+        return outcome
+    }
+
+    /// The highest sequence with which a producer that the log does not know may begin.
+    ///
+    /// The log itself accepts any sequence from such a producer, which could lose a batch:
+    ///
+    /// 1. The verification of the batch with sequence 0 fails with an error after which the client retries.
+    /// 2. The batch with sequence 5 was in flight already. It is verified and appended.
+    /// 3. The first batch can no longer be appended, and its client takes it for a duplicate.
+    private func highestFirstSequence(of key: PartitionProducer, version: TransactionVersion) -> Int32 {
+        // With version 2, each transaction has a new epoch, whose sequences begin at 0.
+        if version == .two { return 0 }
+        return awaitedSequences.use(key) ?? .max
     }
 
     // MARK: Offsets
@@ -107,37 +142,47 @@ final class TransactionalAppender {
     ///
     /// - Parameter bytes: the size of the request.
     func commit(
-        _ request: OffsetCommitRequest, _ claim: TransactionClaim, bytes: Int, then: @escaping (OffsetsOutcome) -> Void
+        _ request: OffsetCommitRequest, for claim: TransactionClaim, bytes: Int,
+        completion: @escaping (OffsetsOutcome) -> Void
     ) {
         peers.call(
-            groups.shard(of: request.groupId), { $0.commitHere(request, claim, bytes: bytes, then: $1) }, then: then)
+            groups.shard(of: request.groupId),
+            { appender, reply in appender.commitHere(request, for: claim, bytes: bytes, completion: reply) },
+            then: completion)
     }
 
     private func commitHere(
-        _ request: OffsetCommitRequest, _ claim: TransactionClaim, bytes: Int, then: @escaping (OffsetsOutcome) -> Void
+        _ request: OffsetCommitRequest, for claim: TransactionClaim, bytes: Int,
+        completion: @escaping (OffsetsOutcome) -> Void
     ) {
         let coordinator: LocalCoordinator<GroupMachine>
         switch groups.coordinator(of: request.groupId) {
         case .success(let found): coordinator = found
-        case .failure(let failure): return then(.failed(failure.errorCode))
+        case .failure(let failure):
+            completion(.failed(failure.errorCode))
+            return
         }
         let write = {
             coordinator.call(.commitPendingOffsets(request, of: claim.producer)) { result in
                 switch result {
-                case .success(.commitOffsets(let response)): then(.completed(response))
+                case .success(.commitOffsets(let response)): completion(.completed(response))
                 case .success: preconditionFailure("the coordinator replied to another command")
-                case .failure(let failure): then(.failed(failure.errorCode))
+                case .failure(let failure): completion(.failed(failure.errorCode))
                 }
             }
+            // Staged at once, while the transaction is known to be ongoing.
             coordinator.appendDecisions()
         }
-        if verification.isOpen(coordinator.hosted, for: claim.producer) { return write() }
+        if verification.isOpen(coordinator.hosted, for: claim.producer) {
+            write()
+            return
+        }
         verification.admit(claim, to: coordinator.hosted, bytes: bytes) { admission in
             switch admission {
             case .admitted: write()
-            case .refused(let error): then(.failed(error))
+            case .refused(let error): completion(.failed(error))
             // Clients try again after this error, without looking for another coordinator.
-            case .undecided: then(.failed(.coordinatorLoadInProgress))
+            case .undecided: completion(.failed(.coordinatorLoadInProgress))
             }
         }
     }
@@ -149,11 +194,13 @@ extension ProducedPartition {
         switch admission {
         case .admitted: break
         case .refused(.transactionAbortable) where version < 11:
-            (error, details) = (.invalidTxnState, .init(message: "Partition was not added to the transaction"))
+            error = .invalidTxnState
+            details = .init(message: "Partition was not added to the transaction")
         case .refused(let reason): error = reason
         case .undecided(.notLeaderOrFollower): error = .notLeaderOrFollower
         case .undecided(.concurrentTransactions) where version >= 12: error = .concurrentTransactions
         case .undecided(let reason):
+            // Producers expect no coordinator's error here. After this one they retry.
             error = .notEnoughReplicas
             details = .init(message: "The transaction's coordinator has not confirmed the partition: \(reason)")
         }

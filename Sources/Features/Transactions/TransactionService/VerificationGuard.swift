@@ -13,13 +13,23 @@ struct PartitionProducer: Hashable {
     private let partition: PartitionKey
     private let producer: ProducerIDAndEpoch
 
-    init(_ hosted: HostedPartition, _ producer: ProducerIDAndEpoch) {
-        (partition, self.producer) = (hosted.key, producer)
+    init(_ producer: ProducerIDAndEpoch, in hosted: HostedPartition) {
+        partition = hosted.key
+        self.producer = producer
     }
 }
 
 /// Holds back the writes that would open a transaction in a partition of this shard, until the coordinator has
-/// confirmed that it will end that transaction there. Otherwise the transaction would hang (KIP-890).
+/// confirmed that it will end that transaction there (KIP-890).
+///
+/// Without it a transaction could hang:
+///
+/// 1. A producer's batch is delayed in the network.
+/// 2. The producer aborts the transaction, and the partition gets the marker.
+/// 3. The batch arrives, and opens a transaction in the log of which the coordinator knows nothing.
+/// 4. No marker follows, so the last stable offset stays there, and consumers with `read_committed` stall.
+///
+/// Held writes are only in memory. A crash loses them before they are acknowledged, so their clients retry.
 final class VerificationGuard {
     enum Admission: Equatable {
         /// The write has to be staged at once.
@@ -34,87 +44,107 @@ final class VerificationGuard {
     private final class Verification {
         let hosted: HostedPartition
         let leaderEpoch: LeaderEpoch
-        /// The epoch of the coordinator that gets the request; nil with version 2, where the producer's epoch protects.
+        /// The epoch of the coordinator that gets the request. It is nil with version 2, where each marker raises the
+        /// producer's epoch, which shows that a confirmation is out of date.
         var coordinatorEpoch: LeaderEpoch?
-        /// In the order of their arrival.
+        /// The held writes, in the order of their arrival.
         var writes: [(Admission) -> Void] = []
         var bytes = 0
-        /// Whether a marker of the same epoch came meanwhile: the response may be about the transaction that it has ended.
+        /// Whether a marker with the same producer epoch came meanwhile. See `markerWillBeWritten`.
         var isOvertaken = false
 
-        init(_ hosted: HostedPartition) { (self.hosted, leaderEpoch) = (hosted, hosted.replica.leaderEpoch) }
+        init(_ hosted: HostedPartition) {
+            self.hosted = hosted
+            leaderEpoch = hosted.replica.leaderEpoch
+        }
     }
 
     private static let maximumHeldBytes = 64 << 20
-    /// About what a write takes besides its records while it waits.
+    /// An estimate of the bytes that a held write takes besides its records.
     private static let overhead = 512
+    private static let timeout = Interval.seconds(4)
 
     private let verifier: PartitionVerifier
     private let writer: PartitionWriter
     private var verifications: [PartitionProducer: Verification] = [:]
     private var heldBytes = 0
 
-    init(_ verifier: PartitionVerifier, _ writer: PartitionWriter) { (self.verifier, self.writer) = (verifier, writer) }
+    init(verifier: PartitionVerifier, writer: PartitionWriter) {
+        self.verifier = verifier
+        self.writer = writer
+    }
 
     /// Whether the producer's transaction is open in the log, so that a write needs no admission.
     func isOpen(_ hosted: HostedPartition, for producer: ProducerIDAndEpoch) -> Bool {
         guard let known = hosted.log.producer(producer.id) else { return false }
-        return known.epoch == producer.epoch && known.transactionStart != nil
-            && verifications[PartitionProducer(hosted, producer)] == nil
+        guard known.epoch == producer.epoch, known.transactionStart != nil else { return false }
+        // A write must not overtake those that are held.
+        return verifications[PartitionProducer(producer, in: hosted)] == nil
     }
 
-    /// Calls `write` once, after this call has returned and where batches may be staged. The admitted writes of a
-    /// producer keep their order.
+    /// Holds a write until its transaction is verified. The admitted writes of a producer keep their order.
     ///
-    /// - Parameter bytes: the memory that `write` holds.
+    /// - Parameters:
+    ///   - bytes: the memory that `completion` holds.
+    ///   - completion: runs once, after this call has returned, at a point of the tick where batches may be staged.
     func admit(
-        _ claim: TransactionClaim, to hosted: HostedPartition, bytes: Int, _ write: @escaping (Admission) -> Void
+        _ claim: TransactionClaim, to hosted: HostedPartition, bytes: Int, completion: @escaping (Admission) -> Void
     ) {
-        guard heldBytes < VerificationGuard.maximumHeldBytes else {
-            return writer.beforeWrites { write(.undecided(.coordinatorNotAvailable)) }
+        guard heldBytes < Self.maximumHeldBytes else {
+            writer.beforeWrites { completion(.undecided(.coordinatorNotAvailable)) }
+            return
         }
-        let verification = verifications[PartitionProducer(hosted, claim.producer)] ?? begin(claim, hosted)
-        verification.writes.append(write)
-        verification.bytes += bytes + VerificationGuard.overhead
-        heldBytes += bytes + VerificationGuard.overhead
+        let key = PartitionProducer(claim.producer, in: hosted)
+        let verification = verifications[key] ?? beginVerification(of: claim, in: hosted)
+        verification.writes.append(completion)
+        verification.bytes += bytes + Self.overhead
+        heldBytes += bytes + Self.overhead
     }
 
-    /// A marker that leaves the producer's epoch as it is was staged. Against other markers the epoch protects.
-    func ended(_ producer: ProducerIDAndEpoch, in hosted: HostedPartition) {
-        verifications[PartitionProducer(hosted, producer)]?.isOvertaken = true
+    /// Invalidates a pending verification, because a marker of transaction version 1 is about to be staged.
+    ///
+    /// 1. The coordinator confirms the partition, and its response is delayed.
+    /// 2. The transaction ends, and its marker is written. The producer's epoch stays the same.
+    /// 3. The response arrives. If the held batch were admitted now, it would follow the marker and hang.
+    func markerWillBeWritten(for producer: ProducerIDAndEpoch, in hosted: HostedPartition) {
+        verifications[PartitionProducer(producer, in: hosted)]?.isOvertaken = true
     }
 
-    private func begin(_ claim: TransactionClaim, _ hosted: HostedPartition) -> Verification {
+    private func beginVerification(of claim: TransactionClaim, in hosted: HostedPartition) -> Verification {
         let verification = Verification(hosted)
         if claim.version == .one { verification.coordinatorEpoch = verifier.coordinatorEpoch(of: claim) }
-        verifications[PartitionProducer(hosted, claim.producer)] = verification
-        let finish = { [self] (error: ErrorCode) in
-            writer.beforeWrites { [self] in self.finish(verification, of: claim.producer, error) }
+        verifications[PartitionProducer(claim.producer, in: hosted)] = verification
+        // The writes are admitted and staged in one step, so that no marker can come between.
+        let finishBeforeWrites = { [self] (error: ErrorCode) in
+            writer.beforeWrites { [self] in finish(verification, of: claim.producer, error: error) }
         }
-        let timer = writer.loop.schedule(after: .seconds(4)) { finish(.requestTimedOut) }
-        verifier.verify(hosted.id, claim) { [writer] error in
+        let timer = writer.loop.schedule(after: Self.timeout) { finishBeforeWrites(.requestTimedOut) }
+        verifier.verify(hosted.id, for: claim) { [writer] error in
             writer.loop.cancel(timer)
-            finish(error)
+            finishBeforeWrites(error)
         }
         return verification
     }
 
-    private func finish(_ verification: Verification, of producer: ProducerIDAndEpoch, _ error: ErrorCode) {
-        let key = PartitionProducer(verification.hosted, producer)
+    private func finish(_ verification: Verification, of producer: ProducerIDAndEpoch, error: ErrorCode) {
+        let key = PartitionProducer(producer, in: verification.hosted)
+        // A response that comes after the timeout must not finish the producer's next verification.
         guard verifications[key] === verification else { return }
         verifications[key] = nil
         heldBytes -= verification.bytes
-        let admission = judge(verification, of: producer, error)
-        for write in exchange(&verification.writes, with: []) { write(admission) }
+        let admission: Admission =
+            switch error {
+            case .none: checkConfirmation(verification, of: producer)
+            case .producerFenced: .refused(.invalidProducerEpoch)
+            case .invalidProducerIdMapping, .transactionAbortable, .invalidRequest, .policyViolation: .refused(error)
+            default: .undecided(error)
+            }
+        let writes = exchange(&verification.writes, with: [])
+        for write in writes { write(admission) }
     }
 
-    private func judge(_ verification: Verification, of producer: ProducerIDAndEpoch, _ error: ErrorCode) -> Admission {
-        switch error {
-        case .none: break
-        case .producerFenced: return .refused(.invalidProducerEpoch)
-        case .invalidProducerIdMapping, .transactionAbortable, .invalidRequest, .policyViolation: return .refused(error)
-        default: return .undecided(error)
-        }
+    /// Admits the writes, unless the transaction that the coordinator has confirmed may have ended already.
+    private func checkConfirmation(_ verification: Verification, of producer: ProducerIDAndEpoch) -> Admission {
         let replica = verification.hosted.replica
         // Another leader may have written the marker meanwhile.
         guard replica.isLeader, !replica.isClosed, replica.leaderEpoch == verification.leaderEpoch else {
@@ -122,8 +152,10 @@ final class VerificationGuard {
         }
         if let known = replica.log.producer(producer.id) {
             if known.epoch > producer.epoch { return .refused(.invalidProducerEpoch) }
-            // A coordinator that was replaced may speak of a transaction that its successor has ended.
-            if let asked = verification.coordinatorEpoch, asked.rawValue < known.coordinatorEpoch {
+            // 1. Coordinator B replaces A. Neither A nor this broker knows that yet.
+            // 2. B ends the transaction. Its marker leaves B's epoch in this log.
+            // 3. A late batch arrives, and A confirms the transaction from its memory.
+            if let confirmedIn = verification.coordinatorEpoch, confirmedIn.rawValue < known.coordinatorEpoch {
                 return .undecided(.notCoordinator)
             }
         }

@@ -13,37 +13,46 @@ import TransactionCoordinator
 enum InitProducerIdHandler {
     static func handle(_ context: RequestContext, _ transactions: TransactionManager) throws {
         let body = try context.decode(InitProducerIdRequest.self)
-        guard let id = body.transactionalId else { return handleIdempotent(context) }
+        guard let id = body.transactionalId else {
+            handleIdempotent(context)
+            return
+        }
         if let denial = context.denial(.write, .transactionalID(id)) {
-            return context.respond(response(.refused(denial.code)))
+            context.respond(response(.refused(denial.code)))
+            return
         }
-        guard (body.producerId == -1) == (body.producerEpoch == -1) else {
-            return context.respond(response(.refused(.invalidRequest)))
+        let hasProducerID = body.producerId != -1
+        let hasEpoch = body.producerEpoch != -1
+        guard hasProducerID == hasEpoch else {
+            context.respond(response(.refused(.invalidRequest)))
+            return
         }
-        let action = TransactionCommand.Action.initialize(
-            expected: body.producerId == -1 ? nil : ProducerIDAndEpoch(id: body.producerId, epoch: body.producerEpoch),
-            timeoutMs: body.transactionTimeoutMs,
-            TransactionClient(id: context.request.clientID, host: context.session.connection.peer.hostText))
-        context.respond(
-            via: transactions, TransactionCommand(Name(id), action), from: nil, knowsFencedFrom: 4, response: response)
+        let expected = hasProducerID ? ProducerIDAndEpoch(id: body.producerId, epoch: body.producerEpoch) : nil
+        let client = TransactionClient(id: context.request.clientID, host: context.session.connection.peer.hostText)
+        let command = TransactionCommand(
+            Name(id), .initialize(expected: expected, timeoutMs: body.transactionTimeoutMs, client))
+        context.respond(via: transactions, command: command, from: nil, knowsFencedFrom: 4, response: response)
     }
 
+    /// Gives a new id to a producer without transactions, which needs no coordinator.
     private static func handleIdempotent(_ context: RequestContext) {
         guard context.access.mayWriteAnyTopic || context.may(.idempotentWrite, .cluster) else {
-            return context.respond(response(.refused(.clusterAuthorizationFailed)))
+            context.respond(response(.refused(.clusterAuthorizationFailed)))
+            return
         }
         let respond: (InitProducerIdResponse) -> Void = context.respondLater()
         context.shard.controllerChannel.nextProducerID { id in
-            respond(
-                response(
-                    id.map { .accepted(ProducerIDAndEpoch(id: $0, epoch: 0)) } ?? .refused(.coordinatorNotAvailable)))
+            guard let id else {
+                respond(response(.refused(.coordinatorNotAvailable)))
+                return
+            }
+            let producer = ProducerIDAndEpoch(id: id, epoch: 0)
+            respond(response(.accepted(producer)))
         }
     }
 
     private static func response(_ reply: TransactionReply) -> InitProducerIdResponse {
-        var response = InitProducerIdResponse()
-        response.errorCode = reply.error
-        (response.producerId, response.producerEpoch) = (reply.producer.id, reply.producer.epoch)
-        return response
+        InitProducerIdResponse(
+            errorCode: reply.error, producerId: reply.producer.id, producerEpoch: reply.producer.epoch)
     }
 }

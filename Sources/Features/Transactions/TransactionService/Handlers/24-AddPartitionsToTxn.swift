@@ -11,7 +11,7 @@ import Runtime
 import TransactionCoordinator
 
 /// AddPartitionsToTxn, versions 0 to 5. Version 2 added the error PRODUCER_FENCED; 3 flexible encoding. From version 4
-/// on the leaders of partitions ask, for several transactions at a time, and may only want to verify (KIP-890).
+/// on it comes from the leaders of partitions, has several transactions, and may only verify them (KIP-890).
 enum AddPartitionsToTxnHandler {
     private typealias Response = AddPartitionsToTxnResponse
 
@@ -20,84 +20,84 @@ enum AddPartitionsToTxnHandler {
 
     static func handle(_ context: RequestContext, _ transactions: TransactionManager) throws {
         let body = try context.decode(AddPartitionsToTxnRequest.self, maximumElements: context.limits.transactions)
-        try context.limits.check(body.v3AndBelowTopics + body.transactions.flatMap(\.topics)) {
-            ($0.name, $0.partitions.count)
+        let topics = body.v3AndBelowTopics + body.transactions.flatMap(\.topics)
+        try context.limits.check(topics) { ($0.name, $0.partitions.count) }
+        if context.version < 4 {
+            handleProducer(body, context: context, transactions: transactions)
+        } else {
+            handleLeader(body, context: context, transactions: transactions)
         }
-        guard context.version < 4 else { return handleLeader(body, context, transactions) }
+    }
+
+    private static func handleProducer(
+        _ body: AddPartitionsToTxnRequest, context: RequestContext, transactions: TransactionManager
+    ) {
         let producer = ProducerIDAndEpoch(id: body.v3AndBelowProducerId, epoch: body.v3AndBelowProducerEpoch)
         let partitions = PartitionSet(body.v3AndBelowTopics.map { ($0.name, $0.partitions) })
         let command = TransactionCommand(Name(body.v3AndBelowTransactionalId), .add(partitions, producer))
-        func response(_ error: (TopicPartition) -> ErrorCode) -> Response {
-            var response = Response()
-            response.resultsByTopicV3AndBelow = results(body.v3AndBelowTopics, error)
-            return response
+        func response(error: (TopicPartition) -> ErrorCode) -> Response {
+            Response(resultsByTopicV3AndBelow: results(for: body.v3AndBelowTopics, error: error))
         }
         if let denial = context.denial(.write, .transactionalID(command.id.text)) {
-            return context.respond(response { _ in denial.code })
+            context.respond(response { _ in denial.code })
+            return
         }
         let denied = Set(partitions.topics.map(\.name).filter { !context.may(.write, .topic($0.text)) })
-        guard !denied.isEmpty else {
-            return context.respond(via: transactions, command, from: producer, knowsFencedFrom: 2) {
-                response($0.error(of:))
-            }
-        }
-        context.respond(
-            response { requested in
+        guard denied.isEmpty else {
+            // Either all partitions are added, or none.
+            let refusal = response { requested in
                 if denied.contains(Name(requested.topic)) { return .topicAuthorizationFailed }
-                return context.topics[requested.topic]?.route(requested.partition) == nil
-                    ? .unknownTopicOrPartition : .operationNotAttempted
-            })
+                let exists = context.topics[requested.topic]?.route(requested.partition) != nil
+                return exists ? .operationNotAttempted : .unknownTopicOrPartition
+            }
+            context.respond(refusal)
+            return
+        }
+        context.respond(via: transactions, command: command, from: producer, knowsFencedFrom: 2) { reply in
+            response(error: reply.error(of:))
+        }
     }
 
     private static func handleLeader(
-        _ body: AddPartitionsToTxnRequest, _ context: RequestContext, _ transactions: TransactionManager
+        _ body: AddPartitionsToTxnRequest, context: RequestContext, transactions: TransactionManager
     ) {
         if let denial = context.denial(.clusterAction, .cluster) {
-            var response = Response()
-            response.errorCode = denial.code
-            return context.respond(response)
+            context.respond(Response(errorCode: denial.code))
+            return
         }
         let respond: (Response) -> Void = context.respondLater()
-        let gathered = ResultCollector<Response.AddPartitionsToTxnResult>(count: body.transactions.count) { results in
-            var response = Response()
-            response.resultsByTransaction = results
-            respond(response)
+        let collector = ResultCollector<Response.AddPartitionsToTxnResult>(count: body.transactions.count) { results in
+            respond(Response(resultsByTransaction: results))
         }
-        var adds: [Name: Int] = [:]
-        context.forEachInSlices(body.transactions) { place, row in
+        var addCounts: [Name: Int] = [:]
+        context.forEachInSlices(body.transactions) { index, row in
             let producer = ProducerIDAndEpoch(id: row.producerId, epoch: row.producerEpoch)
             let partitions = PartitionSet(row.topics.map { ($0.name, $0.partitions) })
-            let command = TransactionCommand(
-                Name(row.transactionalId), row.verifyOnly ? .verify(partitions, producer) : .add(partitions, producer))
-            let put = { (reply: TransactionReply) in
-                var result = Response.AddPartitionsToTxnResult()
-                (result.transactionalId, result.topicResults) = (
-                    row.transactionalId, results(row.topics, reply.error(of:))
-                )
-                gathered.put(result, at: place)
+            let action: TransactionCommand.Action =
+                row.verifyOnly ? .verify(partitions, producer) : .add(partitions, producer)
+            let command = TransactionCommand(Name(row.transactionalId), action)
+            let collect = { (reply: TransactionReply) in
+                let topics = results(for: row.topics, error: reply.error(of:))
+                collector.put(.init(transactionalId: row.transactionalId, topicResults: topics), at: index)
             }
-            if !row.verifyOnly { adds[command.id, default: 0] += 1 }
-            if adds[command.id, default: 0] > maximumAdds {
-                put(.refused(.concurrentTransactions))
+            if !row.verifyOnly { addCounts[command.id, default: 0] += 1 }
+            if addCounts[command.id, default: 0] > maximumAdds {
+                collect(.refused(.concurrentTransactions))
             } else {
-                transactions.host.call(command, then: put)
+                transactions.host.call(command, completion: collect)
             }
         }
     }
 
     private static func results(
-        _ topics: [AddPartitionsToTxnRequest.AddPartitionsToTxnTopic], _ error: (TopicPartition) -> ErrorCode
+        for topics: [AddPartitionsToTxnRequest.AddPartitionsToTxnTopic], error: (TopicPartition) -> ErrorCode
     ) -> [Response.AddPartitionsToTxnTopicResult] {
         topics.map { topic in
-            var result = Response.AddPartitionsToTxnTopicResult()
-            result.name = topic.name
-            result.resultsByPartition = topic.partitions.map { index in
-                var row = Response.AddPartitionsToTxnPartitionResult()
-                row.partitionIndex = index
-                row.partitionErrorCode = error(TopicPartition(topic: topic.name, partition: index)).rawValue
-                return row
+            let rows = topic.partitions.map { index in
+                let code = error(TopicPartition(topic: topic.name, partition: index))
+                return Response.AddPartitionsToTxnPartitionResult(partitionIndex: index, partitionErrorCode: code)
             }
-            return result
+            return Response.AddPartitionsToTxnTopicResult(name: topic.name, resultsByPartition: rows)
         }
     }
 }

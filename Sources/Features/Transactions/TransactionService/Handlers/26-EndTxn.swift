@@ -16,21 +16,18 @@ enum EndTxnHandler {
     static func handle(_ context: RequestContext, _ transactions: TransactionManager) throws {
         let body = try context.decode(EndTxnRequest.self)
         if let denial = context.denial(.write, .transactionalID(body.transactionalId)) {
-            var response = EndTxnResponse()
-            response.errorCode = denial.code
-            return context.respond(response)
+            context.respond(EndTxnResponse(errorCode: denial.code))
+            return
         }
         let producer = ProducerIDAndEpoch(id: body.producerId, epoch: body.producerEpoch)
         let version = context.version >= 5 ? TransactionVersion.two : .one
         let command = TransactionCommand(Name(body.transactionalId), .end(isCommit: body.committed, producer, version))
-        context.respond(via: transactions, command, from: version == .one ? producer : nil, knowsFencedFrom: 2) {
-            reply in
-            var response = EndTxnResponse()
-            response.errorCode = reply.error
-            if version == .two {
-                (response.producerId, response.producerEpoch) = (reply.producer.id, reply.producer.epoch)
-            }
-            return response
+        // With version 2 the epoch reveals a late request, so its connection need not be checked.
+        let sender = version == .one ? producer : nil
+        context.respond(via: transactions, command: command, from: sender, knowsFencedFrom: 2) { reply in
+            guard version == .two else { return EndTxnResponse(errorCode: reply.error) }
+            let next = reply.producer
+            return EndTxnResponse(errorCode: reply.error, producerId: next.id, producerEpoch: next.epoch)
         }
     }
 }

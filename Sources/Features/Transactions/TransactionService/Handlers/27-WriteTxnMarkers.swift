@@ -15,85 +15,100 @@ enum WriteTxnMarkersHandler {
         // Each partition may come with a leader epoch.
         let limit = context.limits.transactions
         let body = try context.decode(WriteTxnMarkersRequest.self, maximumElements: 2 * limit)
-        let rows = body.markers.lazy.flatMap(\.topics).reduce(body.markers.count) { $0 + 1 + $1.partitionIndexes.count }
+        var rows = body.markers.count
+        for marker in body.markers {
+            for topic in marker.topics { rows += 1 + topic.partitionIndexes.count }
+        }
         guard rows <= limit else { throw DecodeError.tooManyElements }
         guard context.may(.clusterAction, .cluster, orOnCluster: .alter) else {
-            return context.respond(WriteTxnMarkersResponse(body, .clusterAuthorizationFailed))
+            context.respond(WriteTxnMarkersResponse(to: body, error: .clusterAuthorizationFailed))
+            return
         }
         let isStale = body.markers.contains { transactions.isStale(MarkerOrder($0), on: context.session) }
-        if isStale { return context.respondStale(WriteTxnMarkersResponse(body, .replicaNotAvailable)) }
-        let pending = PendingMarkers(body, context)
-        for (markerPlace, marker) in body.markers.enumerated() {
-            var order = MarkerOrder(marker)
-            for (topicPlace, topic) in marker.topics.enumerated() {
-                for (place, index) in topic.partitionIndexes.enumerated() {
-                    order.leaderEpoch =
-                        place < topic.leaderEpochs.count ? LeaderEpoch(topic.leaderEpochs[place]) : .unknown
-                    pending.outstanding += 1
-                    transactions.markers.write(order, to: TopicPartition(topic: topic.name, partition: index)) {
-                        error in
-                        pending.response.markers[markerPlace].topics[topicPlace].partitions[place].errorCode =
-                            error.rawValue
-                        pending.outstanding -= 1
-                    }
-                }
-            }
+        if isStale {
+            context.respondStale(WriteTxnMarkersResponse(to: body, error: .replicaNotAvailable))
+            return
         }
-        pending.outstanding -= 1
+        let pending = PendingMarkers(body, context: context)
+        pending.writeMarkers(of: body, with: transactions.markers)
     }
 }
 
-/// A response that leaves when all markers are committed, or after two seconds with those that are: the request has the
-/// markers of many transactions, which must not all wait for one partition.
+/// A response that is sent when all markers are committed, or after two seconds with REQUEST_TIMED_OUT for the others.
+/// The request has the markers of many transactions, which must not all wait for one partition.
 private final class PendingMarkers {
-    var response: WriteTxnMarkersResponse
-    /// The markers without an outcome, and one more until all of them are under way.
-    var outstanding = 1 { didSet { if outstanding == 0 { finish() } } }
+    private var response: WriteTxnMarkersResponse
+    /// The number of markers without an outcome, plus one while `writeMarkers` runs: an outcome may come at once, and
+    /// must not send the response before the other markers are under way.
+    private var outstanding = 1
     private let loop: EventLoop
     private var respond: ((WriteTxnMarkersResponse) -> Void)?
     private var timer: DeadlineToken?
 
-    init(_ request: WriteTxnMarkersRequest, _ context: RequestContext) {
-        response = WriteTxnMarkersResponse(request, .requestTimedOut)
+    init(_ request: WriteTxnMarkersRequest, context: RequestContext) {
+        response = WriteTxnMarkersResponse(to: request, error: .requestTimedOut)
         loop = context.shard.loop
         respond = context.respondLater()
         timer = loop.schedule(after: .seconds(2), finish)
     }
 
+    func writeMarkers(of request: WriteTxnMarkersRequest, with writer: MarkerWriter) {
+        for (markerIndex, marker) in request.markers.enumerated() {
+            var order = MarkerOrder(marker)
+            for (topicIndex, topic) in marker.topics.enumerated() {
+                for (index, partition) in topic.partitionIndexes.enumerated() {
+                    let hasLeaderEpoch = index < topic.leaderEpochs.count
+                    order.leaderEpoch = hasLeaderEpoch ? LeaderEpoch(topic.leaderEpochs[index]) : .unknown
+                    outstanding += 1
+                    writer.write(order, to: TopicPartition(topic: topic.name, partition: partition)) { [self] error in
+                        response.markers[markerIndex].topics[topicIndex].partitions[index].errorCode = error
+                        countDown()
+                    }
+                }
+            }
+        }
+        countDown()
+    }
+
+    private func countDown() {
+        outstanding -= 1
+        if outstanding == 0 { finish() }
+    }
+
     private func finish() {
-        if let timer = timer.take() { loop.cancel(timer) }
-        respond.take()?(response)
+        if let timer { loop.cancel(timer) }
+        timer = nil
+        guard let respond else { return }
+        self.respond = nil
+        respond(response)
     }
 }
 
 extension MarkerOrder {
     fileprivate init(_ row: WriteTxnMarkersRequest.WritableTxnMarker) {
         let producer = ProducerIDAndEpoch(id: row.producerId, epoch: row.producerEpoch)
+        let marker = TransactionMarker(
+            producer: producer, isCommit: row.transactionResult, coordinatorEpoch: row.coordinatorEpoch)
+        // Only Martlet's coordinators send a decision offset.
+        let isOfTool = row.decisionOffset < 0
         self.init(
-            marker: TransactionMarker(
-                producer: producer, isCommit: row.transactionResult, coordinatorEpoch: row.coordinatorEpoch),
-            version: row.transactionVersion >= 2 ? .two : .one,
-            decisionOffset: row.decisionOffset < 0 ? nil : row.decisionOffset, isOfTool: row.decisionOffset < 0)
+            marker: marker, version: row.transactionVersion >= 2 ? .two : .one,
+            decisionOffset: isOfTool ? nil : row.decisionOffset, isOfTool: isOfTool)
     }
 }
 
 extension WriteTxnMarkersResponse {
-    fileprivate init(_ request: WriteTxnMarkersRequest, _ error: ErrorCode) {
-        self.init()
-        markers = request.markers.map { marker in
-            var result = WritableTxnMarkerResult()
-            result.producerId = marker.producerId
-            result.topics = marker.topics.map { topic in
-                var result = WritableTxnMarkerTopicResult()
-                result.name = topic.name
-                result.partitions = topic.partitionIndexes.map { index in
-                    var result = WritableTxnMarkerPartitionResult()
-                    (result.partitionIndex, result.errorCode) = (index, error)
-                    return result
+    /// Makes a response with the same error for each partition of the request.
+    fileprivate init(to request: WriteTxnMarkersRequest, error: ErrorCode) {
+        let markers = request.markers.map { marker in
+            let topics = marker.topics.map { topic in
+                let partitions = topic.partitionIndexes.map { index in
+                    WritableTxnMarkerPartitionResult(partitionIndex: index, errorCode: error)
                 }
-                return result
+                return WritableTxnMarkerTopicResult(name: topic.name, partitions: partitions)
             }
-            return result
+            return WritableTxnMarkerResult(producerId: marker.producerId, topics: topics)
         }
+        self.init(markers: markers)
     }
 }

@@ -22,18 +22,27 @@ enum TxnOffsetCommitHandler {
         if let denial = context.denial(.write, .transactionalID(body.transactionalId))
             ?? context.denial(.read, .group(body.groupId))
         {
-            return context.respond(TxnOffsetCommitResponse(.refusal(of: commit, denial.code)))
+            context.respond(TxnOffsetCommitResponse(.refusal(of: commit, denial.code)))
+            return
         }
         try context.limits.check(body.topics) { (body.groupId, $0.partitions.count) }
         let (known, refused) = OffsetCommitHandler.split(commit, context)
         commit.topics = known
-        let failure = { [commit] in TxnOffsetCommitResponse(refused.adding(.refusal(of: commit, $0))) }
-        guard !known.isEmpty, !body.groupId.isEmpty else { return context.respond(failure(.invalidGroupId)) }
-        if transactions.isStale(claim, .offsets, on: context.session) {
-            return context.respondStale(failure(.coordinatorNotAvailable))
+        // The partitions that were refused already keep their own errors.
+        let failure = { [commit] (error: ErrorCode) in
+            TxnOffsetCommitResponse(refused.adding(.refusal(of: commit, error)))
         }
-        let (respond, version) = (context.respondLater() as (TxnOffsetCommitResponse) -> Void, context.version)
-        transactions.appender.commit(commit, claim, bytes: context.request.body.count) { outcome in
+        guard !known.isEmpty, !body.groupId.isEmpty else {
+            context.respond(failure(.invalidGroupId))
+            return
+        }
+        if transactions.isStale(claim, purpose: .offsets, on: context.session) {
+            context.respondStale(failure(.coordinatorNotAvailable))
+            return
+        }
+        let respond: (TxnOffsetCommitResponse) -> Void = context.respondLater()
+        let version = context.version
+        transactions.appender.commit(commit, for: claim, bytes: context.request.body.count) { outcome in
             switch outcome {
             case .completed(let response): respond(TxnOffsetCommitResponse(refused.adding(response)))
             case .failed(.transactionAbortable) where version < 4: respond(failure(.invalidTxnState))
@@ -45,36 +54,28 @@ enum TxnOffsetCommitHandler {
 
 extension OffsetCommitRequest {
     fileprivate init(_ body: TxnOffsetCommitRequest) {
-        self.init()
-        (groupId, generationIdOrMemberEpoch) = (body.groupId, body.generationId)
-        (memberId, groupInstanceId) = (body.memberId, body.groupInstanceId)
-        topics = body.topics.map { topic in
-            var row = OffsetCommitRequestTopic()
-            row.name = topic.name
-            row.partitions = topic.partitions.map { partition in
-                var row = OffsetCommitRequestPartition()
-                (row.partitionIndex, row.committedOffset) = (partition.partitionIndex, partition.committedOffset)
-                row.committedLeaderEpoch = partition.committedLeaderEpoch
-                row.committedMetadata = partition.committedMetadata
-                return row
+        let topics = body.topics.map { topic in
+            let partitions = topic.partitions.map { row in
+                OffsetCommitRequestPartition(
+                    partitionIndex: row.partitionIndex, committedOffset: row.committedOffset,
+                    committedLeaderEpoch: row.committedLeaderEpoch, committedMetadata: row.committedMetadata)
             }
-            return row
+            return OffsetCommitRequestTopic(name: topic.name, partitions: partitions)
         }
+        self.init(
+            groupId: body.groupId, generationIdOrMemberEpoch: body.generationId, memberId: body.memberId,
+            groupInstanceId: body.groupInstanceId, topics: topics)
     }
 }
 
 extension TxnOffsetCommitResponse {
     fileprivate init(_ response: OffsetCommitResponse) {
-        self.init()
-        topics = response.topics.map { topic in
-            var row = TxnOffsetCommitResponseTopic()
-            row.name = topic.name
-            row.partitions = topic.partitions.map { partition in
-                var row = TxnOffsetCommitResponsePartition()
-                (row.partitionIndex, row.errorCode) = (partition.partitionIndex, partition.errorCode)
-                return row
+        let topics = response.topics.map { topic in
+            let partitions = topic.partitions.map { row in
+                TxnOffsetCommitResponsePartition(partitionIndex: row.partitionIndex, errorCode: row.errorCode)
             }
-            return row
+            return TxnOffsetCommitResponseTopic(name: topic.name, partitions: partitions)
         }
+        self.init(topics: topics)
     }
 }

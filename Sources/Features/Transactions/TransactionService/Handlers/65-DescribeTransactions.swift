@@ -18,37 +18,36 @@ enum DescribeTransactionsHandler {
         let body = try context.decode(DescribeTransactionsRequest.self, maximumElements: RequestLimits.transactionalIDs)
         let ids = body.transactionalIds.withFewRepeats
         let respond: (DescribeTransactionsResponse) -> Void = context.respondLater()
-        let gathered = ResultCollector<Row>(count: ids.count) { rows in
-            var response = DescribeTransactionsResponse()
-            response.transactionStates = rows
-            respond(response)
+        let collector = ResultCollector<Row>(count: ids.count) { rows in
+            respond(DescribeTransactionsResponse(transactionStates: rows))
         }
         let isVisible = context.access.visibility(of: .topic)
-        context.forEachInSlices(ids) { place, id in
+        context.forEachInSlices(ids) { index, id in
             if let denial = context.denial(.describe, .transactionalID(id)) {
-                return gathered.put(row(id, .refused(denial.code), withClient: false), at: place)
+                collector.put(Row(errorCode: denial.code, transactionalId: id), at: index)
+                return
             }
             transactions.host.call(TransactionCommand(Name(id), .describe)) { reply in
-                var row = row(id, reply, withClient: body.includeClients)
+                var row = row(for: id, reply: reply, includesClient: body.includeClients)
                 row.topics.removeAll { !isVisible($0.topic) }
-                gathered.put(row, at: place)
+                collector.put(row, at: index)
             }
         }
     }
 
-    private static func row(_ id: String, _ reply: TransactionReply, withClient: Bool) -> Row {
-        var row = Row()
-        (row.transactionalId, row.errorCode) = (id, reply.error)
-        guard case .described(let transaction) = reply else { return row }
-        row.transactionState = transaction.state.name
-        (row.transactionTimeoutMs, row.transactionStartTimeMs) = (transaction.timeoutMs, transaction.startTime)
-        (row.producerId, row.producerEpoch) = (transaction.producer.id, transaction.producer.epoch)
-        row.topics = transaction.partitions.topics.map { topic in
-            var data = DescribeTransactionsResponse.TopicData()
-            (data.topic, data.partitions) = (topic.name.text, topic.partitions)
-            return data
+    private static func row(for id: String, reply: TransactionReply, includesClient: Bool) -> Row {
+        guard case .described(let transaction) = reply else { return Row(errorCode: reply.error, transactionalId: id) }
+        let topics = transaction.partitions.topics.map { topic in
+            DescribeTransactionsResponse.TopicData(topic: topic.name.text, partitions: topic.partitions)
         }
-        if withClient { (row.clientId, row.clientHost) = (transaction.client.id, transaction.client.host) }
+        var row = Row(
+            transactionalId: id, transactionState: transaction.state.name, transactionTimeoutMs: transaction.timeoutMs,
+            transactionStartTimeMs: transaction.startTime, producerId: transaction.producer.id,
+            producerEpoch: transaction.producer.epoch, topics: topics)
+        if includesClient {
+            row.clientId = transaction.client.id
+            row.clientHost = transaction.client.host
+        }
         return row
     }
 }

@@ -11,21 +11,29 @@ extension RequestContext {
     ///   - sender: the producer, for a request of transaction version 1, whose connection must not be stale.
     ///   - fencedVersion: the first version of the API whose clients know PRODUCER_FENCED.
     func respond<Response: KafkaResponse>(
-        via transactions: TransactionManager, _ command: TransactionCommand, from sender: ProducerIDAndEpoch?,
+        via transactions: TransactionManager, command: TransactionCommand, from sender: ProducerIDAndEpoch?,
         knowsFencedFrom fencedVersion: Int16,
         response: @escaping (TransactionReply) -> Response
     ) {
-        let claim = sender.map { TransactionClaim(id: command.id, producer: $0, version: .one) }
-        if let claim, transactions.isStale(claim, .coordinator, on: session) {
-            return respondStale(response(.refused(.coordinatorNotAvailable)))
+        if let sender {
+            let claim = TransactionClaim(id: command.id, producer: sender, version: .one)
+            if transactions.isStale(claim, purpose: .coordinator, on: session) {
+                respondStale(response(.refused(.coordinatorNotAvailable)))
+                return
+            }
         }
-        let (respond, isOld) = (respondLater() as (Response) -> Void, version < fencedVersion)
+        let respond: (Response) -> Void = respondLater()
+        let knowsProducerFenced = version >= fencedVersion
         transactions.host.call(command) { reply in
-            respond(response(isOld && reply.error == .producerFenced ? .refused(.invalidProducerEpoch) : reply))
+            if reply.error == .producerFenced, !knowsProducerFenced {
+                respond(response(.refused(.invalidProducerEpoch)))
+            } else {
+                respond(response(reply))
+            }
         }
     }
 
-    /// Responds to a request for which `TransactionManager.isStale`.
+    /// Responds to a request that `TransactionManager.isStale` has refused, and closes its connection.
     func respondStale(_ response: some KafkaResponse) {
         respond(response)
         session.close("the producer has a newer connection")

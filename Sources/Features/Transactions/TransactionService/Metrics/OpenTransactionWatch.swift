@@ -15,17 +15,26 @@ struct HeldPartition: Sendable {
 /// Measures for how long the partitions of a shard have had their oldest open transaction. The timestamps in a log are
 /// unreliable for that: producers choose them.
 final class OpenTransactionWatch {
-    private let loop: EventLoop
-    private let topics: TopicTable
-    private var seen: [PartitionKey: (firstOffset: Int64, since: Int64)] = [:]
-
-    init(_ loop: EventLoop, _ topics: TopicTable) {
-        (self.loop, self.topics) = (loop, topics)
-        loop.repeat(every: .seconds(10)) { [unowned self] in _ = look() }
+    /// A transaction, identified by its first offset, and when it was first seen to be its partition's oldest.
+    private struct Sighting {
+        let firstOffset: Int64
+        /// In milliseconds of the monotonic clock.
+        let since: Int64
     }
 
-    /// Returns the partitions that this broker leads. Followers are measured too, for the day when they lead.
-    func look() -> [HeldPartition] {
+    private let loop: EventLoop
+    private let topics: TopicTable
+    private var seen: [PartitionKey: Sighting] = [:]
+
+    init(loop: EventLoop, topics: TopicTable) {
+        self.loop = loop
+        self.topics = topics
+        loop.repeat(every: .seconds(10)) { [unowned self] in _ = measure() }
+    }
+
+    /// Updates the measurements, and returns those of the partitions that this broker leads. Followers are measured
+    /// too, so that the age is known when they become leaders.
+    func measure() -> [HeldPartition] {
         let before = exchange(&seen, with: [:])
         var held: [HeldPartition] = []
         for hosted in topics.hosted {
@@ -33,8 +42,9 @@ final class OpenTransactionWatch {
                 continue
             }
             let key = hosted.key
-            let since = before[key].flatMap { $0.firstOffset == start ? $0.since : nil } ?? loop.nowMs
-            seen[key] = (start, since)
+            var since = loop.nowMs
+            if let earlier = before[key], earlier.firstOffset == start { since = earlier.since }
+            seen[key] = Sighting(firstOffset: start, since: since)
             if hosted.replica.isLeader {
                 held.append(HeldPartition(id: hosted.id, producerID: producer.id, milliseconds: loop.nowMs - since))
             }

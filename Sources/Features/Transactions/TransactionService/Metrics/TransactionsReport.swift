@@ -7,13 +7,20 @@ import TransactionCoordinator
 struct TransactionCounts: Sendable {
     var commits = 0
     var aborts = 0
-    /// A part of `aborts`.
+    /// How many of the aborts were caused by a timeout.
     var timeouts = 0
 }
 
 /// One shard's transaction metrics.
 struct TransactionsReport: Sendable {
-    /// How many of the oldest transactions, and of the partitions that are held back longest, have series of their own.
+    struct OpenTransaction: Sendable {
+        let id: Name
+        let transaction: Transaction
+        /// The time since the transaction began.
+        let milliseconds: Int64
+    }
+
+    /// How many of the oldest transactions, and of the partitions held back longest, have series of their own.
     static let seriesLimit = 20
     /// Younger ones have none, since most are gone by the next request for metrics. In milliseconds.
     private static let minimumAge: Int64 = 1_000
@@ -23,10 +30,12 @@ struct TransactionsReport: Sendable {
     private(set) var ids = 0
     private(set) var bytes = 0
     private(set) var open: [TransactionState: Int] = [:]
-    private(set) var oldest: [(id: Name, transaction: Transaction, milliseconds: Int64)] = []
+    private(set) var oldest: [OpenTransaction] = []
     private(set) var held: [HeldPartition] = []
     private(set) var latePartitions = 0
 
+    /// Adds the transactions of the shard's coordinators.
+    ///
     /// - Parameter now: milliseconds since 1970.
     mutating func add(_ tables: [TransactionTable], at now: Int64) {
         for table in tables {
@@ -36,13 +45,15 @@ struct TransactionsReport: Sendable {
                 guard let transaction = table[id] else { continue }
                 open[transaction.state, default: 0] += 1
                 let age = now - transaction.startTime
-                if age >= Self.minimumAge { oldest.append((id, transaction, age)) }
+                if age >= Self.minimumAge {
+                    oldest.append(OpenTransaction(id: id, transaction: transaction, milliseconds: age))
+                }
             }
         }
         oldest = Array(oldest.sorted { $0.milliseconds > $1.milliseconds }.prefix(Self.seriesLimit))
     }
 
-    /// As in Kafka, a transaction is late five minutes after the longest timeout.
+    /// Adds the shard's partitions. As in Kafka, a transaction is late five minutes after the longest timeout.
     mutating func add(_ partitions: [HeldPartition], maximumTimeout: Int64) {
         latePartitions = partitions.count { $0.milliseconds > maximumTimeout + 300_000 }
         let old = partitions.filter { $0.milliseconds >= Self.minimumAge }
@@ -90,10 +101,10 @@ extension [TransactionsReport] {
         let limit = TransactionsReport.seriesLimit
         writer.begin(
             "martlet_transaction_open_seconds", .gauge, "Age of the oldest open transactions of this coordinator.")
-        for open in flatMap(\.oldest).sorted(by: { $0.milliseconds > $1.milliseconds }).prefix(
-            limit)
-        {
-            let (producer, client) = (open.transaction.producer, open.transaction.client)
+        let transactions = flatMap(\.oldest).sorted { $0.milliseconds > $1.milliseconds }
+        for open in transactions.prefix(limit) {
+            let producer = open.transaction.producer
+            let client = open.transaction.client
             writer.sample(
                 Double(open.milliseconds) / 1_000,
                 [
@@ -104,7 +115,8 @@ extension [TransactionsReport] {
         writer.begin(
             "martlet_last_stable_offset_held_seconds", .gauge,
             "For how long one transaction has held back a partition's last stable offset.")
-        for held in flatMap(\.held).sorted(by: { $0.milliseconds > $1.milliseconds }).prefix(limit) {
+        let partitions = flatMap(\.held).sorted { $0.milliseconds > $1.milliseconds }
+        for held in partitions.prefix(limit) {
             writer.sample(
                 Double(held.milliseconds) / 1_000,
                 [
