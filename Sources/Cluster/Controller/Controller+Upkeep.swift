@@ -15,8 +15,7 @@ extension Controller {
     public func upkeep(balancesLeaders: Bool = true) -> ControllerResult<Void> {
         guard image.isShared else { return ControllerResult(reply: ()) }
         let growth = internalReplicas()
-        let balances =
-            balancesLeaders && configuration.settings[.autoLeaderRebalanceEnable]
+        let balances = balancesLeaders && configuration.settings[.autoLeaderRebalanceEnable]
         let repairs = changePartitions(
             of: image.topics.all, balances ? .preferred : .available, limit: Controller.maximumPartitionsPerUpkeep,
             where: { state in

@@ -13,7 +13,6 @@ extension BrokerSettings {
         let own = explicit(.authorizerMode)?.text
         return own != "enforce" && (storedMode?.trimmed ?? own) == "observe"
     }
-
 }
 
 extension BrokerConfiguration {
@@ -28,8 +27,8 @@ extension BrokerConfiguration {
     }
 }
 
-/// A way in which a broker protects its data. A broker does not start without one that the data had before. The raw values are
-/// stored in the registrations of brokers.
+/// A way in which a broker protects its data. A broker does not start without one that the data had before. The raw
+/// values are stored in the registrations of brokers.
 public enum Protection: String, CaseIterable, Sendable {
     /// There is an authorizer.
     case authorizer = "martlet.authorizer"

@@ -83,8 +83,8 @@ extension BrokerSettings {
         self[setting]?.nilIfEmpty == nil ? [] : [problem(with: setting, message: message)]
     }
 
-    /// The name of the listener that is chosen for brokers, and the key that chooses it. As in Kafka, a protocol stands for
-    /// the listener of its name.
+    /// The name of the listener that is chosen for brokers, and the key that chooses it. As in Kafka, a protocol stands
+    /// for the listener of its name.
     package var chosenInterBrokerListener: (key: String, name: String)? {
         [BrokerSetting.interBrokerListenerName.name, BrokerSetting.securityInterBrokerProtocol.name]
             .map { (key: $0, name: written[$0]?.text.uppercased() ?? "") }.first { !$0.name.isEmpty }

@@ -169,8 +169,8 @@ public struct BrokerConfiguration: Sendable {
         return altered
     }
 
-    /// The address that is advertised for a listener; nil if it has none. A wildcard host stands for this machine's name,
-    /// and port 0 for the port that is bound.
+    /// The address that is advertised for a listener; nil if it has none. A wildcard host stands for this machine's
+    /// name, and port 0 for the port that is bound.
     public func advertisedAddress(of listener: Listener) -> Listener? {
         (advertisedListeners ?? listeners).first { $0.name == listener.name }
     }

@@ -12,12 +12,12 @@ extension BrokerSetting<Int64> {
     public static let logCleanerBackoffMs = Self(
         long(
             "log.cleaner.backoff.ms", 15_000, .atLeast(0), update: .clusterWide,
-            about: "Milliseconds between two searches for logs to compact."))
+            about: "Milliseconds between two checks for logs to compact."))
 
     public static let logCleanerDedupeBufferSize = Self(
         long(
             "log.cleaner.dedupe.buffer.size", 134_217_728, update: .clusterWide,
-            about: "Memory in bytes for the tables of keys with which logs are compacted, for all threads together."))
+            about: "Memory in bytes for the offset maps with which logs are compacted, for all threads together."))
 
     public static let logCleanerIoBufferSize = Self(
         int(
@@ -29,7 +29,7 @@ extension BrokerSetting<Double> {
     public static let logCleanerIoBufferLoadFactor = Self(
         double(
             "log.cleaner.io.buffer.load.factor", "0.9", update: .clusterWide,
-            about: "Share of log.cleaner.dedupe.buffer.size that may be filled with keys, from 0 to 1."))
+            about: "Fraction of log.cleaner.dedupe.buffer.size that may be filled with keys, from 0 to 1."))
 
     public static let logCleanerIoMaxBytesPerSecond = Self(
         double(

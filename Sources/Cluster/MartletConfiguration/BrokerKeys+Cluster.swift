@@ -3,12 +3,12 @@ extension BrokerSetting<String?> {
         string(
             "martlet.metadata.store", nil,
             about: "The etcd that holds a cluster's metadata: etcd://host1:2379,host2:2379/NAME, or etcds:// for TLS; "
-                + "when not set, the broker is alone."))
+                + "when not set, the broker is standalone."))
 
     public static let metadataStoreUser = Self(
         string(
             "martlet.metadata.store.user", nil,
-            about: "Name of the etcd user that the broker logs in as; when not set, etcd asks for none."))
+            about: "Name of the etcd user that the broker logs in as; when not set, it does not log in."))
 
     public static let metadataStorePasswordFile = Self(
         string(
@@ -24,7 +24,7 @@ extension BrokerSetting<String?> {
     public static let metadataStoreCertificateFile = Self(
         string(
             "martlet.metadata.store.certificate.file", nil,
-            about: "PEM file with the certificate that the broker shows to etcd; when not set, it shows none."))
+            about: "PEM file with the certificate that the broker presents to etcd; when not set, none."))
 
     public static let metadataStoreKeyFile = Self(
         string(

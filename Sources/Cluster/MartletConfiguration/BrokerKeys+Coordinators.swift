@@ -5,7 +5,7 @@ extension BrokerKeys {
             about: "Bytes that a transaction coordinator reads at a time when it loads transactions from disk."),
         int(
             "transaction.abort.timed.out.transaction.cleanup.interval.ms", 10_000, .atLeast(1),
-            about: "Milliseconds between two searches for transactions to abort because they timed out."),
+            about: "Milliseconds between two checks for transactions to abort because they timed out."),
         boolean(
             "transaction.two.phase.commit.enable", false,
             about: "Whether producers may take part in two-phase commits of an external coordinator."),

@@ -22,7 +22,7 @@ extension BrokerSetting<Int64> {
     public static let offsetsRetentionCheckIntervalMs = Self(
         long(
             "offsets.retention.check.interval.ms", 600_000, .atLeast(1),
-            about: "Milliseconds between two searches for committed offsets older than offsets.retention.minutes."))
+            about: "Milliseconds between two checks for committed offsets older than offsets.retention.minutes."))
 
     public static let offsetMetadataMaxBytes = Self(
         int(

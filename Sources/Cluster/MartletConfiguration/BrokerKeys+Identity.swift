@@ -15,7 +15,7 @@ extension BrokerSetting<String?> {
     public static let clusterId = Self(
         string(
             "martlet.cluster.id", nil,
-            about: "Cluster id that a broker which is alone gives to new data; when not set, a random one."))
+            about: "Cluster id that a standalone broker gives to new data; when not set, a random one."))
 }
 
 extension BrokerSetting<[String]> {
@@ -62,16 +62,17 @@ extension BrokerSetting<Bool> {
     public static let logDirsAcceptLost = Self(
         boolean(
             "martlet.log.dirs.accept.lost", false,
-            about: "Whether the broker starts when a data directory is lost; its partitions begin anew, empty."))
+            about: "Whether the broker starts when a data directory is lost; its partitions start again empty."))
 }
 
 extension BrokerSetting<Int64?> {
     public static let shards = Self(
         int(
             "martlet.shards", nil, .between(1, 1024),
-            about:
-                "Number of threads that serve connections and partitions; when not set, one less than the cores that it may use."
-        ))
+            about: """
+                Number of threads that serve connections and partitions; when not set, one less than the cores that \
+                it may use.
+                """))
 }
 
 extension BrokerKeys {

@@ -12,12 +12,12 @@ extension BrokerSetting<Int64> {
     public static let logRetentionCheckIntervalMs = Self(
         long(
             "log.retention.check.interval.ms", 300_000, .atLeast(1),
-            about: "Milliseconds between two searches for segments to delete by age or size."))
+            about: "Milliseconds between two checks for segments to delete by age or size."))
 
     public static let logInitialTaskDelayMs = Self(
         long(
             "log.initial.task.delay.ms", 30_000, .atLeast(0),
-            about: "Milliseconds after the start of the broker until it first searches for segments to delete."))
+            about: "Milliseconds after the start of the broker until it first checks for segments to delete."))
 
     public static let producerIdExpirationMs = Self(
         int(
@@ -27,19 +27,20 @@ extension BrokerSetting<Int64> {
     public static let producerIdExpirationCheckIntervalMs = Self(
         int(
             "producer.id.expiration.check.interval.ms", 600_000, .atLeast(1),
-            about: "Milliseconds between two searches for producers idle longer than producer.id.expiration.ms."))
+            about: "Milliseconds between two checks for producers idle longer than producer.id.expiration.ms."))
 
     public static let produceMaximumDecompressedBytes = Self(
         int(
             "martlet.produce.maximum.decompressed.bytes", 67_108_864, .atLeast(1),
-            about: "Largest size in bytes that a compressed batch may have when it is unpacked."))
+            about: "Largest size in bytes that a compressed batch may have when it is decompressed."))
 
     public static let walMaxBytes = Self(
         int(
             "martlet.wal.max.bytes", 268_435_456, .atLeast(0),
-            about:
-                "Largest size in bytes of the write-ahead log in each log directory; with 0, every write is synced in its segment."
-        ))
+            about: """
+                Largest size in bytes of the write-ahead log in each log directory; with 0, every write is synced in \
+                its segment.
+                """))
 
     public static let walBufferBytes = Self(
         int(
@@ -64,7 +65,7 @@ extension BrokerSetting<Bool> {
     public static let produceVerifyCompressed = Self(
         boolean(
             "martlet.produce.verify.compressed", true,
-            about: "Whether the broker unpacks compressed batches from producers to check every record."))
+            about: "Whether the broker decompresses batches from producers to check every record."))
 }
 
 extension BrokerSetting<[String]> {

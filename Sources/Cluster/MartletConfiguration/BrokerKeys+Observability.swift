@@ -2,16 +2,18 @@ extension BrokerSetting<[String]> {
     public static let httpListeners = Self(
         list(
             "martlet.http.listeners", "",
-            about:
-                "Addresses that serve the console, the HTTP API, /metrics and /health: host:port or https://host:port, comma separated; empty: none."
-        ))
+            about: """
+                Addresses that serve the console, the HTTP API, /metrics and /health: host:port or https://host:port, \
+                comma separated; empty: none.
+                """))
 
     public static let consoleHosts = Self(
         list(
             "martlet.console.hosts", "",
-            about:
-                "Names by which the console is reached without TLS or through a proxy, besides localhost, IP addresses and those in martlet.http.listeners."
-        ))
+            about: """
+                Names by which the console is reached without TLS or through a proxy, besides localhost, IP addresses \
+                and those in martlet.http.listeners.
+                """))
 }
 
 extension BrokerSetting<Bool> {
@@ -23,9 +25,10 @@ extension BrokerSetting<Bool> {
     public static let consoleAnonymousRemote = Self(
         boolean(
             "martlet.console.anonymous.remote", false,
-            about:
-                "Whether other machines may use the console and the HTTP API without a login, if a listener of Kafka's protocol needs none."
-        ))
+            about: """
+                Whether other machines may use the console and the HTTP API without a login, if a listener of Kafka's \
+                protocol needs none.
+                """))
 }
 
 extension BrokerSetting<Int64> {

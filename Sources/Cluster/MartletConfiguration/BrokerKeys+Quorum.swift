@@ -29,7 +29,7 @@ extension BrokerKeys {
             about: "Milliseconds that a node waits for a response from Kafka's metadata quorum."),
         int(
             "controller.quorum.retry.backoff.ms", 20, .atLeast(0),
-            about: "Milliseconds before a failed request to Kafka's metadata quorum is tried again."),
+            about: "Milliseconds before a failed request to Kafka's metadata quorum is retried."),
         boolean(
             "controller.quorum.auto.join.enable", false,
             about: "Whether a new controller adds itself to the voters of Kafka's metadata quorum."),

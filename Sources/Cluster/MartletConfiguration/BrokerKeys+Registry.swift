@@ -2,9 +2,10 @@ extension BrokerSetting<[String]> {
     public static let registryListeners = Self(
         list(
             "martlet.registry.listeners", "",
-            about:
-                "Addresses that serve the schema registry: host:port or https://host:port, comma separated; empty: none."
-        ))
+            about: """
+                Addresses that serve the schema registry: host:port or https://host:port, comma separated; empty: \
+                none.
+                """))
 }
 
 extension BrokerSetting<Int64> {

@@ -4,7 +4,7 @@ extension BrokerKeys {
         refused(
             "authorizer.class.name", unless: standardAuthorizer,
             "no Java class is loaded; \(standardAuthorizer) turns Martlet's ACLs on"),
-        refused("principal.builder.class", "every client is User:ANONYMOUS"),
+        refused("principal.builder.class", "principals come from SASL logins and TLS certificates, not from the class"),
         refused("ssl.engine.factory.class", "OpenSSL checks certificates, not the class"),
         refused(
             "sasl.server.callback.handler.class",

@@ -1,3 +1,5 @@
+import SASL
+
 extension BrokerSetting<Int64> {
     public static let connectionFailedAuthenticationDelayMs = Self(
         int(
@@ -22,12 +24,12 @@ extension BrokerSetting<Int64> {
     public static let saslOauthbearerJwksEndpointRetryBackoffMs = Self(
         long(
             "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", 100,
-            about: "Milliseconds before a failed read of the OAuth provider's keys is tried again; doubles each time."))
+            about: "Milliseconds before a failed read of the OAuth provider's keys is retried; doubles each time."))
 
     public static let saslOauthbearerJwksEndpointRetryBackoffMaxMs = Self(
         long(
             "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", 10_000,
-            about: "Longest time in ms before a failed read of the OAuth provider's keys is tried again."))
+            about: "Longest time in ms before a failed read of the OAuth provider's keys is retried."))
 
     public static let saslOauthbearerClockSkewSeconds = Self(
         int(
@@ -47,7 +49,7 @@ extension BrokerSetting<Int64> {
     public static let delegationTokenExpiryCheckIntervalMs = Self(
         long(
             "delegation.token.expiry.check.interval.ms", 3_600_000, .atLeast(1),
-            about: "Milliseconds between two searches for expired delegation tokens."))
+            about: "Milliseconds between two checks for expired delegation tokens."))
 }
 
 extension BrokerSetting<[String]> {
@@ -119,7 +121,8 @@ extension BrokerSetting<Bool> {
 extension BrokerSetting<String> {
     public static let saslOauthbearerSubClaimName = Self(
         string(
-            "sasl.oauthbearer.sub.claim.name", "sub", about: "Name of the claim in an OAuth token that holds the user.")
+            "sasl.oauthbearer.sub.claim.name", BearerRules().userClaim,
+            about: "Name of the claim in an OAuth token that holds the user.")
     )
 
     public static let saslMechanismInterBrokerProtocol = Self(

@@ -32,16 +32,16 @@ extension BrokerKeys {
             about: "Shortest time in seconds between two refreshes of an OAuth token."),
         double(
             "sasl.login.refresh.window.factor", "0.8", update: .perBroker,
-            about: "Share of an OAuth token's lifetime after which the token is refreshed, from 0.5 to 1."),
+            about: "Fraction of an OAuth token's lifetime after which the token is refreshed, from 0.5 to 1."),
         double(
             "sasl.login.refresh.window.jitter", "0.05", update: .perBroker,
-            about: "Largest random share of an OAuth token's lifetime that is added to the time until its refresh."),
+            about: "Largest random fraction of an OAuth token's lifetime that is added to the time until its refresh."),
         long(
             "sasl.login.retry.backoff.ms", 100,
-            about: "Milliseconds before a failed login to the OAuth provider is tried again; doubles each time."),
+            about: "Milliseconds before a failed login to the OAuth provider is retried; doubles each time."),
         long(
             "sasl.login.retry.backoff.max.ms", 10_000,
-            about: "Longest time in ms before a failed login to the OAuth provider is tried again."),
+            about: "Longest time in ms before a failed login to the OAuth provider is retried."),
         string("sasl.kerberos.service.name", nil, update: .perBroker, about: "Kerberos service name of the brokers."),
         string(
             "sasl.kerberos.kinit.cmd", "/usr/bin/kinit", update: .perBroker,
@@ -54,10 +54,10 @@ extension BrokerKeys {
             about: "Rules that turn Kerberos names into user names; the first that matches applies."),
         double(
             "sasl.kerberos.ticket.renew.jitter", "0.05", update: .perBroker,
-            about: "Largest random share that is added to the time until a Kerberos ticket is renewed."),
+            about: "Largest random fraction that is added to the time until a Kerberos ticket is renewed."),
         double(
             "sasl.kerberos.ticket.renew.window.factor", "0.8", update: .perBroker,
-            about: "Share of a Kerberos ticket's lifetime after which the ticket is renewed, from 0 to 1."),
+            about: "Fraction of a Kerberos ticket's lifetime after which the ticket is renewed, from 0 to 1."),
         string(
             "sasl.oauthbearer.scope.claim.name", "scope",
             about: "Name of the claim in an OAuth token that holds the scope."),

@@ -14,7 +14,7 @@ extension BrokerSetting<String> {
     public static let sslClientAuth = Self(
         string(
             "ssl.client.auth", "none", .oneOf(["required", "requested", "none"]), update: .perBroker,
-            about: "Whether clients must show a TLS certificate (required), may show one (requested) or need none."))
+            about: "Whether clients must present a TLS certificate (required), may do so (requested) or need none."))
 
     public static let sslPrincipalMappingRules = Self(
         string(
@@ -32,9 +32,10 @@ extension BrokerKeys {
     private static let sharedTLS: [ConfigurationKey] = [
         list(
             "ssl.cipher.suites", "", update: .perBroker,
-            about:
-                "Cipher suites that TLS connections may use, comma separated; empty: those with forward secrecy and AEAD."
-        ),
+            about: """
+                Cipher suites that TLS connections may use, comma separated; empty: those with forward secrecy and \
+                AEAD.
+                """),
         list(
             "ssl.enabled.protocols", "TLSv1.2,TLSv1.3", update: .perBroker,
             about: "TLS versions that connections may use, comma separated."),

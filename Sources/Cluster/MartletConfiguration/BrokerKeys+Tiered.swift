@@ -46,7 +46,7 @@ extension BrokerKeys {
             about: "Number of threads that find out for followers up to which offset remote storage has records."),
         long(
             "remote.log.manager.task.interval.ms", 30_000, .atLeast(1),
-            about: "Milliseconds between two searches for segments to copy to remote storage or to delete from it."),
+            about: "Milliseconds between two checks for segments to copy to remote storage or to delete from it."),
         long(
             "remote.log.manager.copy.max.bytes.per.second", Int64.max, .atLeast(1), update: .clusterWide,
             about: "Bytes per second that the broker may copy to remote storage."),

@@ -32,7 +32,7 @@ extension BrokerSetting<Int64> {
     public static let transactionRemoveExpiredTransactionCleanupIntervalMs = Self(
         int(
             "transaction.remove.expired.transaction.cleanup.interval.ms", 3_600_000, .atLeast(1),
-            about: "Milliseconds between two searches for transactional ids that have expired."))
+            about: "Milliseconds between two checks for transactional ids that have expired."))
 
     public static let transactionStateMaxBytes = Self(
         long(

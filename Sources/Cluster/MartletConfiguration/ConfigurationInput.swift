@@ -38,12 +38,14 @@ public struct ConfigurationInput: Sendable {
 
     /// The settings from the command line. If a key occurs several times, its last value is used.
     public var arguments: [Argument] = []
-    /// `HOST:PORT` of `--listen` and of `--advertise`. They change the address of the broker's listener, never its protocol.
+    /// `HOST:PORT` of `--listen` and of `--advertise`. They change the address of the broker's listener, never its
+    /// protocol.
     public var listenAddress: String?
     public var advertisedAddress: String?
     /// The environment of the process. Variables that begin with `MARTLET_` are settings; placeholders may name any.
     public var environment: [String: String] = [:]
-    /// What the variables of Kafka's container images mean, by key. They replace values of the file, and `MARTLET_` ones replace them.
+    /// What the variables of Kafka's container images mean, by key. They replace values of the file, and `MARTLET_`
+    /// ones replace them.
     public var kafkaVariables: [String: Derived] = [:]
     public var file: File?
     /// Values for the keys that no other source has.

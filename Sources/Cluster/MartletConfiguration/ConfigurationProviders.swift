@@ -10,8 +10,8 @@ public protocol ProviderSystem: Sendable {
     func matches(_ name: String, pattern: String) throws -> Bool
 }
 
-/// Kafka's providers for the environment (KIP-887), for properties files (KIP-297) and for directories with one file for
-/// each value (KIP-632), with their restrictions (KIP-993).
+/// Kafka's providers for the environment (KIP-887), for properties files (KIP-297) and for directories with one file
+/// for each value (KIP-632), with their restrictions (KIP-993).
 struct ConfigurationProviders {
     /// Why a placeholder has no value. It never contains a value.
     struct Failure: Error {

@@ -95,9 +95,10 @@ extension GroupSetting<String> {
     public static let errorsDeadletterqueueTopicName = Self(
         string(
             "errors.deadletterqueue.topic.name", "", update: .clusterWide,
-            about:
-                "Topic for the dead letters of records that are rejected or delivered too often. Empty: they are dropped."
-        ))
+            about: """
+                Topic for the dead letters of records that are rejected or delivered too often. Empty: they are \
+                dropped.
+                """))
 }
 
 extension GroupSetting<Bool> {

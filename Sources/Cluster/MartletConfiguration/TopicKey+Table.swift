@@ -1,5 +1,5 @@
-/// The settings of topics. A declaration has the name, type, default, range and documentation of a setting, the broker's
-/// keys for its default, and the property of `TopicConfiguration` that gets its value.
+/// The settings of topics. A declaration has the name, type, default, range and documentation of a setting, the
+/// broker's keys for its default, and the property of `TopicConfiguration` that gets its value.
 extension TopicKey {
     /// In the order in which topics are described: Kafka's keys by name, then those that Kafka does not have.
     public static let allCases: [TopicKey] = [
@@ -85,9 +85,10 @@ extension TopicKey {
             .hours(
                 int(
                     "log.roll.hours", 168, .atLeast(1),
-                    about:
-                        "Hours after which a segment is closed even if it is not full, used when log.roll.ms is not set."
-                )),
+                    about: """
+                        Hours after which a segment is closed even if it is not full, used when log.roll.ms is not \
+                        set.
+                        """)),
         ]
     ) { $0.segmentMilliseconds = $1.integer }
 
@@ -257,7 +258,7 @@ extension TopicKey {
     public static let minCleanableDirtyRatio = TopicKey(
         double(
             "min.cleanable.dirty.ratio", "0.5", .ratio(0, 1),
-            about: "Share of a log, from 0 to 1, that must be uncompacted before the log is compacted."),
+            about: "Fraction of a log, from 0 to 1, that must be uncompacted before the log is compacted."),
         broker: [.same("log.cleaner.min.cleanable.ratio")]
     ) { $0.minCleanableDirtyRatio = $1.double }
 
@@ -295,9 +296,10 @@ extension TopicKey {
     public static let mirrorOrigins = TopicKey(
         string(
             "martlet.mirror.origins", "",
-            about:
-                "Set by a mirror: the ids of the clusters that this mirrored topic has come through. No mirror brings it back there."
-        )
+            about: """
+                Set by a mirror: the ids of the clusters that this mirrored topic has come through. No mirror brings \
+                it back there.
+                """)
     ) { _, _ in }
 
     // MARK: Remote storage
@@ -371,9 +373,10 @@ extension TopicKey {
             string(
                 "martlet.\(part).schema.validation", "false",
                 .oneOfIgnoringCase(SchemaValidation.Level.allCases.map(\.rawValue)),
-                about:
-                    "true: a \(part) has to name a schema that is registered for the topic; full: it also has to fit it."
-            ), apply: apply)
+                about: """
+                    true: a \(part) has to name a schema that is registered for the topic; full: it also has to fit \
+                    it.
+                    """), apply: apply)
     }
 
     private static func subjectNameStrategy(of part: String, apply: @escaping Apply) -> TopicKey {

@@ -21,8 +21,8 @@ public struct TopicKey: Sendable {
 
     public var name: String { definition.name }
 
-    /// The keys that a topic with these settings is described with. One that Apache Kafka lacks is left out unless it is
-    /// set, because tools copy what is described to other clusters.
+    /// The keys that a topic with these settings is described with. One that Apache Kafka lacks is left out unless it
+    /// is set, because tools copy what is described to other clusters.
     public static func described(for overrides: [String: String]) -> [TopicKey] {
         allCases.filter {
             overrides[$0.name] != nil || $0.definition.isOfKafka
@@ -49,7 +49,8 @@ extension TopicKey: RawRepresentable, Hashable, CaseIterable {
 extension TopicKey {
     /// How a setting declares a broker's key for its default.
     enum BrokerRow {
-        /// A key of this name with the definition of the topic's key, and with its documentation unless another is given.
+        /// A key of this name with the definition of the topic's key, and with its documentation unless another is
+        /// given.
         case same(String, about: String? = nil)
         /// A key with a definition of its own, in the unit of the topic's key.
         case own(ConfigurationKey)

@@ -116,7 +116,6 @@ public struct GroupRules: Sendable {
     func initialRebalanceDelay(of group: Name) -> Int64 { redriveGroups.contains(group) ? 0 : initialRebalanceDelay }
 
     func maximumSize(of kind: GroupKind) -> Int { maximumSizes[kind] ?? .max }
-
 }
 
 extension GroupRules {
