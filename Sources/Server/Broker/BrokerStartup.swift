@@ -144,7 +144,8 @@ struct BrokerStartup {
                     writeAheadBytes: configuration.logs.writeAheadBytes, pool: pool))
         }
         let limits = shareDescriptors()
-        let shardCount = configuration.shardCount ?? max(1, ProcessSetup.processorCount - 1)
+        let shardCount =
+            configuration.shardCount ?? BrokerConfiguration.defaultShardCount(processors: ProcessSetup.processorCount)
         var random = ProcessRandomNumberGenerator()
         let partitions = PartitionEnvironment(
             nodeID: NodeID(configuration.nodeId), incarnationID: UUID.random(using: &random), shardCount: shardCount,
@@ -181,7 +182,7 @@ struct BrokerStartup {
         let shares = descriptors
         let wanted = configuration.network.maximumConnections
         if shares.connections < wanted {
-            let isWanted = configuration.settings.origin(of: "max.connections") != .defaultValue
+            let isWanted = configuration.settings.isSet(.maxConnections)
             log.log(
                 level: isWanted ? .warning : .debug,
                 "fewer connections than max.connections are possible: raise the limit of open files",
