@@ -23,8 +23,8 @@ package final class DirectHost: CompactionHost {
         return true
     }
 
-    package func settle(_ replacement: SegmentReplacement) {
-        log.settle(replacement)
+    package func completeReplacement(_ replacement: SegmentReplacement) {
+        log.completeReplacement(replacement)
         onSettle()
     }
 }

@@ -68,7 +68,8 @@ struct BackgroundSyncs {
     /// True once for each checkpoint, when all of its logs are synced.
     mutating func endCheckpointIfDone() -> Bool {
         guard checkpointCount == 0, !active.contains(where: \.log.awaitsSync) else { return false }
-        (checkpointCount, isUrgent) = (nil, false)
+        checkpointCount = nil
+        isUrgent = false
         return true
     }
 }

@@ -18,7 +18,8 @@ struct BypassPolicy {
 
     /// Is called for each write that could be logged.
     mutating func isSyncedDirectly(_ log: Log, now: MonotonicTime) -> Bool {
-        let (id, bytes) = (ObjectIdentifier(log), log.nextWriteBytes)
+        let id = ObjectIdentifier(log)
+        let bytes = log.nextWriteBytes
         if id != recent.0 {
             if id != recent.1, recent.1 != nil { areManyUntil = now + BypassPolicy.memory }
             recent = (id, recent.0)

@@ -56,7 +56,8 @@ extension DiskScheduler {
         var position = 0
         for client in clients {
             let log = client.log
-            let (start, size) = (log.writtenOffset, Int(log.nextWriteBytes))
+            let start = log.writtenOffset
+            let size = Int(log.nextWriteBytes)
             let batches = Slice(buffer: entries, offset: position + WriteAheadEntry.writeHeaderSize, count: size)
             position = batches.offset + size
             let copy = client.keepsWrites ? [batches.withUnsafeBytes { Buffer(copying: $0) }] : nil

@@ -146,7 +146,8 @@ public final class DiskScheduler {
 
     /// Leaves logs to the next tick once this one has taken too long, as when it creates the first segments of a thousand partitions.
     private func writeInTime(_ clients: [any DiskClient]) {
-        var (writes, isLate) = (0, false)
+        var writes = 0
+        var isLate = false
         for client in clients where client.log.nextWriteBytes > 0 {
             guard !isLate else {
                 keepStaged(client)
@@ -193,7 +194,8 @@ public final class DiskScheduler {
     }
 
     func written(_ client: any DiskClient, _ offsets: Range<Int64>, _ bytes: Int, in buffers: [Buffer]?) {
-        let (log, queue) = (client.log, directories[client.directory.rawValue].writeAhead)
+        let log = client.log
+        let queue = directories[client.directory.rawValue].writeAhead
         let isLogged = queue?.admit(client, log) ?? false
         if isLogged { _ = queue?.add(CollectionOfOne(client)) }
         log.writeCompleted(now: shard.wallClockMs, isLogged: isLogged)

@@ -44,7 +44,9 @@ final class WriteAheadQueue {
     private var background = BackgroundSyncs()
 
     init(_ thread: WriteAheadThread, mostLogs: Int, _ scheduler: DiskScheduler) {
-        (self.thread, self.mostLogs, self.scheduler) = (thread, mostLogs, scheduler)
+        self.thread = thread
+        self.mostLogs = mostLogs
+        self.scheduler = scheduler
     }
 
     var isIdle: Bool { entries.isEmpty && inFlight.isEmpty }
@@ -90,7 +92,8 @@ final class WriteAheadQueue {
     func submit() {
         guard !entries.isEmpty else { return }
         send(next, entries)
-        (next, entries) = (Request(), [])
+        next = Request()
+        entries = []
         next.writes.reserveCapacity(inFlight.last?.writes.count ?? 0)
     }
 

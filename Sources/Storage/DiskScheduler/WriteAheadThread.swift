@@ -84,7 +84,9 @@ private final class WriteAheadLoop {
     private var checkpoint = (missing: 0, isHurried: false)
 
     init(_ loop: EventLoop, _ directory: LogDirectory, limit: Int, pool: BlockingPool) {
-        (self.loop, self.directory, self.pool) = (loop, directory, pool)
+        self.loop = loop
+        self.directory = directory
+        self.pool = pool
         var random = ProcessRandomNumberGenerator()
         writer = WriteAheadWriter(limit: limit, salt: random.next())
         // The event loop holds this closure, which keeps this object alive.
@@ -120,10 +122,12 @@ private final class WriteAheadLoop {
 
     /// Stores as many of the first requests as one frame has space for, or refuses the first. Returns how many are done.
     private func store(from requests: ArraySlice<WriteAheadRequest>) throws(FileError) -> Int {
-        var (group, bytes) = (requests.prefix(0), 0)
+        var group = requests.prefix(0)
+        var bytes = 0
         for request in requests {
             guard writer.hasSpace(payload: bytes + request.byteCount) else { break }
-            (group, bytes) = (requests.prefix(group.count + 1), bytes + request.byteCount)
+            group = requests.prefix(group.count + 1)
+            bytes = bytes + request.byteCount
         }
         if group.isEmpty, let first = requests.first {
             // There is nothing to release.

@@ -52,7 +52,8 @@ public struct LeaderRole: Sendable {
         inSyncReplicas = assignment.inSyncReplicas
         eligibleLeaderReplicas = assignment.eligibleLeaderReplicas
         establishedCount = assignment.replicas.count - assignment.addingReplicas.count
-        (joining, isUncertain) = ([], false)
+        joining = []
+        isUncertain = false
         followers = assignment.replicas.filter { $0 != node }.map { node in
             followers.first { $0.node == node } ?? FollowerProgress(node, now: now)
         }

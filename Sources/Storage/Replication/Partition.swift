@@ -75,7 +75,8 @@ public final class Partition {
         let change = assignment.role == role ? RoleChange.epoch : .role
         role = assignment.role
         leaderEpoch = assignment.leaderEpoch
-        (ofLeader, leadership) = ((0, 0), nil)
+        ofLeader = (0, 0)
+        leadership = nil
         if role == .leader {
             leadership = LeaderRole(
                 assignment, node: node, logStartOffset: log.logStartOffset, logEndOffset: log.logEndOffset, now: now)

@@ -26,7 +26,8 @@ struct FileRing {
     private var current: Slot?
     private var position = 0
     /// Bytes of all frames so far, and of those before `firstNeeded`.
-    private var (writtenBytes, checkpointedBytes) = (0, 0)
+    private var writtenBytes = 0
+    private var checkpointedBytes = 0
     private var checkpoint: (endFrame: UInt64, bytes: Int)?
 
     init(limit: Int) { self.limit = limit }
@@ -68,7 +69,8 @@ struct FileRing {
         let size = FrameHeader.frameSize(payload: payload) + FrameHeader.blockSize
         if size > spaceInCurrent, let index = free.firstIndex(where: { size <= $0.size }) {
             if let current { full.append(current) }
-            (current, position) = (free.remove(at: index), 0)
+            current = free.remove(at: index)
+            position = 0
         }
         guard let current, size <= spaceInCurrent || payload == 0 && canRecycle && spaceInCurrent > 0 else {
             preconditionFailure("a frame is written only where it has space")

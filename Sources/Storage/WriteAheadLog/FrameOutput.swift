@@ -11,10 +11,12 @@ struct FrameOutput {
     /// A frame that is larger than a huge page takes several writes.
     mutating func write(_ header: FrameHeader, _ entries: [Buffer], to file: any File) throws(FileError) {
         let memory = memory(for: FrameHeader.frameSize(payload: header.length))
-        var (filled, position) = (0, Int64(header.place.position))
+        var filled = 0
+        var position = Int64(header.place.position)
         func flush() throws(FileError) {
             try file.writeAll([UnsafeRawBufferPointer(rebasing: memory[..<filled])], at: position)
-            (filled, position) = (0, position + Int64(filled))
+            position += Int64(filled)
+            filled = 0
         }
         func add(_ bytes: UnsafeRawBufferPointer) throws(FileError) {
             var rest = bytes[...]
@@ -22,7 +24,8 @@ struct FrameOutput {
                 if filled == memory.count { try flush() }
                 let part = UnsafeRawBufferPointer(rebasing: rest.prefix(memory.count - filled))
                 UnsafeMutableRawBufferPointer(rebasing: memory[filled...]).copyMemory(from: part)
-                (filled, rest) = (filled + part.count, rest.dropFirst(part.count))
+                filled += part.count
+                rest = rest.dropFirst(part.count)
             }
         }
         try header.encode().withUnsafeBytes(add)

@@ -41,7 +41,8 @@ public struct WriteAheadContents: Sendable {
     /// - Throws: if a file cannot be read.
     public init?(_ files: WriteAheadFiles) throws(FileError) {
         guard let names = try files.list() else { return nil }
-        var (frames, firstNeeded) = ([Frame](), UInt64(0))
+        var frames = [Frame]()
+        var firstNeeded = UInt64(0)
         for (path, salt, number) in names {
             let found = WriteAheadContents.frames(in: try files.read(path), path: path, salt: salt, number: number)
             frames += found
@@ -76,12 +77,12 @@ public struct WriteAheadContents: Sendable {
         var expected = first
         for frame in frames where frame.header.number >= expected {
             guard let entries = frame.entries else { continue }
-            noteDamage(expected..<frame.header.number)
+            recordDamage(expected..<frame.header.number)
             for entry in entries { apply(entry) }
             expected = frame.header.number + 1
         }
         guard expected <= newest.header.number else { return }
-        noteDamage(expected..<newest.header.number)
+        recordDamage(expected..<newest.header.number)
         tornFrame = newest.payload
     }
 
@@ -95,7 +96,7 @@ public struct WriteAheadContents: Sendable {
         }
     }
 
-    private mutating func noteDamage(_ frames: Range<UInt64>) {
+    private mutating func recordDamage(_ frames: Range<UInt64>) {
         guard !frames.isEmpty else { return }
         damagedFrames.append(frames)
         for log in writes.values.indices {

@@ -12,7 +12,8 @@ public enum WriteAheadEntry: Sendable {
 
     /// Bytes of a write without its batches.
     public static let writeHeaderSize = 45
-    private static let (writeKind, releaseKind): (UInt8, UInt8) = (1, 2)
+    private static let writeKind: UInt8 = 1
+    private static let releaseKind: UInt8 = 2
 
     /// Encodes a write up to its batches, of which `length` bytes have to follow.
     ///
@@ -44,7 +45,8 @@ public enum WriteAheadEntry: Sendable {
     /// The entries in the payload of a frame; nil if it has anything else.
     static func decode(_ payload: Slice) -> [WriteAheadEntry]? {
         try? payload.withUnsafeBytes { (bytes) throws(DecodeError) -> [WriteAheadEntry]? in
-            var (cursor, entries) = (ByteCursor(bytes), [WriteAheadEntry]())
+            var cursor = ByteCursor(bytes)
+            var entries = [WriteAheadEntry]()
             while cursor.remaining > 0 {
                 guard let entry = try decode(&cursor, in: payload) else { return nil }
                 entries.append(entry)
@@ -58,7 +60,9 @@ public enum WriteAheadEntry: Sendable {
         let log = PartitionKey(topicID: try cursor.uuid(), partition: try cursor.int32())
         let endOffset = try cursor.int64()
         if kind == releaseKind { return .release(log, endOffset: endOffset) }
-        let (segment, position, length) = (try cursor.int64(), try cursor.int32(), Int(try cursor.int32()))
+        let segment = try cursor.int64()
+        let position = try cursor.int32()
+        let length = Int(try cursor.int32())
         guard kind == writeKind, segment >= 0, position >= 0, length > 0 else { return nil }
         let start = payload.offset + payload.count - cursor.remaining
         try cursor.skip(length)

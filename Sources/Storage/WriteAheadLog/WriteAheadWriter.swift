@@ -58,7 +58,8 @@ public struct WriteAheadWriter {
         }
         if !PlantedBug.frameNotSynced.isOn { try files[place.file].sync() }
         ring.frameSynced(payload: length)
-        (hasFailedFrame, hasRefused) = (false, false)
+        hasFailedFrame = false
+        hasRefused = false
         return true
     }
 

@@ -27,7 +27,10 @@ extension Client {
         var request = InitProducerIdRequest()
         request.transactionalId = id
         request.transactionTimeoutMs = timeoutMs
-        if let current { (request.producerId, request.producerEpoch) = (current.id, current.epoch) }
+        if let current {
+            request.producerId = current.id
+            request.producerEpoch = current.epoch
+        }
         sendToCoordinator(of: .transaction(id), request, refusal: { $0.errorCode }) { result in
             completion(
                 result.flatMap { response in
@@ -48,7 +51,8 @@ extension Client {
         request.v3AndBelowProducerEpoch = transaction.identity.epoch
         request.v3AndBelowTopics = partitions.byTopic.map { name, indexes in
             var topic = AddPartitionsToTxnRequest.AddPartitionsToTxnTopic()
-            (topic.name, topic.partitions) = (name, indexes)
+            topic.name = name
+            topic.partitions = indexes
             return topic
         }
         sendToCoordinator(
@@ -69,8 +73,10 @@ extension Client {
     ) {
         guard transaction.version == .one else { return completion(nil) }
         var request = AddOffsetsToTxnRequest()
-        (request.transactionalId, request.groupId) = (transaction.id, group)
-        (request.producerId, request.producerEpoch) = (transaction.identity.id, transaction.identity.epoch)
+        request.transactionalId = transaction.id
+        request.groupId = group
+        request.producerId = transaction.identity.id
+        request.producerEpoch = transaction.identity.epoch
         sendToCoordinator(of: .transaction(transaction.id), request, refusal: { $0.errorCode }) {
             switch $0.map(\.errorCode) {
             case .success(0): completion(nil)
@@ -86,9 +92,12 @@ extension Client {
         completion: @escaping OffsetCommitter.Responded
     ) {
         var request = TxnOffsetCommitRequest()
-        (request.transactionalId, request.groupId) = (transaction.id, member.group)
-        (request.producerId, request.producerEpoch) = (transaction.identity.id, transaction.identity.epoch)
-        (request.memberId, request.generationId) = (member.id, member.epoch)
+        request.transactionalId = transaction.id
+        request.groupId = member.group
+        request.producerId = transaction.identity.id
+        request.producerEpoch = transaction.identity.epoch
+        request.memberId = member.id
+        request.generationId = member.epoch
         request.topics = Dictionary(grouping: offsets, by: \.key.topic).map { name, entries in
             var topic = TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic()
             topic.name = name

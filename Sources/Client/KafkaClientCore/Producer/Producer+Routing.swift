@@ -23,7 +23,8 @@ extension Producer {
     /// New metadata: what waited for it may be placed, and a batch may have a leader again.
     func metadataArrived() {
         guard !isClosed else { return }
-        (routes, lastRoute) = ([:], nil)
+        routes = [:]
+        lastRoute = nil
         for topic in unrouted.keys.sorted() { routeWaiting(topic) }
         if !unrouted.isEmpty { client.refreshMetadata() }
         scheduleDrain()
@@ -103,7 +104,8 @@ extension Producer {
     private func partition(_ index: Int32, of topic: TopicRoute) -> ProducerPartition {
         let name = TopicPartition(topic: topic.name, partition: index)
         let state = partitions[name] ?? ProducerPartition(configuration, packing, backoff: client.configuration.backoff)
-        (partitions[name], topic.partitions[Int(index)]) = (state, state)
+        partitions[name] = state
+        topic.partitions[Int(index)] = state
         return state
     }
 }

@@ -68,7 +68,8 @@ extension Producer {
     }
 
     func advanceTransaction() {
-        let (isDrained, hasLoss) = (outstandingRecords == 0, firstLoss != nil)
+        let isDrained = outstandingRecords == 0
+        let hasLoss = firstLoss != nil
         perform(transaction?.nextStep(isDrained: isDrained, hasLoss: hasLoss))
     }
 
@@ -111,7 +112,11 @@ extension Producer {
             }
         case .succeed:
             // The queues are empty, and sequences start at 0 in each epoch.
-            if identity != current.identity { (partitions, routes, lastRoute) = ([:], [:], nil) }
+            if identity != current.identity {
+                partitions = [:]
+                routes = [:]
+                lastRoute = nil
+            }
             identity = current.identity
             firstLoss = nil
             onTransactionEnd.take()?(.success(()))

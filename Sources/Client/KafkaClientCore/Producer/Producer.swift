@@ -81,7 +81,8 @@ public final class Producer {
     }
 
     package func send(_ record: BorrowedRecord, to topic: String, delivery: DeliveryHandler?) {
-        let (size, ordinal) = (record.sizeEstimate, nextOrdinal)
+        let size = record.sizeEstimate
+        let ordinal = nextOrdinal
         func refuse(_ error: ClientError) {
             onReport?(size, delivery == nil ? error : nil)
             delivery?(.failure(error))

@@ -53,7 +53,8 @@ extension ProducerBatch {
     /// The first `count` records and the others as two batches, which keep identity and sequences.
     func split(after count: Int, _ packing: BatchPacking) -> (ProducerBatch, ProducerBatch) {
         precondition(records.indices.dropFirst().contains(count), "each part of a batch has a record")
-        let (first, second) = (OpenBatch(openedAt: createdAt, packing), OpenBatch(openedAt: createdAt, packing))
+        let first = OpenBatch(openedAt: createdAt, packing)
+        let second = OpenBatch(openedAt: createdAt, packing)
         let identity = bytes.share().withUnsafeBytes { bytes in
             do {
                 let batch = try RecordBatchView(bytes)

@@ -18,7 +18,8 @@ final class ProducerPartition {
             maximumInFlight: configuration.maximumInFlight, isIdempotent: configuration.isIdempotent,
             isTransactional: packing.isTransactional)
         batchLimit = min(configuration.batchSize, configuration.maximumRequestSize - 512)
-        (self.packing, self.backoff) = (packing, backoff)
+        self.packing = packing
+        self.backoff = backoff
     }
 
     var hasUnsent: Bool { open != nil || queue.hasWaiting }

@@ -50,9 +50,11 @@ package struct BorrowedRecord {
         partition: Int32?, timestamp: Int64?, key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?,
         headers: [RecordHeader]
     ) {
-        (self.partition, self.timestamp, self.key, self.value, self.headers) = (
-            partition, timestamp, key, value, headers
-        )
+        self.partition = partition
+        self.timestamp = timestamp
+        self.key = key
+        self.value = value
+        self.headers = headers
         sizeEstimate = Self.sizeEstimate(keyAndValue: (key?.count ?? 0) + (value?.count ?? 0), headers: headers)
     }
 

@@ -154,7 +154,9 @@ struct ProducerTransactionState {
     /// The transaction is aborted in any case; without a new epoch no other can follow.
     mutating func handleBumpResponse(_ result: Result<ProducerIdentity, ClientError>) -> Step {
         switch result {
-        case .success(let next): (identity, state) = (next, .active)
+        case .success(let next):
+            identity = next
+            state = .active
         case .failure(let error): state = .fatal(error)
         }
         return .succeed

@@ -50,12 +50,11 @@ extension KafkaProducer {
                 try require(id: transactionalID, "a transactional id")
                 try require(isIdempotent, "a transactional producer must be idempotent")
             }
-            (core.acks, core.isIdempotent, core.transactionalId) = (
-                acks == .all ? .all : .leader, isIdempotent, transactionalID
-            )
-            (core.compression, core.compressionLevel) = (
-                Records.Compression(name: compression.rawValue) ?? .none, compressionLevel
-            )
+            core.acks = acks == .all ? .all : .leader
+            core.isIdempotent = isIdempotent
+            core.transactionalId = transactionalID
+            core.compression = Records.Compression(name: compression.rawValue) ?? .none
+            core.compressionLevel = compressionLevel
             if let level = compressionLevel {
                 try require(core.compression.allows(level: level), "compression \(compression) has no level \(level)")
             }
@@ -64,9 +63,9 @@ extension KafkaProducer {
             try require(
                 (1 << 10...256 << 20).contains(maximumRequestBytes),
                 "maximumRequestBytes must be between 1 KiB and 256 MiB")
-            (core.batchSize, core.bufferMemory, core.maximumRequestSize) = (
-                batchBytes, bufferBytes, maximumRequestBytes
-            )
+            core.batchSize = batchBytes
+            core.bufferMemory = bufferBytes
+            core.maximumRequestSize = maximumRequestBytes
             core.linger = try linger.interval("linger", minimum: .zero)
             core.deliveryTimeout = try deliveryTimeout.interval("deliveryTimeout")
             try require(linger < deliveryTimeout, "linger must be shorter than deliveryTimeout")

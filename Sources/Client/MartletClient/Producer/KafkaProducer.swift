@@ -36,7 +36,8 @@ public struct KafkaProducer: Sendable {
     /// - Throws: the first error, with ``KafkaError/isInDoubt`` if other records may be written.
     @discardableResult
     public func send(contentsOf records: some Sequence<ProducerRecord>) async throws -> [RecordMetadata] {
-        var (results, places): ([Promise<RecordMetadata>], [RecordMetadata]) = ([], [])
+        var results: [Promise<RecordMetadata>] = []
+        var places: [RecordMetadata] = []
         var areAccepted = false
         do {
             for record in records {

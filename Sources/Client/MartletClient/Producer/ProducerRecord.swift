@@ -24,8 +24,12 @@ public struct ProducerRecord: Sendable {
         topic: String, key: [UInt8]? = nil, value: [UInt8]?, headers: [Header] = [], partition: Int? = nil,
         timestamp: Date? = nil
     ) {
-        (self.topic, self.key, self.value) = (topic, key, value)
-        (self.headers, self.partition, seconds) = (headers, partition, timestamp?.timeIntervalSinceReferenceDate)
+        self.topic = topic
+        self.key = key
+        self.value = value
+        self.headers = headers
+        self.partition = partition
+        seconds = timestamp?.timeIntervalSinceReferenceDate
     }
 
     /// A record with text in UTF-8.
@@ -51,7 +55,9 @@ public struct RecordMetadata: Hashable, Sendable {
     private let milliseconds: Int64
 
     init(_ core: KafkaClientCore.RecordMetadata) {
-        (topic, partition) = (core.partition.topic, Int(core.partition.partition))
-        (offset, milliseconds) = (core.offset, core.timestamp)
+        topic = core.partition.topic
+        partition = Int(core.partition.partition)
+        offset = core.offset
+        milliseconds = core.timestamp
     }
 }

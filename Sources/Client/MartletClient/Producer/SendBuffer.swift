@@ -35,7 +35,8 @@ struct SendBuffer {
         guard self.session == session else { return .refused(.closed) }
         if let loss { return .refused(refusal(after: loss)) }
         guard usedBytes < limit else {
-            let (promise, ticket) = (Promise<Void>(), tickets.upperBound)
+            let promise = Promise<Void>()
+            let ticket = tickets.upperBound
             waiters[ticket] = (entry, record, promise)
             tickets = tickets.lowerBound..<ticket + 1
             return .waiting(promise, ticket: ticket)

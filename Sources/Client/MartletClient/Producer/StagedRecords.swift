@@ -17,12 +17,11 @@ struct StagedRecords {
 
         @inline(__always)
         init(_ record: ProducerRecord, delivery: Delivery?) {
-            (topic, self.delivery) = (record.topic, delivery)
+            topic = record.topic
+            self.delivery = delivery
             headers = record.headers.isEmpty ? [] : record.headers.map { RecordHeader(key: $0.key, value: $0.value) }
-            (timestamp, partition) = (
-                record.seconds == nil ? nil : record.timestamp?.milliseconds,
-                record.partition.map { Int32(clamping: $0) }
-            )
+            timestamp = record.seconds == nil ? nil : record.timestamp?.milliseconds
+            partition = record.partition.map { Int32(clamping: $0) }
             size = BorrowedRecord.sizeEstimate(
                 keyAndValue: (record.key?.count ?? 0) + (record.value?.count ?? 0), headers: headers)
         }
@@ -67,7 +66,8 @@ struct StagedRecords {
             }
             var rest = lengths[...]
             for (entry, count) in runs {
-                let (timestamp, delivery) = (entry.timestamp ?? now, entry.delivery.map(handler))
+                let timestamp = entry.timestamp ?? now
+                let delivery = entry.delivery.map(handler)
                 for length in rest.prefix(count) {
                     let record = BorrowedRecord(
                         partition: entry.partition, timestamp: timestamp, key: take(Int(length.key)),

@@ -58,7 +58,8 @@ public struct TransactionalProducer: Sendable {
         transaction.session = try state.withLock { state -> Result<Int, KafkaError> in
             if let failure = state.failure { return .failure(failure) }
             if state.isOpen { return .failure(KafkaError(.invalidState, "a producer has one transaction at a time")) }
-            (state.count, state.isOpen) = (state.count + 1, true)
+            state.count = state.count + 1
+            state.isOpen = true
             return .success(state.count)
         }.get()
         producer.buffer.withLock { $0.open(session: transaction.session) }

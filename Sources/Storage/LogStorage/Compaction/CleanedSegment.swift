@@ -55,7 +55,7 @@ struct CleanedSegment: ~Copyable {
     private mutating func flush() throws(FileError) {
         guard buffer.count > 0 else { return }
         try file.writeAll([buffer.withUnsafeBytes { $0 }], at: segment.writtenSize)
-        noteWritten(buffer.count)
+        countWritten(buffer.count)
         buffer.truncate(to: 0)
         if unsynced >= CleanedSegment.syncInterval {
             try file.sync()
@@ -65,10 +65,10 @@ struct CleanedSegment: ~Copyable {
 
     private mutating func write(_ batch: UnsafeRawBufferPointer) throws(FileError) {
         try file.writeAll([batch], at: segment.writtenSize)
-        noteWritten(batch.count)
+        countWritten(batch.count)
     }
 
-    private mutating func noteWritten(_ count: Int) {
+    private mutating func countWritten(_ count: Int) {
         segment.writtenSize += Int64(count)
         unsynced += count
     }

@@ -126,7 +126,7 @@ public struct Compaction: Sendable {
         } catch {
             throw .file(error)
         }
-        host.settle(replacement)
+        host.completeReplacement(replacement)
     }
 }
 

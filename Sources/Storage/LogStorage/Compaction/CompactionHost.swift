@@ -8,8 +8,8 @@ public protocol CompactionHost {
     /// Calls `Log.install` on the log's own thread, and returns when that is done; false if the log does not exist any
     /// more.
     func install(_ replacement: SegmentReplacement) -> Bool
-    /// Calls `Log.settle` on the log's own thread.
-    func settle(_ replacement: SegmentReplacement)
+    /// Calls `Log.completeReplacement` on the log's own thread.
+    func completeReplacement(_ replacement: SegmentReplacement)
 }
 
 public struct CompactionOptions: Sendable {

@@ -123,7 +123,7 @@ extension Log {
     }
 
     /// Notes that the files of the installed segment have their final names.
-    public func settle(_ replacement: SegmentReplacement) {
+    public func completeReplacement(_ replacement: SegmentReplacement) {
         guard let index = segments.index(of: replacement.baseOffset) else {
             preconditionFailure("no segment goes while its log is compacted")
         }

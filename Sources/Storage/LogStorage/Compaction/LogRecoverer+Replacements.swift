@@ -5,7 +5,7 @@ import Records
 extension LogRecoverer {
     /// Removes replacements whose log file never got its `.swap` name, and completes the others. Returns the files that
     /// are there afterwards.
-    mutating func settleReplacements() throws(ReadFailure) -> LogInventory {
+    mutating func recoverReplacements() throws(ReadFailure) -> LogInventory {
         let inventory = try LogInventory(place)
         for base in inventory.withdrawnReplacements {
             try disk { () throws(FileError) in try SegmentReplacement.remove(base, place) }

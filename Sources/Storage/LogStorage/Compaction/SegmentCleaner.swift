@@ -112,7 +112,8 @@ struct SegmentCleaner: ~Copyable {
         if header.recordCount == 0 { return mustStay ? .kept : .dropped }
         if transactions.isAborted(header) { return mustStay ? .emptied : .dropped }
         if header.baseOffset >= mappedEnd { return .kept }
-        let (end, keepsTombstones) = (mappedEnd, !hasExpired(header))
+        let end = mappedEnd
+        let keepsTombstones = !hasExpired(header)
         let outcome = try filter.filter(batch, horizon: horizon(isWanted: false)) { group, verdicts in
             let hashes = group.map { $0.key.map { map.hash($0) } }
             map.fetch(hashes)

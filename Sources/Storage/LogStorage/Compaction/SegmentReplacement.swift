@@ -4,7 +4,7 @@ import Files
 ///
 /// `publish` gives it the `.swap` name: from then on recovery completes the replacement after a crash. `Log.install`
 /// puts it into the log, `complete` removes the files of the replaced segments and gives it its final name, and
-/// `Log.settle` tells the log so. Readers that use a replaced segment at that time keep its file open.
+/// `Log.completeReplacement` tells the log so. Readers that use a replaced segment at that time keep its file open.
 public struct SegmentReplacement: Sendable {
     let segment: Segment
     /// The base offsets of the replaced segments, lowest first. The new segment has the first of them.

@@ -160,7 +160,8 @@ extension LogDirectoryError: CustomStringConvertible {
 
 extension LogDirectory {
     /// `version`: Kafka's, and that of a directory which may have a write-ahead log.
-    private static let (kafkaVersion, writeAheadVersion) = ("1", "1001")
+    private static let kafkaVersion = "1"
+    private static let writeAheadVersion = "1001"
 
     private func setVersion(_ version: String) throws(FileError) {
         let file = "\(path)/\(LogDirectory.metaProperties)"

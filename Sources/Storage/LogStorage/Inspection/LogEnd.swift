@@ -25,7 +25,8 @@ public struct LogEnd: Sendable {
     ) throws(FileError) {
         let names = try fileSystem.list(directory)
         if let restart = names.compactMap(LogFiles.restartOffset).last {
-            (firstSegmentOffset, offset) = (restart, restart)
+            firstSegmentOffset = restart
+            offset = restart
             return
         }
         let bases = names.compactMap(LogFiles.parse).filter { $0.kind == .log }.map(\.offset)

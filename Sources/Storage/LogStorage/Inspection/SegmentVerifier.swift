@@ -61,7 +61,8 @@ struct SegmentVerifier {
                         + "\(length) bytes" + (later == nil ? ", to the end of the file" : ""))
                 start = later?.position ?? end
                 expected = later?.header.baseOffset ?? nextBase
-                let (behind, base) = (start, baseOffset)
+                let behind = start
+                let base = baseOffset
                 offsets.skip { Int64($0.position) < behind }
                 times.skip { base &+ Int64($0.relativeOffset) < expected }
             }

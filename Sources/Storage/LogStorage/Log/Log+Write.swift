@@ -109,7 +109,7 @@ extension Log {
         guard let index = segments.index(of: staged[0].segment) else {
             preconditionFailure("a staged write has no segment")
         }
-        try noteGaps()
+        try createGapMarkerIfNeeded()
         let (file, createdPath) = try openForWriting(index)
         let indexWrites: [(file: any File, write: IndexWrite)] = try orRemoving(createdPath) { () throws(FileError) in
             try self.indexWrites(index)
@@ -138,7 +138,9 @@ extension Log {
         precondition(isWriteInFlight, "no write is under way")
         isWriteInFlight = false
         precondition(staged[0].before.logEndOffset == writtenOffset, "each write begins where the one before has ended")
-        let (segment, end, byteCount) = (staged[0].segment, staged[0].end, staged[0].byteCount)
+        let segment = staged[0].segment
+        let end = staged[0].end
+        let byteCount = staged[0].byteCount
         guard let index = segments.index(of: segment) else { preconditionFailure("a staged write has no segment") }
         if let indexFlush, indexFlush.abortedTransactions > 0, segments.segments[index].storedAbortedTransactions == 0 {
             syncState.dirty.directory = true
@@ -214,7 +216,7 @@ extension StagedWrite {
 
 extension Log {
     /// Recovery takes a gap behind the recovery point for damage, unless the directory has this marker.
-    private func noteGaps() throws(FileError) {
+    private func createGapMarkerIfNeeded() throws(FileError) {
         guard !hasGaps, staged.contains(where: \.hasGap) else { return }
         _ = try place.fileSystem.open("\(place.directory)/\(LogFiles.gapMarker)", .readWriteCreate)
         hasGaps = true

@@ -51,7 +51,8 @@ extension LogRead {
     /// - Throws: if the file cannot be read.
     public func readBack() throws(FileError) -> Int64? {
         try segment.file.withStoredBytes(at: position, count: count) { bytes in
-            var (batches, whole) = (RecordBatches(bytes), 0)
+            var batches = RecordBatches(bytes)
+            var whole = 0
             while let batch = try? batches.next(), batch.isChecksumValid { whole += batch.bytes.count }
             return whole == count ? nil : position + Int64(whole)
         }

@@ -19,7 +19,8 @@ public struct TimestampedOffset: Sendable, Equatable {
 extension Log {
     /// The first record from the log's start on whose timestamp is `timestamp` or later; nil if no written one is.
     public func offset(forTimestamp timestamp: Int64) -> LogQueryResult<TimestampedOffset?> {
-        let (start, epochs) = (logStartOffset, epochs)
+        let start = logStartOffset
+        let epochs = epochs
         return consult { (segments, mode) throws(ReadFailure) in
             try segments.first(atOrAfter: timestamp, from: start, epochs, mode)
         }
@@ -27,7 +28,8 @@ extension Log {
 
     /// The first record, from the log's start on, with the largest timestamp; nil if no record has a timestamp.
     public func maxTimestampOffset() -> LogQueryResult<TimestampedOffset?> {
-        let (start, epochs) = (logStartOffset, epochs)
+        let start = logStartOffset
+        let epochs = epochs
         return consult { (segments, mode) throws(ReadFailure) in
             guard let largest = try segments.maxTimestamp(from: start, mode) else { return nil }
             return try segments.first(atOrAfter: largest, from: start, epochs, mode)
@@ -37,7 +39,8 @@ extension Log {
     /// The timestamp of the first record from `offset` on that a reader of committed records gets; nil if there is no
     /// such record yet, or it has no timestamp.
     public func timestamp(ofFirstFrom offset: Int64) -> LogQueryResult<Int64?> {
-        let (start, stable) = (max(offset, logStartOffset), producers.firstUnstableOffset ?? .max)
+        let start = max(offset, logStartOffset)
+        let stable = producers.firstUnstableOffset ?? .max
         return consult { (segments, mode) throws(ReadFailure) in
             guard let found = try segments.firstUnabortedRecord(from: start, mode) else { return nil }
             return found.timestamp >= 0 && found.batch.baseOffset < stable ? found.timestamp : nil

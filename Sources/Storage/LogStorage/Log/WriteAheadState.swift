@@ -29,7 +29,8 @@ struct WriteAheadState {
         if let run, run.upperBound == offsets.lowerBound {
             self.run = run.lowerBound..<offsets.upperBound
         } else {
-            (run, confirmedEnd) = (offsets, offsets.lowerBound)
+            run = offsets
+            confirmedEnd = offsets.lowerBound
         }
     }
 

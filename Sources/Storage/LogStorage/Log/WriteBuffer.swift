@@ -5,7 +5,8 @@ import Files
 /// larger write.
 struct WriteBuffer {
     /// A full buffer has so many bytes, or so many writes.
-    private static let (byteLimit, writeLimit): (Int64, Int) = (512 << 10, 512)
+    private static let byteLimit: Int64 = 512 << 10
+    private static let writeLimit = 512
 
     /// The base offset of the segment.
     private(set) var segment: Int64 = 0
@@ -32,7 +33,8 @@ struct WriteBuffer {
     mutating func add(_ batches: Slice, at position: Int64, in segment: Int64, offset: Int64) {
         precondition(patches.last?.end ?? position == position, "a buffer has no gap")
         if isEmpty {
-            (self.segment, startOffset) = (segment, offset)
+            self.segment = segment
+            startOffset = offset
             patches.reserveCapacity(lastCount)
         }
         patches.append(PatchedFile.Patch(position: position, bytes: batches))
@@ -45,8 +47,12 @@ struct WriteBuffer {
 
     mutating func endFlush(isWritten: Bool) {
         precondition(isFlushInFlight, "no flush is under way")
-        (isFlushInFlight, hasFailed) = (false, !isWritten)
-        if isWritten { (lastCount, patches) = (patches.count, []) }
+        isFlushInFlight = false
+        hasFailed = !isWritten
+        if isWritten {
+            lastCount = patches.count
+            patches = []
+        }
     }
 }
 

@@ -120,7 +120,10 @@ struct ProducerState: Sendable {
     /// - Returns: the forgotten producers.
     mutating func forgetAll() -> [(id: Int64, entry: ProducerEntry?)] {
         revertedEntries.removeAll()
-        defer { (entries, openTransactions) = ([:], []) }
+        defer {
+            entries = [:]
+            openTransactions = []
+        }
         return entries.map { ($0.key, $0.value) }
     }
 

@@ -137,7 +137,8 @@ extension LogRecoverer {
     /// A file that is right already keeps its inode and its block, which makes its sync far cheaper. It is written all the same, for
     /// the reason that `makeDurable` gives.
     private func storeEpochs() throws(FileError) {
-        let (path, bytes) = ("\(place.directory)/\(LogFiles.leaderEpochCheckpoint)", epochs.encode())
+        let path = "\(place.directory)/\(LogFiles.leaderEpochCheckpoint)"
+        let bytes = epochs.encode()
         guard try place.fileSystem.readAll(path) == bytes else {
             return try place.fileSystem.replace(path, with: bytes, sync: true)
         }
@@ -150,7 +151,8 @@ extension LogRecoverer {
     /// their pages as clean: they can be read from memory, but another sync would not write them.
     mutating func makeDurable(_ index: Int) throws(ReadFailure) {
         let file = try segments[index].openLog(place)
-        let (start, end) = (segments[index].verified.end, segments[index].writtenSize)
+        let start = segments[index].verified.end
+        let end = segments[index].writtenSize
         try disk { () throws(FileError) in
             try file.truncate(to: end)
             if start < end { _ = try file.copy(start..<end, to: file) }

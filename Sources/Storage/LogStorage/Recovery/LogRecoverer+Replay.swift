@@ -67,7 +67,7 @@ extension LogRecoverer {
 
     private mutating func rebuild(_ index: Int) throws(ReadFailure) {
         try segments[index].rebuildIndexes(place, indexInterval: configuration.indexIntervalBytes)
-        for range in segments[index].damage { note(range) }
+        for range in segments[index].damage { reportDamage(range) }
         segments[index].hasBadIndexes = false
         hasChanged = true
         events.append(.indexRebuilt(baseOffset: segments[index].baseOffset))
@@ -95,7 +95,7 @@ extension LogRecoverer {
                     return .isCut
                 }
                 if isClean { throw .damaged(position: damaged, expectedOffset: expected) }
-                let range = try noteDamage(index, at: damaged, expected)
+                let range = try recordDamage(index, at: damaged, expected)
                 position = range.positions.upperBound
                 expectedOffset = range.offsets.upperBound
                 segments[index].size = position
@@ -111,7 +111,7 @@ extension LogRecoverer {
                     try cut(index, at: size, found)
                     return .isCut
                 }
-                _ = try noteDamage(index, at: size, found)
+                _ = try recordDamage(index, at: size, found)
             }
             segments[index].nextOffset = end
             segments[index].addTimeIndexEntry()
@@ -241,7 +241,7 @@ extension LogRecoverer {
         }
     }
 
-    private mutating func noteDamage(
+    private mutating func recordDamage(
         _ index: Int, at position: Int64, _ expectedOffset: Int64
     ) throws(ReadFailure) -> DamagedRange {
         // The end of the last segment's offsets is not known yet.
@@ -249,7 +249,7 @@ extension LogRecoverer {
         let range = try segments[index].examineDamage(
             at: position, expectedOffset: expectedOffset, limit: min(next ?? .max, segments[index].reach),
             end: next ?? recoveryPoint, place)
-        note(range)
+        reportDamage(range)
         // For epochs that began within the damage, the file is the only source.
         for entry in storedEpochs.entries where range.offsets.contains(entry.startOffset) {
             epochs.assign(entry.epoch, startOffset: entry.startOffset)
@@ -257,7 +257,7 @@ extension LogRecoverer {
         return range
     }
 
-    private mutating func note(_ range: DamagedRange) {
+    private mutating func reportDamage(_ range: DamagedRange) {
         events.append(
             .damaged(offsets: range.offsets, bytes: range.positions.upperBound - range.positions.lowerBound))
     }

@@ -36,7 +36,8 @@ extension LogRecoverer {
     /// Writes the transaction index of a segment whose batches were read, and syncs the file (not its name). The old
     /// file may list transactions whose markers were cut off, and which ended differently since.
     mutating func storeTransactions(of index: Int) throws(ReadFailure) {
-        let (write, count) = (segments[index].transactionIndexWrite(place), segments[index].abortedTransactions.count)
+        let write = segments[index].transactionIndexWrite(place)
+        let count = segments[index].abortedTransactions.count
         try disk { () throws(FileError) in
             if count == 0 { return try place.fileSystem.removeIfPresent(write.path) }
             let file = try place.fileSystem.open(write.path, .readWriteCreate)

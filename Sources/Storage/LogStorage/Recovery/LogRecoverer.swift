@@ -99,7 +99,7 @@ struct LogRecoverer {
 
     /// Returns false if it removed segments that were leftovers: everything has to be read again without them.
     private mutating func readAll(recoveryPoint known: Int64?, start: Int64?) throws(ReadFailure) -> Bool {
-        let inventory = try settleRestarts(try cleanUp(), recoveryPoint: known)
+        let inventory = try recoverRestarts(try cleanUp(), recoveryPoint: known)
         hasGaps = inventory.hasGaps
         try openSegments(inventory, start: start, recoveryPoint: known)
         let firstOffset = segments[0].baseOffset
@@ -158,7 +158,7 @@ struct LogRecoverer {
 
 extension LogRecoverer {
     private mutating func cleanUp() throws(ReadFailure) -> LogInventory {
-        let inventory = try settleReplacements()
+        let inventory = try recoverReplacements()
         if inventory.leftovers.isEmpty { return inventory }
         for name in inventory.leftovers {
             try disk { () throws(FileError) in try place.fileSystem.removeIfPresent("\(place.directory)/\(name)") }

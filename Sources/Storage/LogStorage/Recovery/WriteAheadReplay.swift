@@ -32,7 +32,9 @@ public struct WriteAheadReplay {
         _ fileSystem: any FileSystem
     ) throws(FileError) {
         guard let contents = try WriteAheadContents(WriteAheadFiles(in: directory, fileSystem)) else { return nil }
-        (self.directory, self.fileSystem, self.contents) = (directory, fileSystem, contents)
+        self.directory = directory
+        self.fileSystem = fileSystem
+        self.contents = contents
         for found in partitions {
             guard let topicID = found.topicID,
                 let writes = contents.writes[PartitionKey(topicID: topicID, partition: found.partition.partition)]

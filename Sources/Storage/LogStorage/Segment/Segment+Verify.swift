@@ -52,7 +52,8 @@ extension Segment {
     mutating func examineDamage(
         at position: Int64, expectedOffset: Int64, limit: Int64? = nil, end: Int64? = nil, _ place: LogLocation
     ) throws(ReadFailure) -> DamagedRange {
-        let (limit, end) = (limit ?? nextOffset, end ?? nextOffset)
+        let limit = limit ?? nextOffset
+        let end = end ?? nextOffset
         let file = try openLog(place)
         let first = try Segment.wholeBatch(in: file, at: position, to: writtenSize)
         let offsets = expectedOffset..<max(limit, expectedOffset)
@@ -99,7 +100,8 @@ extension Segment {
         _ neighbour: (position: Int64, header: RecordBatchHeader), behind first: RecordBatchHeader,
         expectedOffset: Int64, end: Int64, _ file: any File
     ) throws(ReadFailure) -> Bool {
-        let (second, position) = (neighbour.header, neighbour.position + Int64(neighbour.header.totalSize))
+        let second = neighbour.header
+        let position = neighbour.position + Int64(neighbour.header.totalSize)
         guard first.baseOffset >= expectedOffset, second.baseOffset < first.nextOffset else { return false }
         guard second.baseOffset - expectedOffset == Int64(first.lastOffsetDelta) + 1 else { return true }
         if let third = try Segment.header(in: file, at: position, to: writtenSize) {

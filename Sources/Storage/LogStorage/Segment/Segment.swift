@@ -84,7 +84,7 @@ extension Segment {
     /// Adds a batch that begins at `position`, which is the end of all batches before it.
     mutating func add(_ header: RecordBatchHeader, at position: Int64, indexInterval: Int) {
         // A batch emptied by compaction still has the timestamp of its removed records in its header.
-        if header.recordCount > 0 { note(header.maxTimestamp, at: header.lastOffset) }
+        if header.recordCount > 0 { trackTimestamp(header.maxTimestamp, at: header.lastOffset) }
         if bytesSinceIndexEntry > indexInterval, let relativeOffset = relative(header.lastOffset),
             let position = UInt32(exactly: position)
         {
@@ -97,7 +97,7 @@ extension Segment {
         size = position + Int64(header.totalSize)
     }
 
-    private mutating func note(_ timestamp: Int64, at offset: Int64) {
+    private mutating func trackTimestamp(_ timestamp: Int64, at offset: Int64) {
         if firstTimestamp == nil { firstTimestamp = timestamp }
         guard timestamp > maxTimestamp else { return }
         maxTimestamp = timestamp

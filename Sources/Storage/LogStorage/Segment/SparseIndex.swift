@@ -150,7 +150,8 @@ extension SparseIndex {
         }
         return try withEntries(in: max(low, 0)..<high, of: file, mode) { entries in
             var found: (index: Int, entry: Entry)?
-            var (low, high) = (0, entries.count)
+            var low = 0
+            var high = entries.count
             while low < high {
                 let middle = (low + high) / 2
                 let entry = entries[middle]

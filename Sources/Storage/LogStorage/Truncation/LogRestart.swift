@@ -43,7 +43,7 @@ struct LogRestart: Sendable {
 
 extension LogRecoverer {
     /// Completes or withdraws a restart of the log that was interrupted. Returns the files that are there afterwards.
-    mutating func settleRestarts(
+    mutating func recoverRestarts(
         _ inventory: LogInventory, recoveryPoint: Int64?
     ) throws(ReadFailure) -> LogInventory {
         if inventory.restarts.isEmpty { return inventory }

@@ -64,7 +64,7 @@ public struct LogTruncation: Sendable {
     private func perform(_ cut: LogCut) throws(ReadFailure) {
         var recoverer = LogRecoverer(
             place: place, configuration: configuration, now: now, wasCleanShutdown: false)
-        let inventory = try recoverer.settleReplacements()
+        let inventory = try recoverer.recoverReplacements()
         for snapshot in inventory.snapshots where snapshot > cut.end { try recoverer.remove(snapshot: snapshot) }
         for base in inventory.segments.reversed() where base > cut.segment {
             try keepsCutRecords ? recoverer.setAside(segment: base) : recoverer.remove(segment: base)

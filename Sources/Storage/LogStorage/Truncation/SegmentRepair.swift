@@ -30,10 +30,14 @@ public struct SegmentRepair: Sendable {
         // The file does not have the damaged batches' neighbours yet.
         guard damage.positions.upperBound <= log.storedSize(of: segment) else { return nil }
         self.damage = damage
-        (place, epochs, generation) = (log.place, log.epochs, log.generation)
+        place = log.place
+        epochs = log.epochs
+        generation = log.generation
         mayHaveGaps = log.isCompacted
-        (baseOffset, knownSize) = (segment.baseOffset, log.storedSize(of: segment))
-        (position, nextOffset) = (damage.positions.lowerBound, offsets.lowerBound)
+        baseOffset = segment.baseOffset
+        knownSize = log.storedSize(of: segment)
+        position = damage.positions.lowerBound
+        nextOffset = offsets.lowerBound
     }
 
     /// The offsets that cannot be read.

@@ -154,9 +154,9 @@ final class Compactor {
         resources.environment.compaction.slots.giveBack(directory.rawValue)
         if let hosted = topics.hosted(compaction.key.topicID, compaction.key.partition) {
             hosted.log.endCompaction(try? outcome.get())
-            resources.outcomes.noteMoved(hosted)
+            resources.outcomes.markMoved(hosted)
             report(hosted, outcome, compaction.duration)
-            note(outcome, directory, compaction.duration)
+            updateStatistics(with: outcome, directory: directory, duration: compaction.duration)
             hosted.retention.logIsFree()
         }
         for action in waiting.removeValue(forKey: compaction.key) ?? [] { action() }
@@ -165,8 +165,8 @@ final class Compactor {
 
     // MARK: Reporting
 
-    private func note(
-        _ outcome: Result<CompactionResult, CompactionError>, _ directory: DirectoryIndex, _ duration: Interval
+    private func updateStatistics(
+        with outcome: Result<CompactionResult, CompactionError>, directory: DirectoryIndex, duration: Interval
     ) {
         guard case .success(let result) = outcome else { return }
         statistics.finished += 1

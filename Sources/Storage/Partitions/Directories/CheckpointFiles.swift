@@ -33,7 +33,7 @@ struct CheckpointFiles {
         Set(recoveryPoints.keys).union(logStartOffsets.keys).union(highWatermarks.keys).union(cleanedOffsets.keys)
     }
 
-    mutating func note(_ checkpoint: LogCheckpoint) {
+    mutating func update(_ checkpoint: LogCheckpoint) {
         let id = checkpoint.id
         recoveryPoints[id] = checkpoint.recoveryPoint
         highWatermarks[id] = checkpoint.highWatermark
@@ -63,7 +63,8 @@ struct CheckpointFiles {
             try write(.logStartOffset, logStartOffsets)
             try write(.highWatermark, highWatermarks)
             try write(.cleaner, cleanedOffsets)
-            (isDirty, failure) = (false, nil)
+            isDirty = false
+            failure = nil
         } catch {
             if failure == nil {
                 Logger(label: "log").warning(

@@ -26,7 +26,7 @@ enum LogDirectoryMessage: Sendable {
     case claimNow(NameClaim, reply: @Sendable (Bool) -> Void)
     /// These partitions have no directory here any more, or do not want one.
     case release([NameClaim])
-    case note([LogCheckpoint])
+    case updateCheckpoints([LogCheckpoint])
     /// The same for one log, at once: replies whether a restart would find it.
     case keep(LogCheckpoint, reply: @Sendable (Bool) -> Void)
     case removeLater(Interval, DeletedFiles.Removal)

@@ -60,11 +60,11 @@ final class LogDirectoryWorker {
                 checkpoints.forget(claim.id)
                 names.release(claim.id, of: claim.topicID)
             }
-        case .note(let entries):
-            for entry in entries { checkpoints.note(entry) }
+        case .updateCheckpoints(let entries):
+            for entry in entries { checkpoints.update(entry) }
             writeSoon()
         case .keep(let entry, let reply):
-            checkpoints.note(entry)
+            checkpoints.update(entry)
             keeping.append(reply)
         case .removeLater(let delay, let removal): removeLater(after: delay, removal)
         case .freeSpace: freeSpace()
@@ -98,7 +98,8 @@ final class LogDirectoryWorker {
     // MARK: Names
 
     private func claim(_ claims: [NameClaim], _ claimant: Mailbox<ClaimResult>) {
-        var (granted, waiting): ([NameClaim], [NameClaim]) = ([], [])
+        var granted: [NameClaim] = []
+        var waiting: [NameClaim] = []
         for claim in claims {
             let isFree = names.acquire(.init(name: claim, claimant: claimant))
             if isFree { granted.append(claim) } else { waiting.append(claim) }

@@ -22,7 +22,8 @@ public final class ReplicationPace: Sendable {
     @discardableResult
     func transferred(_ bytes: Int64, bytesPerSecond: Int64, now: MonotonicTime) -> Interval {
         let price = Interval.nanoseconds(Int64(min(Double(bytes) / Double(bytesPerSecond) * 1e9, 1e18)))
-        let (earliest, latest) = (now.nanoseconds - credit.nanoseconds, (now + maximumPause).nanoseconds)
+        let earliest = now.nanoseconds - credit.nanoseconds
+        let latest = (now + maximumPause).nanoseconds
         var before = paid.load(ordering: .relaxed)
         while true {
             let after = min(max(before, earliest) + price.nanoseconds, latest)

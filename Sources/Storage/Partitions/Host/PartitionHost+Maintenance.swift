@@ -19,7 +19,8 @@ extension PartitionHost {
             }
         }
         resources.loop.repeat(every: .milliseconds(logs.producerIdExpirationCheckInterval)) { [unowned self] in
-            let (now, limit) = (resources.loop.expiryClockMs, resources.configuration.current.logs.producerIdExpiration)
+            let now = resources.loop.expiryClockMs
+            let limit = resources.configuration.current.logs.producerIdExpiration
             for hosted in topics.hosted { hosted.log.expireProducers(now: now, after: limit) }
         }
         resources.loop.repeat(every: PartitionHost.checkpointInterval) { [unowned self] in
@@ -82,7 +83,7 @@ extension PartitionHost {
         let isWhole =
             hosted.allSatisfy { $0.log.failure == nil } && roster.all.values.allSatisfy { $0.state != .offline }
         resources.disk.close(hosted) { [self] areSynced in
-            for partition in hosted { resources.outcomes.noteMoved(partition) }
+            for partition in hosted { resources.outcomes.markMoved(partition) }
             resources.reportCheckpoints()
             done(areSynced && isWhole)
         }

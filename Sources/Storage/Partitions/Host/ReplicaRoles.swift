@@ -61,7 +61,8 @@ public final class ReplicaRoles {
         guard hosted.log.isCompacted, hosted.log.logEndOffset > 0, !PlantedBug.returningReplicaKeepsLog.isOn,
             let route = topics[hosted.topicID]?.route(hosted.id.partition)
         else { return false }
-        let (state, node) = (route.state, resources.environment.nodeID)
+        let state = route.state
+        let node = resources.environment.nodeID
         return route.followedEpoch != hosted.replica.leaderEpoch && state.addingReplicas.contains(node)
             && !state.inSyncReplicas.contains(node) && !state.eligibleLeaderReplicas.contains(node)
     }
@@ -93,7 +94,8 @@ public final class ReplicaRoles {
     }
 
     func proposeInSyncReplicas() {
-        let (now, members) = (resources.nowMs, resources.members)
+        let now = resources.nowMs
+        let members = resources.members
         let maximumLag = resources.configuration.current.replication.maximumLag
         var proposals: [InSyncProposal] = []
         for hosted in resources.outcomes.changing {
@@ -107,7 +109,8 @@ public final class ReplicaRoles {
     /// Sets the followers that are reachable while etcd is not; nil while etcd is reachable. A leader without any other
     /// in-sync replica takes no records then, because they would be cut if another broker leads.
     public func setReachableBrokers(_ brokers: Set<NodeID>?) {
-        var (isolated, hasChanged) = (0, false)
+        var isolated = 0
+        var hasChanged = false
         for hosted in topics.hosted {
             let isIsolated = brokers.map(hosted.replica.isIsolated) ?? false
             if isIsolated != hosted.status.isIsolated { hasChanged = true }

@@ -25,11 +25,11 @@ struct LogOpening: Sendable {
 
     static func run(_ openings: [LogOpening], _ environment: PartitionEnvironment, now: Int64) -> [OpenedLog] {
         let new = openings.filter { if case .nothing = $0.knowledge { true } else { false } }
-        for (index, place) in environment.directories.enumerated() {
+        for (index, brokerDirectory) in environment.directories.enumerated() {
             let own = new.filter { $0.directory.rawValue == index }
             guard own.count > separateCreations else { continue }
             // After an error each opening tries for itself, and reports its own.
-            try? place.directory.createMissingPartitions(own.map { ($0.id, $0.key.topicID) })
+            try? brokerDirectory.directory.createMissingPartitions(own.map { ($0.id, $0.key.topicID) })
         }
         return openings.map { $0.run(environment, now: now) }
     }
@@ -43,13 +43,13 @@ struct LogOpening: Sendable {
     }
 
     private func recover(_ environment: PartitionEnvironment, now: Int64) throws(FileError) -> RecoveredLog {
-        let place = environment.directories[directory.rawValue]
+        let brokerDirectory = environment.directories[directory.rawValue]
         switch knowledge {
-        case .nothing: return try recover(from: place, isNew: true, environment, now: now)
-        case .fromStart: return try recover(from: place, isNew: false, environment, now: now)
+        case .nothing: return try recover(from: brokerDirectory, isNew: true, environment, now: now)
+        case .fromStart: return try recover(from: brokerDirectory, isNew: false, environment, now: now)
         case .fromMove(let isClean, let recoveryPoint, let logStartOffset, let highWatermark):
             var recovered = try LogRecovery.recover(
-                directory: place.directory.path(of: id), fileSystem: environment.fileSystem,
+                directory: brokerDirectory.directory.path(of: id), fileSystem: environment.fileSystem,
                 configuration: configuration, wasCleanShutdown: isClean, recoveryPoint: recoveryPoint,
                 logStartOffset: logStartOffset, now: now)
             recovered.highWatermark = highWatermark
@@ -58,9 +58,9 @@ struct LogOpening: Sendable {
     }
 
     private func recover(
-        from place: BrokerDirectory, isNew: Bool, _ environment: PartitionEnvironment, now: Int64
+        from brokerDirectory: BrokerDirectory, isNew: Bool, _ environment: PartitionEnvironment, now: Int64
     ) throws(FileError) -> RecoveredLog {
-        try place.recover(
+        try brokerDirectory.recover(
             id, topicID: key.topicID, isNew: isNew, configuration: configuration, environment.fileSystem, now: now)
     }
 }

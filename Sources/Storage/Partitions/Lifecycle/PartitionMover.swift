@@ -39,8 +39,8 @@ final class PartitionMover {
     /// Begins to move a partition. To the directory that has it: ends a move that is under way.
     func move(_ source: HostedPartition, to path: String) -> ErrorCode {
         let directories = resources.environment.directories
-        guard let place = directories.firstIndex(where: { $0.path == path }) else { return .logDirNotFound }
-        let target = DirectoryIndex(place)
+        guard let index = directories.firstIndex(where: { $0.path == path }) else { return .logDirNotFound }
+        let target = DirectoryIndex(index)
         let key = source.key
         let present = moves[key]
         if present?.target == target { return .none }
@@ -48,7 +48,7 @@ final class PartitionMover {
         guard target == source.directory || canMove(source, to: target) else { return .kafkaStorageError }
         if let present { cancel(present) }
         guard target != source.directory else { return .none }
-        let copy = directories[place].directory.futurePath(of: source.id, token: .random(using: &random))
+        let copy = directories[index].directory.futurePath(of: source.id, token: .random(using: &random))
         let move = PartitionMove(
             source, target: target,
             copy: FutureLog(of: source.log.directory, to: copy, resources.environment.fileSystem))
@@ -92,7 +92,9 @@ final class PartitionMover {
         if move.source.log.isTruncating {
             return move.source.status.postponedQueries.append { [self] in copyMore(move) }
         }
-        let (position, end, copy) = (move.source.log.copyPosition, move.source.log.writtenOffset, move.copy)
+        let position = move.source.log.copyPosition
+        let end = move.source.log.writtenOffset
+        let copy = move.copy
         let limit = resources.configuration.current.quotas.moveBytesPerSecond
         let bytes = limit.map { PartitionMover.chunk($0) } ?? .max
         resources.runOnPool({ copy.advanced(to: position, atMost: bytes) }) { [weak self] result in
@@ -102,7 +104,7 @@ final class PartitionMover {
             case .success(let pass):
                 move.copy = pass.copy
                 if pass.copy.isCaughtUp { move.copiedOffset = end }
-                copied(pass.bytes, by: move, limit)
+                copied(pass.bytes, by: move, limit: limit)
             }
         }
     }
@@ -111,16 +113,16 @@ final class PartitionMover {
     /// change of the limit soon takes effect.
     private static func chunk(_ bytesPerSecond: Int64) -> Int64 { min(max(bytesPerSecond / 4, 1), smallPass) }
 
-    private func copied(_ bytes: Int64, by move: PartitionMove, _ limit: Int64?) {
+    private func copied(_ bytes: Int64, by move: PartitionMove, limit: Int64?) {
         move.passBytes += bytes
-        guard let limit, bytes > 0 else { return goOn(move, limit) }
+        guard let limit, bytes > 0 else { return copyMoreOrDrain(move, limit: limit) }
         let pause = resources.environment.movePace.transferred(bytes, bytesPerSecond: limit, now: resources.loop.now)
-        resources.loop.schedule(after: pause) { [weak self] in self?.goOn(move, limit) }
+        resources.loop.schedule(after: pause) { [weak self] in self?.copyMoreOrDrain(move, limit: limit) }
     }
 
     /// Continues, or closes the partition to copy the remainder, which must be small: producers wait for it. Under a rate limit a move may
     /// never finish when more is produced than the limit allows, as in Kafka.
-    private func goOn(_ move: PartitionMove, _ limit: Int64?) {
+    private func copyMoreOrDrain(_ move: PartitionMove, limit: Int64?) {
         guard isUnderWay(move) else { return abandon(move) }
         guard move.copy.isCaughtUp else { return copyMore(move) }
         let bytes = move.passBytes
@@ -152,7 +154,8 @@ final class PartitionMover {
         partition.enter(.exchanging)
         topics[move.source.topicID]?.partitions[Int(move.id.partition)].hosted = nil
         move.source.close()
-        let (sync, copy) = (move.source.log.close(), move.copy)
+        let sync = move.source.log.close()
+        let copy = move.copy
         resources.disk.retire([move.source]) { [self] in
             resources.runOnPool({ copy.finished(after: sync) }) { [self] result in
                 switch result {
@@ -178,7 +181,8 @@ final class PartitionMover {
 
     /// The checkpoint needed to open the future log must be durable before that log replaces the current one.
     private func storeCheckpoint(_ move: PartitionMove) {
-        let (source, log) = (move.source.checkpoint, move.source.log)
+        let source = move.source.checkpoint
+        let log = move.source.log
         let checkpoint = LogCheckpoint(
             id: move.id, directory: move.target, recoveryPoint: move.isCopyClean ? log.logEndOffset : log.recoveryPoint,
             logStartOffset: log.logStartOffset,
@@ -236,7 +240,7 @@ final class PartitionMover {
         opener.open(opening) { [self] in
             moves[move.key] = nil
             guard let hosted = topics.hosted(move.key.topicID, move.key.partition) else { return }
-            resources.outcomes.noteMoved(hosted)
+            resources.outcomes.markMoved(hosted)
             guard directory == move.target else { return }
             resources.log.info(
                 "moved partition",

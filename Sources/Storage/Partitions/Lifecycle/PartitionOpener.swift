@@ -15,7 +15,8 @@ final class PartitionOpener {
     private static var jobSize: Int { Threshold.partitionsInJob.isSmall ? 2 : 32 }
     /// After this time a log that could not be opened for lack of disk space or descriptors is tried again.
     private static let retryInterval = Interval.seconds(5)
-    private static let (releaseInterval, mostReleaseWaits) = (Interval.milliseconds(20), 50)
+    private static let releaseInterval = Interval.milliseconds(20)
+    private static let mostReleaseWaits = 50
 
     private let resources: PartitionResources
     private let topics: TopicTable
@@ -113,7 +114,10 @@ final class PartitionOpener {
             position = end
             open(group.compactMap(beginOpening))
         }
-        if position == queue.count { (queue, position) = ([], 0) }
+        if position == queue.count {
+            queue = []
+            position = 0
+        }
     }
 
     private func beginOpening(_ partition: PartitionLifecycle) -> LogOpening? {
@@ -146,7 +150,8 @@ final class PartitionOpener {
     private func open(_ openings: [LogOpening]) {
         guard !openings.isEmpty else { return }
         jobs += 1
-        let (environment, now) = (resources.environment, resources.loop.wallClockMs)
+        let environment = resources.environment
+        let now = resources.loop.wallClockMs
         resources.runOnPool({ LogOpening.run(openings, environment, now: now) }) { [self] logs in
             jobs -= 1
             for log in logs { register(log) }
@@ -158,7 +163,8 @@ final class PartitionOpener {
     ///
     /// - Parameter then: is called after each attempt.
     func open(_ opening: LogOpening, then: @escaping () -> Void) {
-        let (environment, now) = (resources.environment, resources.loop.wallClockMs)
+        let environment = resources.environment
+        let now = resources.loop.wallClockMs
         resources.runOnPool({ opening.run(environment, now: now) }) { [self] log in
             // The recovery state from the broker's start no longer applies, so a further attempt does not go through the queue.
             register(log) { [weak self] partition in

@@ -28,16 +28,21 @@ public struct FetchedPartition: Sendable {
     }
 
     mutating func add(_ read: LogRead) {
-        (byteCount, records) = (read.count, .file(read))
+        byteCount = read.count
+        records = .file(read)
         sendableCount = read.storedFile.descriptor == nil ? 0 : read.storedCount
     }
 
-    mutating func add(_ read: TailRead) { (byteCount, records) = (read.byteCount, .memory(read)) }
+    mutating func add(_ read: TailRead) {
+        byteCount = read.byteCount
+        records = .memory(read)
+    }
 
     /// Drops the records, because the response has no space for them.
     public mutating func leaveOut() {
         records = nil
-        (byteCount, sendableCount) = (0, 0)
+        byteCount = 0
+        sendableCount = 0
         wasLeftOut = true
     }
 }
@@ -56,7 +61,8 @@ public enum FetchedRecords: Sendable {
             return read.slices.reduce(into: []) { bytes, slice in slice.withUnsafeBytes { bytes.append(contentsOf: $0) }
             }
         case .file(let read):
-            var (bytes, done) = ([UInt8](repeating: 0, count: read.count), 0)
+            var bytes = [UInt8](repeating: 0, count: read.count)
+            var done = 0
             try bytes.withUnsafeMutableBufferPointer { (bytes) throws(FileError) in
                 while done < bytes.count {
                     let part = UnsafeMutableRawBufferPointer(rebasing: UnsafeMutableRawBufferPointer(bytes)[done...])

@@ -63,8 +63,8 @@ public final class HostedPartition {
         case .failed(let error): then(.failure(error))
         case .needsDisk(let job):
             resources.runOnPool({ job.run() }) { [self] result in
-                let goOn = { [self] in consult(log.finish(result), then: then) }
-                if log.isTruncating { status.postponedQueries.append(goOn) } else { goOn() }
+                let resume = { [self] in consult(log.finish(result), then: then) }
+                if log.isTruncating { status.postponedQueries.append(resume) } else { resume() }
             }
         }
     }
@@ -152,7 +152,7 @@ extension HostedPartition: DiskClient {
         replica.advance(into: &resources.outcomes.acknowledgements)
         retention.followLeaderStart()
         following.stored(upTo: log.followedOffset)
-        resources.outcomes.noteMoved(self)
+        resources.outcomes.markMoved(self)
     }
 
     public func diskFull(_ error: FileError) {

@@ -54,7 +54,9 @@ public struct MirrorAppender {
         willStore: (_ bytes: Int, _ newestTimestamp: Int64) -> [(AcknowledgementToken, CommitLevel)]
     ) throws(FollowRefusal) {
         guard obstacle == nil else { throw .unavailable }
-        var (batches, bytes, timestamp) = (FetchedBatches(records, leaderEpoch: LeaderEpoch(.max)), 0, Int64(-1))
+        var batches = FetchedBatches(records, leaderEpoch: LeaderEpoch(.max))
+        var bytes = 0
+        var timestamp = Int64(-1)
         defer {
             if bytes > 0 {
                 for (token, level) in willStore(bytes, timestamp) {
@@ -123,7 +125,8 @@ public struct MirrorAppender {
     }
 
     private func stage(_ batch: StorableBatch, _ bytes: inout Int) throws(FollowRefusal) {
-        let (header, step) = (batch.header, MirrorAppender.longestStep)
+        let header = batch.header
+        let step = MirrorAppender.longestStep
         guard header.baseOffset >= log.logEndOffset,
             (header.baseOffset - log.logEndOffset) / step < MirrorAppender.mostSteps
         else { throw .corrupt }

@@ -77,7 +77,7 @@ public struct PartitionReader {
         }
         guard fetched.header.divergingEpoch == nil else { return nil }
         if let follower {
-            noteProgress(of: follower, wanted.fetchOffset)
+            recordProgress(of: follower, offset: wanted.fetchOffset)
             fetched.readableEnd = feedEnd
         }
         let bound = bound(of: &fetched)
@@ -114,7 +114,7 @@ public struct PartitionReader {
         // A new replica may learn of its assignment before the leader does.
         if isUnknownFollower { return epoch < 0 ? .notLeaderOrFollower : .unknownLeaderEpoch }
         if PlantedBug.offsetCountedBeforeComparison.isOn, let follower {
-            noteProgress(of: follower, min(wanted.fetchOffset, log.logEndOffset))
+            recordProgress(of: follower, offset: min(wanted.fetchOffset, log.logEndOffset))
         }
         let lastFetchedEpoch = LeaderEpoch(wanted.lastFetchedEpoch)
         if lastFetchedEpoch >= 0 {
@@ -134,7 +134,7 @@ public struct PartitionReader {
             read.byteCount < HostedPartition.fileThreshold
         {
             fetched.add(read)
-            noteRecords(in: &fetched, upTo: bound)
+            accountForRecords(in: &fetched, upTo: bound)
             return nil
         }
         hosted.resources.descriptors.touch(log)
@@ -158,7 +158,7 @@ public struct PartitionReader {
     }
 
     /// A follower's fetch offset shows which records it has.
-    private func noteProgress(of follower: NodeID, _ offset: Int64) {
+    private func recordProgress(of follower: NodeID, offset: Int64) {
         let resources = hosted.resources
         hosted.replica.followerFetched(
             follower, options.replicaEpoch, from: offset, logStartOffset: wanted.logStartOffset, now: resources.nowMs,
@@ -247,11 +247,11 @@ public struct PartitionReader {
         // The reader has caught up, and comes back for what is written next.
         if read.nextOffset >= bound(of: &fetched) { hosted.tail.visited() }
         fetched.add(read)
-        noteRecords(in: &fetched, upTo: read.nextOffset)
+        accountForRecords(in: &fetched, upTo: read.nextOffset)
     }
 
     /// Counts the records for a throttle, and lists the aborted transactions among them.
-    private func noteRecords(in fetched: inout FetchedPartition, upTo end: Int64) {
+    private func accountForRecords(in fetched: inout FetchedPartition, upTo end: Int64) {
         if follower != nil { ReplicationThrottle(hosted: hosted).sent(fetched.byteCount) }
         guard options.readsCommitted else { return }
         fetched.header.abortedTransactions = log.abortedTransactions(from: wanted.fetchOffset, to: end)
@@ -265,7 +265,8 @@ public final class PendingRead {
     private let query: LogQueryResult<LogReadOutcome>
 
     fileprivate init(_ reader: PartitionReader, _ query: LogQueryResult<LogReadOutcome>) {
-        (self.reader, self.query) = (reader, query)
+        self.reader = reader
+        self.query = query
     }
 
     /// Reads on the blocking pool. `then` is never called at once.

@@ -62,7 +62,7 @@ final class PartitionResources {
     /// Sends the directory managers the offsets of every log that has changed since the last report.
     func reportCheckpoints() {
         for (directory, partitions) in Dictionary(grouping: outcomes.takeMoved(), by: \.directory) {
-            directoryManager(of: directory).mailbox.post(.note(partitions.map(\.checkpoint)))
+            directoryManager(of: directory).mailbox.post(.updateCheckpoints(partitions.map(\.checkpoint)))
         }
     }
 
@@ -101,7 +101,7 @@ struct TickOutcomes {
     /// Memory of batches that do not lie in a frame, until they are written.
     private var memory: [UnsafeMutableRawBufferPointer] = []
 
-    mutating func noteMoved(_ hosted: HostedPartition) {
+    mutating func markMoved(_ hosted: HostedPartition) {
         guard !hosted.status.hasMoved else { return }
         hosted.status.hasMoved = true
         moved.append(hosted)

@@ -35,7 +35,8 @@ public struct PartitionRetention {
     private func deleteSegments(_ scope: RetentionScope) {
         guard !resources.disk.isClosed else { return }
         if log.postponesRetention { return hosted.beginning.postpone(scope) }
-        let (now, replica) = (resources.loop.expiryClockMs, hosted.replica)
+        let now = resources.loop.expiryClockMs
+        let replica = hosted.replica
         let deletion = log.enforceRetention(now: now, highWatermark: replica.highWatermark, scope: scope)
         if log.awaitsSync {
             hosted.beginning.postpone(scope)
@@ -50,7 +51,7 @@ public struct PartitionRetention {
                     "base": .init(segment.baseOffset), "bytes": .init(segment.size), "reason": "\(segment.reason)",
                 ])
         }
-        resources.outcomes.noteMoved(hosted)
+        resources.outcomes.markMoved(hosted)
         hosted.replica.logStartMoved()
         if hosted.beginning.add(deletion) { renameNext() }
     }
@@ -77,7 +78,7 @@ public struct PartitionRetention {
         }
         hosted.beginning.endFirst(isRenamed: error == nil)
         resources.host.keptStartMoved(hosted)
-        resources.outcomes.noteMoved(hosted)
+        resources.outcomes.markMoved(hosted)
         resources.directoryManager(of: hosted.directory).mailbox.post(
             .removeLater(.milliseconds(deletion.delayMs)) { deletion.removed() })
         renameNext()

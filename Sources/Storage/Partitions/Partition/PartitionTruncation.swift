@@ -161,7 +161,7 @@ final class PartitionTruncation {
         log.endTruncation(recovered)
         resources.disk.release(hosted)
         guard isPossible else { return finish(false) }
-        resources.outcomes.noteMoved(hosted)
+        resources.outcomes.markMoved(hosted)
         guard dropsRecords else {
             hosted.diskSynced()
             return finish(true)

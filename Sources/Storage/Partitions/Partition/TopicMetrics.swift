@@ -35,7 +35,10 @@ public final class TopicMetrics {
     /// Partitions below this number have series of their own.
     public fileprivate(set) var partitionSeries = 0
 
-    fileprivate init(_ topic: String, hasOwnSeries: Bool) { (self.topic, self.hasOwnSeries) = (topic, hasOwnSeries) }
+    fileprivate init(_ topic: String, hasOwnSeries: Bool) {
+        self.topic = topic
+        self.hasOwnSeries = hasOwnSeries
+    }
 
     public func appended(messages: Int64, bytes: Int) {
         counts.messagesIn &+= messages
