@@ -151,6 +151,7 @@ let storageTargets: [Target] = [
             "BugInjection", "Bytes", "Files", "LogStorage", "MartletCollections", "MartletLogging", "MartletMetrics",
             "Runtime", "WriteAheadLog",
         ]),
+    tests("Storage/DiskScheduler", ["Bytes", "Files", "LogStorage", "Records", "Runtime", "SimulatedDisk"]),
     library("Storage/Replication", ["BugInjection", "Bytes", "LogStorage", "MartletCollections"]),
     tests("Storage/Replication", ["Bytes", "Records", "Simulator"]),
     library(

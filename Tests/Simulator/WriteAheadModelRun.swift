@@ -115,14 +115,14 @@ package struct WriteAheadModelRun: ModelRun {
         defer { withExtendedLifetime(staged) {} }
         let now = WriteAheadModelRun.now
         _ = log.append(staged.pointer, leaderEpoch: 0, now: now)
-        if generator.chance(0.6), log.prepareBuffering(now: now) {
+        if generator.chance(0.6), log.canBufferStaged(now: now), log.reserveSpaceForBuffer() {
             let size = staged.pointer.count
             return log.bufferStaged(
                 Slice(buffer: logNextWrite(log), offset: WriteAheadEntry.writeHeaderSize, count: size), now: now)
         }
         try flush(log)
         try log.takeWrite()?.perform()
-        let isLogged = log.canLogNextWrite && generator.chance(0.8)
+        let isLogged = log.nextWrite.kind == .loggable && generator.chance(0.8)
         if isLogged { _ = logNextWrite(log) } else { trace.append("write \(records.count - 1) directly") }
         log.writeCompleted(now: now, isLogged: isLogged)
     }

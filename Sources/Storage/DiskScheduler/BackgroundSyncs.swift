@@ -25,12 +25,14 @@ struct BackgroundSyncs {
     /// Whether `interval` has not passed since the last group was taken. The owner ends the pause.
     var isPaused = false
 
-    /// The client's next write is about to be logged.
-    mutating func willLog(_ client: any DiskClient, _ log: Log) {
+    /// Queues the client if its next write, which is about to be logged, brings it to `syncBytes`.
+    mutating func willLog(_ client: any DiskClient, log: Log) {
         let missing = BackgroundSyncs.syncBytes - log.unsyncedLoggedBytes
         if missing > 0, missing <= log.nextWriteBytes { queue.append(client) }
     }
 
+    /// Replaces the queue by the logs that have to be synced before the write-ahead log can recycle its files.
+    ///
     /// - Parameter clients: all that have logged writes.
     mutating func beginCheckpoint(of clients: some Sequence<any DiskClient>) {
         precondition(checkpointCount == nil, "there is one checkpoint at a time")
@@ -43,16 +45,16 @@ struct BackgroundSyncs {
 
     /// Requests the syncs of the next logs once those before are done. Returns the clients whose syncs are requested.
     ///
-    /// - Parameter pause: is called when a pause begins.
-    mutating func takeGroup(pause: () -> Void) -> [any DiskClient] {
+    /// - Parameter onPause: is called when a pause begins.
+    mutating func takeGroup(onPause: () -> Void) -> [any DiskClient] {
         if active.isEmpty, queue.isEmpty { return [] }
         active.removeAll { !$0.log.awaitsSync }
         guard active.isEmpty, isUrgent || !isPaused else { return active }
         let factor = isUrgent ? BackgroundSyncs.urgency : 1
         var bytesLeft = BackgroundSyncs.syncBytes * Int64(factor)
-        while active.count < BackgroundSyncs.groupSize * factor, bytesLeft > 0, checkpointCount != 0,
-            let client = queue.popFirst()
-        {
+        // A group ends with the checkpoint's last log, so that the checkpoint does not wait for later ones.
+        while active.count < BackgroundSyncs.groupSize * factor, bytesLeft > 0, checkpointCount != 0 {
+            guard let client = queue.popFirst() else { break }
             checkpointCount? -= 1
             bytesLeft -= client.log.unsyncedLoggedBytes
             client.log.requestSyncOfLoggedWrites()
@@ -60,16 +62,16 @@ struct BackgroundSyncs {
         }
         if !active.isEmpty, !isPaused {
             isPaused = true
-            pause()
+            onPause()
         }
         return active
     }
 
-    /// True once for each checkpoint, when all of its logs are synced.
-    mutating func endCheckpointIfDone() -> Bool {
-        guard checkpointCount == 0, !active.contains(where: \.log.awaitsSync) else { return false }
+    /// Whether there is a checkpoint, and all of its logs are synced.
+    var isCheckpointDone: Bool { checkpointCount == 0 && !active.contains(where: \.log.awaitsSync) }
+
+    mutating func endCheckpoint() {
         checkpointCount = nil
         isUrgent = false
-        return true
     }
 }

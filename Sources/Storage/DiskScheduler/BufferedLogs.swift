@@ -17,15 +17,16 @@ struct BufferedLogs {
         var logs: [(client: any DiskClient, offset: Int64)]
     }
 
+    /// Bytes.
     private let budget: Int
     private var pieces = Deque<Piece>()
     private var byteCount = 0
     private var addedBytes = 0
 
-    /// - Parameter budget: bytes.
     init(budget: Int) { self.budget = budget }
 
     var hasSpace: Bool { byteCount < budget }
+    private var isNearlyFull: Bool { byteCount > budget / 8 * 7 }
     /// When `next` has something to do, if nothing is added.
     var deadline: MonotonicTime? { pieces.first.map { $0.time + BufferedLogs.longestAge } }
 
@@ -40,12 +41,13 @@ struct BufferedLogs {
 
     /// The log that should be flushed now. It is the same one until that is done.
     mutating func next(now: MonotonicTime) -> (any DiskClient)? {
-        while let deadline, deadline <= now || byteCount > budget / 8 * 7 {
+        while let deadline, deadline <= now || isNearlyFull {
             while let (client, offset) = pieces[0].logs.last {
+                // A buffer that begins at another offset was flushed meanwhile.
                 if client.log.bufferedOffset == offset, client.log.failure == nil { return client }
                 pieces[0].logs.removeLast()
             }
-            byteCount -= pieces.popFirst()?.byteCount ?? 0
+            if let freed = pieces.popFirst() { byteCount -= freed.byteCount }
         }
         return nil
     }

@@ -17,7 +17,7 @@ public protocol DiskClient: AnyObject {
     func diskWritten(_ offsets: Range<Int64>, in buffers: [Buffer]?)
     /// What was written is durable up to the log's `durableOffset`.
     func diskSynced()
-    /// A write failed for lack of disk space or of a file descriptor. The log was cut back to its last whole batch,
+    /// A write failed for lack of disk space or of a file descriptor. The log was truncated to its last whole batch,
     /// which ends at its `logEndOffset`.
     func diskFull(_ error: FileError)
     /// A write or a sync failed. The directory accepts no more writes until a restart has recovered it.

@@ -11,6 +11,8 @@ public struct WriteBehindLimits {
     let fewestLogs: Int
     let openLogs: Int
 
+    /// Creates the limits for all directories together.
+    ///
     /// - Parameters:
     ///   - bufferBytes: the memory for batches that are not in their segments yet.
     ///   - fewestLogs: a tick that writes to fewer logs begins no buffer: a write to each costs less than the tick itself.
@@ -33,22 +35,31 @@ extension DiskScheduler {
     /// The pause after a flush has found no space.
     private static let flushRetryInterval = Interval.seconds(1)
 
-    /// Buffers the staged batches of those clients for which that is possible.
-    func buffer(_ clients: [any DiskClient]) {
+    /// Buffers the writes whose route is `buffered`. The others stay staged, and go to their segments next.
+    ///
+    /// The entries of a directory are made together, because the buffers point into their memory (`BufferedLogs`).
+    func bufferStaged(of clients: [any DiskClient]) {
         let now = shard.wallClockMs
-        let areMany = clients.count >= limits.fewestLogs
+        let mayBeginBuffers = clients.count >= limits.fewestLogs
         for index in directories.indices {
             guard let queue = directories[index].writeAhead, directories[index].buffers.hasSpace else { continue }
-            let chosen = clients.filter { client in
+            var chosen: [any DiskClient] = []
+            for client in clients {
                 let log = client.log
-                return (areMany || log.bufferedOffset != nil) && client.directory.rawValue == index
-                    && log.prepareBuffering(now: now) && queue.admit(client, log)
+                guard mayBeginBuffers || log.bufferedOffset != nil else { continue }
+                guard client.directory.rawValue == index, log.canBufferStaged(now: now) else { continue }
+                let isReserved = log.reserveSpaceForBuffer()
+                guard isReserved else { continue }
+                let route = queue.assignRoute(to: client, log: log, hasBufferSpace: true, now: shard.now)
+                if route == .buffered { chosen.append(client) }
             }
-            if !chosen.isEmpty { buffer(chosen, in: queue.add(chosen), directory: index, now: now) }
+            guard !chosen.isEmpty else { continue }
+            let entries = queue.add(chosen)
+            buffer(chosen, in: entries, directory: index, now: now)
         }
     }
 
-    /// Clients are notified only when all logs have their batches, since they may append more.
+    /// Gives each log its batches in `entries`. Clients are notified only afterwards, since they may append more.
     private func buffer(_ clients: [any DiskClient], in entries: Buffer, directory index: Int, now: Int64) {
         var beginning: [(client: any DiskClient, offset: Int64)] = []
         var writes: [(offsets: Range<Int64>, copy: [Buffer]?)] = []
@@ -79,17 +90,20 @@ extension DiskScheduler {
     func flush(_ client: any DiskClient) -> Bool {
         guard let flush = client.log.takeFlush() else { return client.log.bufferedOffset == nil }
         guard directories[client.directory.rawValue].isSlow, !isClosed else {
-            return flushEnded(TimedWrite(flush.perform), of: client)
+            let outcome = TimedWrite(flush.perform)
+            return flushEnded(outcome, of: client)
         }
         directories[client.directory.rawValue].poolWrites[ObjectIdentifier(client)] = shard.now
         shard.run(patientlyOn: pool, job: { TimedWrite(flush.perform) }) { [self] outcome in
             poolWriteEnded(outcome, of: client)
-            if flushEnded(outcome, of: client) { resume(client) }
-            settle()
+            let isWritten = flushEnded(outcome, of: client)
+            if isWritten { resume(client) }
+            completeRetirements()
         }
         return false
     }
 
+    /// Reports the outcome of a flush to the log. Returns whether the buffer was written.
     private func flushEnded(_ outcome: TimedWrite, of client: any DiskClient) -> Bool {
         client.log.flushEnded(isWritten: outcome.error == nil)
         if outcome.isSlow { directories[client.directory.rawValue].isSlow = true }
@@ -97,37 +111,50 @@ extension DiskScheduler {
             statistics.writes += 1
             return true
         }
-        writeFailed(client, error)
-        if error.isTransient, unflushed.insert(ObjectIdentifier(client)).inserted {
-            shard.schedule(after: DiskScheduler.flushRetryInterval) { [self] in
-                unflushed.remove(ObjectIdentifier(client))
-                if !isClosed, flush(client) { resume(client) }
-            }
-        }
+        writeFailed(client, with: error)
+        if error.isTransient { retryFlushLater(client) }
         return false
     }
 
-    /// Goes on with what has waited for a flush.
+    /// Tries again after a pause. Buffered batches may be acknowledged already, so they cannot be reverted.
+    private func retryFlushLater(_ client: any DiskClient) {
+        let id = ObjectIdentifier(client)
+        guard !unflushed.contains(id) else { return }
+        unflushed.insert(id)
+        shard.schedule(after: DiskScheduler.flushRetryInterval) { [self] in
+            unflushed.remove(id)
+            guard !isClosed else { return }
+            let isBufferEmpty = flush(client)
+            if isBufferEmpty { resume(client) }
+        }
+    }
+
+    /// Resumes the write and the sync that have waited for a flush.
     private func resume(_ client: any DiskClient) {
         guard !client.log.isRetired else { return }
         write(client)
         requestSync(client)
     }
 
-    /// As `flush`, but does not try again before its time what has found no space.
+    /// As `flush`, but leaves a buffer that has found no space to `retryFlushLater`.
     func flushUnlessDiskFull(_ client: any DiskClient) -> Bool {
-        client.log.bufferedOffset == nil || !unflushed.contains(ObjectIdentifier(client)) && flush(client)
+        if client.log.bufferedOffset == nil { return true }
+        if unflushed.contains(ObjectIdentifier(client)) { return false }
+        return flush(client)
     }
 
     /// Flushes the oldest buffers of a directory, if they are too old or take too much memory.
     func flushOldest(in index: Int) {
-        var bytesLeft = DiskScheduler.flushBytesInTick + 2 * directories[index].buffers.takeAddedBytes()
+        let addedBytes = directories[index].buffers.takeAddedBytes()
+        var bytesLeft = DiskScheduler.flushBytesInTick + 2 * addedBytes
         while bytesLeft > 0, let client = directories[index].buffers.next(now: shard.now) {
             bytesLeft -= max(client.log.bufferedBytes, DiskScheduler.flushCost)
-            guard flushUnlessDiskFull(client) else { return }
+            let isBufferEmpty = flushUnlessDiskFull(client)
+            guard isBufferEmpty else { return }
         }
         guard !directories[index].hasFlushTimer, let deadline = directories[index].buffers.deadline else { return }
         directories[index].hasFlushTimer = true
+        // The timer only has to cause a tick, at whose end this function runs again.
         shard.schedule(at: max(deadline, shard.now + .milliseconds(1))) { [self] in
             directories[index].hasFlushTimer = false
         }

@@ -12,13 +12,13 @@ extension DiskScheduler {
         shard.run(patientlyOn: pool, job: { TimedWrite(write.perform) }) { [self] outcome in
             poolWriteEnded(outcome, of: client)
             if let error = outcome.error {
-                writeFailed(client, error)
+                writeFailed(client, with: error)
             } else {
-                written(client, write.offsets, write.byteCount, in: write.buffers)
+                segmentWritten(client, offsets: write.offsets, bytes: write.byteCount, buffers: write.buffers)
                 accountForKept(client)
                 self.write(client)
             }
-            settle()
+            completeRetirements()
         }
     }
 
@@ -43,10 +43,10 @@ extension DiskScheduler {
     func accountForKept(_ client: any DiskClient) {
         let id = ObjectIdentifier(client)
         let before = keptBytes[id] ?? 0
-        let now = client.log.keptBytes
-        guard now != before else { return }
-        keptBytes[id] = now == 0 ? nil : now
-        shard.chargeMemory(now - before)
+        let after = client.log.keptBytes
+        guard after != before else { return }
+        keptBytes[id] = after == 0 ? nil : after
+        shard.chargeMemory(after - before)
     }
 }
 

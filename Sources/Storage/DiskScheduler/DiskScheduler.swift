@@ -8,7 +8,7 @@ public import Runtime
 
 /// Runs the disk work of one shard's logs. At the end of each tick, every log with staged batches is written, and then
 /// every directory in which a sync is due gets one sync round. Small writes become durable in the directory's write-ahead log instead,
-/// and their segments are written and synced later.
+/// and their segments are written and synced later. `WriteRoute` has the states of a write, and what a crash does in each.
 ///
 /// For syncs a directory has three states: *idle*; *syncing*, while one round is under way and further logs wait for
 /// the next; *failed*, permanently, after a write or sync error other than a lack of space. For writes it is *quick*, when
@@ -27,8 +27,7 @@ public final class DiskScheduler {
     let limits: WriteBehindLimits
     var directories: [DirectoryState] = []
     private var staged: [any DiskClient] = []
-    /// An empty list that is kept to reuse its memory.
-    private var spareList: [any DiskClient] = []
+    private var spareList = SpareList()
     private var stagedBytes = 0
     private var outcomes: Mailbox<SyncOutcome>?
     private var nextRound: UInt64 = 0
@@ -47,18 +46,21 @@ public final class DiskScheduler {
     /// Counts for the metrics: writes, bytes, and the times of the sync rounds.
     public internal(set) var statistics = DiskStatistics()
 
+    /// Creates the scheduler of a shard, whose limits are divided evenly among the directories.
+    ///
     /// - Parameter threads: those of each log directory.
     public init(shard: EventLoop, pool: BlockingPool, threads: [DiskThreads], limits: WriteBehindLimits) {
         self.limits = limits
         self.shard = shard
         self.pool = pool
-        directories = threads.map { own in
-            DirectoryState(
-                syncThread: own.sync.mailbox,
-                writeAhead: own.writeAhead.map { WriteAheadQueue($0, mostLogs: limits.openLogs / threads.count, self) },
-                buffers: BufferedLogs(budget: limits.bufferBytes / threads.count))
+        for own in threads {
+            let queue = own.writeAhead.map {
+                WriteAheadQueue($0, maximumLogs: limits.openLogs / threads.count, scheduler: self)
+            }
+            let buffers = BufferedLogs(budget: limits.bufferBytes / threads.count)
+            directories.append(DirectoryState(syncThread: own.sync.mailbox, writeAhead: queue, buffers: buffers))
         }
-        outcomes = shard.makeMailbox(of: SyncOutcome.self) { [unowned self] in finished($0) }
+        outcomes = shard.makeMailbox(of: SyncOutcome.self) { [unowned self] in roundEnded($0) }
     }
 
     public func isFailed(_ directory: DirectoryIndex) -> Bool { directories[directory.rawValue].failure != nil }
@@ -66,17 +68,12 @@ public final class DiskScheduler {
     /// When the oldest write or sync of the directory was begun that has not ended.
     public func oldestWork(in directory: DirectoryIndex) -> MonotonicTime? {
         let state = directories[directory.rawValue]
-        return [state.syncing?.start, state.poolWrites.values.min(), state.writeAhead?.oldestRequest].compactMap(\.self)
-            .min()
+        let starts = [state.syncing?.start, state.poolWrites.values.min(), state.writeAhead?.oldestRequest]
+        return starts.compactMap(\.self).min()
     }
 
     /// Whether nothing is staged, no write or sync is waiting or under way, and no client is held.
-    public var isIdle: Bool {
-        staged.isEmpty && held.isEmpty
-            && directories.allSatisfy {
-                $0.syncing == nil && $0.waiting.isEmpty && $0.poolWrites.isEmpty && $0.writeAhead?.isIdle ?? true
-            }
-    }
+    public var isIdle: Bool { staged.isEmpty && held.isEmpty && directories.allSatisfy(\.isIdle) }
 
     // MARK: Writing
 
@@ -104,9 +101,17 @@ public final class DiskScheduler {
     }
 
     /// Syncs and releases what the client's log has in the write-ahead log, so that its files may be changed.
+    ///
+    /// Without the release:
+    /// 1. A follower logs offset 5, and then truncates its log to 5.
+    /// 2. It writes the new leader's offset 5 directly, and syncs it.
+    /// 3. After a crash, the replay overwrites that batch with the old one.
     public func requestRelease(_ client: any DiskClient) {
         guard client.log.hasLoggedWrites, !isClosed else { return }
-        if let failure = directories[client.directory.rawValue].failure { return fail(client, failure) }
+        if let failure = directories[client.directory.rawValue].failure {
+            fail(client, with: failure)
+            return
+        }
         client.log.requestSyncOfLoggedWrites()
         // Callers ask again and again, and the scheduler has to become idle on a full disk too.
         if client.log.awaitsSync, !unflushed.contains(ObjectIdentifier(client)) { requestSync(client) }
@@ -126,25 +131,24 @@ public final class DiskScheduler {
                 queue.submitReleases()
                 flushOldest(in: index)
             }
-            startRound(index)
+            startRoundIfDue(in: index)
         }
     }
 
     private func writeStaged() {
         guard !staged.isEmpty else { return }
-        var clients = spareList
-        spareList = []
-        swap(&clients, &staged)
+        var clients = spareList.takeAll(from: &staged)
         stagedBytes = 0
         for client in clients { client.isStaged = false }
-        buffer(clients)
+        bufferStaged(of: clients)
         writeInTime(clients)
         for index in directories.indices { directories[index].writeAhead?.submit() }
-        clients.clear()
-        spareList = clients
+        spareList.recycle(&clients)
     }
 
-    /// Leaves logs to the next tick once this one has taken too long, as when it creates the first segments of a thousand partitions.
+    /// Writes to the segments what was not buffered.
+    ///
+    /// It leaves logs to the next tick once this one has taken too long, as when it creates the first segments of a thousand partitions.
     private func writeInTime(_ clients: [any DiskClient]) {
         var writes = 0
         var isLate = false
@@ -166,14 +170,20 @@ public final class DiskScheduler {
     /// Writes the client's staged batches on this thread, or has the pool write them if the directory is slow.
     func write(_ client: any DiskClient) {
         do {
-            while client.log.hasStagedWrites, flush(client) {
-                if directories[client.directory.rawValue].isSlow { return try writeOnPool(client) }
+            while client.log.hasStagedWrites {
+                // Buffered batches lie before the staged ones in the file.
+                let isBufferEmpty = flush(client)
+                guard isBufferEmpty else { break }
+                if directories[client.directory.rawValue].isSlow {
+                    try writeOnPool(client)
+                    return
+                }
                 try writeHere(client)
             }
             // Batches may have been staged while the pool is still writing earlier ones.
             keepStaged(client)
         } catch {
-            writeFailed(client, error)
+            writeFailed(client, with: error)
         }
     }
 
@@ -182,44 +192,51 @@ public final class DiskScheduler {
         if client.keepsWrites {
             guard let write = try client.log.takeOwnedWrite() else { return }
             try write.perform()
-            written(client, write.offsets, write.byteCount, in: write.buffers)
+            segmentWritten(client, offsets: write.offsets, bytes: write.byteCount, buffers: write.buffers)
         } else {
             guard let write = try client.log.takeWrite() else { return }
             try write.perform()
-            written(client, write.offsets, write.byteCount, in: nil)
+            segmentWritten(client, offsets: write.offsets, bytes: write.byteCount, buffers: nil)
         }
         if MonotonicTime.current() - start > DiskScheduler.longestWrite {
             directories[client.directory.rawValue].isSlow = true
         }
     }
 
-    func written(_ client: any DiskClient, _ offsets: Range<Int64>, _ bytes: Int, in buffers: [Buffer]?) {
+    /// Completes a write that is in its segment's file, and sends it on to the write-ahead log or to a sync round.
+    ///
+    /// Its route is chosen only now, because the log may have failed or been retired while the pool was writing.
+    func segmentWritten(_ client: any DiskClient, offsets: Range<Int64>, bytes: Int, buffers: [Buffer]?) {
         let log = client.log
-        let queue = directories[client.directory.rawValue].writeAhead
-        let isLogged = queue?.admit(client, log) ?? false
-        if isLogged { _ = queue?.add(CollectionOfOne(client)) }
+        var isLogged = false
+        if let queue = directories[client.directory.rawValue].writeAhead {
+            let route = queue.assignRoute(to: client, log: log, hasBufferSpace: false, now: shard.now)
+            isLogged = route == .logged
+            if isLogged { queue.add(CollectionOfOne(client)) }
+        }
         log.writeCompleted(now: shard.wallClockMs, isLogged: isLogged)
         statistics.writes += 1
         statistics.bytesWritten += bytes
         guard !log.isRetired else { return }
+        // The next round skips a log whose sync is not due, as after most deferred writes.
         if !isLogged || log.hasUnloggedWrites { directories[client.directory.rawValue].waiting.append(client) }
         client.diskWritten(offsets, in: buffers)
     }
 
-    func writeFailed(_ client: any DiskClient, _ error: FileError) {
+    func writeFailed(_ client: any DiskClient, with error: FileError) {
         let isFenced = client.log.writeFailed(error).isFenced
         accountForKept(client)
         if client.log.isRetired { return }
-        if isFenced { fail(client.directory, error, client: client) } else { client.diskFull(error) }
+        if isFenced { fail(client.directory, with: error, client: client) } else { client.diskFull(error) }
     }
 
-    /// Something else than a lack of space has made a change of the client's files fail.
-    public func fail(_ client: any DiskClient, _ error: FileError) {
+    /// Fences the client's log and fails its directory, after an error other than a lack of space.
+    public func fail(_ client: any DiskClient, with error: FileError) {
         client.log.fence(error)
-        fail(client.directory, error, client: client)
+        fail(client.directory, with: error, client: client)
     }
 
-    private func fail(_ directory: DirectoryIndex, _ error: FileError, client: any DiskClient) {
+    private func fail(_ directory: DirectoryIndex, with error: FileError, client: any DiskClient) {
         if directories[directory.rawValue].failure == nil {
             directories[directory.rawValue].failure = error
             directories[directory.rawValue].syncThread.post(.failed(error))
@@ -230,44 +247,46 @@ public final class DiskScheduler {
 
     // MARK: Syncing
 
-    private func startRound(_ index: Int) {
+    private func startRoundIfDue(in index: Int) {
         guard directories[index].syncing == nil else { return }
-        var waiting = spareList
-        spareList = []
-        swap(&waiting, &directories[index].waiting)
-        defer {
-            waiting.clear()
-            spareList = waiting
-        }
+        var waiting = spareList.takeAll(from: &directories[index].waiting)
+        defer { spareList.recycle(&waiting) }
         if let failure = directories[index].failure {
             for client in waiting { client.diskFailed(failure) }
             return
         }
-        let awaited = takeSyncs(of: waiting)
-        guard let queue = directories[index].writeAhead, !isClosed else { return startRound(index, awaited) }
-        let background = takeSyncs(of: queue.takeBackgroundGroup())
-        startRound(index, background.isEmpty ? awaited : awaited + background, inBackground: background.count)
+        var syncs = takeSyncs(of: waiting)
+        let awaitedCount = syncs.count
+        if let queue = directories[index].writeAhead, !isClosed {
+            let background = queue.takeBackgroundGroup()
+            if !background.isEmpty { syncs += takeSyncs(of: background) }
+        }
+        startRound(of: syncs, in: index, inBackground: syncs.count - awaitedCount)
     }
 
-    private func takeSyncs(of clients: [any DiskClient]) -> [(client: any DiskClient, sync: LogSync)] {
+    /// Takes the syncs that are due. A sync covers only what is in the files, so buffers are flushed first.
+    private func takeSyncs(of clients: [any DiskClient]) -> [ClientSync] {
         guard !clients.isEmpty else { return [] }
         let now = shard.wallClockMs
-        return clients.compactMap { client in
-            guard client.log.isSyncDue(now: now), flushUnlessDiskFull(client) else { return nil }
-            return client.log.takeSync(now: now).map { (client, $0) }
+        var syncs: [ClientSync] = []
+        for client in clients where client.log.isSyncDue(now: now) {
+            let isBufferEmpty = flushUnlessDiskFull(client)
+            guard isBufferEmpty, let sync = client.log.takeSync(now: now) else { continue }
+            syncs.append(ClientSync(client: client, sync: sync))
         }
+        return syncs
     }
 
-    private func startRound(_ index: Int, _ clients: [(client: any DiskClient, sync: LogSync)], inBackground: Int = 0) {
-        guard let outcomes, !clients.isEmpty else { return }
+    private func startRound(of syncs: [ClientSync], in index: Int, inBackground: Int = 0) {
+        guard !syncs.isEmpty, let outcomes else { return }
         nextRound += 1
-        directories[index].syncing = SyncRound(number: nextRound, start: shard.now, clients: clients)
-        directories[index].syncThread.post(
-            .sync(
-                SyncRequest(round: nextRound, syncs: clients.map(\.sync), inBackground: inBackground, reply: outcomes)))
+        directories[index].syncing = SyncRound(number: nextRound, start: shard.now, syncs: syncs)
+        let request = SyncRequest(
+            round: nextRound, syncs: syncs.map(\.sync), inBackground: inBackground, reply: outcomes)
+        directories[index].syncThread.post(.sync(request))
     }
 
-    private func finished(_ outcome: SyncOutcome) {
+    private func roundEnded(_ outcome: SyncOutcome) {
         guard let round = directories[outcome.directory].syncing, round.number == outcome.round else {
             preconditionFailure("the outcome belongs to no sync round that is under way")
         }
@@ -275,20 +294,21 @@ public final class DiskScheduler {
         statistics.syncTimes.record(nanoseconds: outcome.duration.nanoseconds)
         switch outcome.result {
         case .success(let remainders):
-            for ((client, sync), remainder) in zip(round.clients, remainders) {
-                client.log.syncCompleted(sync, leaving: remainder)
+            for (taken, remainder) in zip(round.syncs, remainders) {
+                let client = taken.client
+                client.log.syncCompleted(taken.sync, leaving: remainder)
                 directories[outcome.directory].writeAhead?.releaseSoon(client)
-                if remainder != .none { closing?.isWhole = false }
+                if remainder != .none { closing?.isDurable = false }
                 if !client.log.isRetired { client.diskSynced() }
             }
         case .failure(let error):
-            closing?.isWhole = false
-            for (client, _) in round.clients {
+            closing?.isDurable = false
+            for client in round.syncs.map(\.client) {
                 client.log.syncFailed(error)
-                fail(DirectoryIndex(outcome.directory), error, client: client)
+                fail(DirectoryIndex(outcome.directory), with: error, client: client)
             }
         }
-        settle()
+        completeRetirements()
         endClosingIfDone()
     }
 
@@ -297,24 +317,32 @@ public final class DiskScheduler {
     /// Makes the logs durable for a clean stop, with a last sync round in each directory. The round fails if any shard
     /// has met an error in that directory. The scheduler must be idle, and must not be used afterwards.
     ///
-    /// - Parameter then: receives whether everything in the logs is on the disk.
-    public func close(_ clients: [any DiskClient], then: @escaping (Bool) -> Void) {
+    /// - Parameter completion: receives whether everything in the logs is on the disk.
+    public func close(_ clients: [any DiskClient], completion: @escaping (Bool) -> Void) {
         precondition(isIdle, "logs are closed only while the scheduler is idle")
         isClosed = true
-        let unwritten = clients.filter { !flush($0) }
-        closing = Closing(isWhole: unwritten.isEmpty && !clients.contains { $0.log.isTruncating }, then: then)
+        var isDurable = true
+        for client in clients {
+            let isBufferEmpty = flush(client)
+            if !isBufferEmpty { isDurable = false }
+        }
+        if clients.contains(where: \.log.isTruncating) { isDurable = false }
+        closing = Closing(isDurable: isDurable, completion: completion)
         for index in directories.indices {
-            let syncs = clients.filter { $0.directory.rawValue == index }.compactMap { client in
-                client.log.close().map { (client: client, sync: $0) }
+            var syncs: [ClientSync] = []
+            for client in clients where client.directory.rawValue == index {
+                guard let sync = client.log.close() else { continue }
+                syncs.append(ClientSync(client: client, sync: sync))
             }
-            startRound(index, syncs)
+            startRound(of: syncs, in: index)
         }
         endClosingIfDone()
     }
 
     private func endClosingIfDone() {
-        guard directories.allSatisfy({ $0.syncing == nil }), let ended = closing.take() else { return }
-        ended.then(ended.isWhole)
+        guard let ended = closing, directories.allSatisfy({ $0.syncing == nil }) else { return }
+        closing = nil
+        ended.completion(ended.isDurable)
     }
 
     // MARK: Changes by others
@@ -325,14 +353,14 @@ public final class DiskScheduler {
 
     public func release(_ client: any DiskClient) {
         held.remove(ObjectIdentifier(client))
-        settle()
+        completeRetirements()
     }
 
     // MARK: Retiring
 
-    /// Removes closed clients, and runs `then` when their last writes and syncs have ended. From then on their files
+    /// Removes closed clients, and runs `completion` when their last writes and syncs have ended. From then on their files
     /// are not used any more.
-    public func retire(_ clients: [any DiskClient], then: @escaping () -> Void) {
+    public func retire(_ clients: [any DiskClient], completion: @escaping () -> Void) {
         let gone = Set(clients.map { ObjectIdentifier($0) })
         staged.removeAll { gone.contains(ObjectIdentifier($0)) }
         for index in directories.indices {
@@ -343,52 +371,84 @@ public final class DiskScheduler {
             directories[client.directory.rawValue].writeAhead?.releaseSoon(client)
             accountForKept(client)
         }
-        retiring.append(Retirement(clients: gone, then: then))
-        settle()
+        retiring.append(Retirement(clients: gone, completion: completion))
+        completeRetirements()
     }
 
     /// Calls back for retired clients whose last writes and syncs have ended.
-    func settle() {
+    func completeRetirements() {
         guard !retiring.isEmpty else { return }
         var busy = held
         for directory in directories {
             busy.formUnion(directory.poolWrites.keys)
-            for (client, _) in directory.syncing?.clients ?? [] { busy.insert(ObjectIdentifier(client)) }
+            for taken in directory.syncing?.syncs ?? [] { busy.insert(ObjectIdentifier(taken.client)) }
         }
         let done = retiring.filter { $0.clients.isDisjoint(with: busy) }
         retiring.removeAll { $0.clients.isDisjoint(with: busy) }
-        for retirement in done { retirement.then() }
+        for retirement in done { retirement.completion() }
     }
 }
 
+/// What one shard has under way in one log directory.
 struct DirectoryState {
     let syncThread: Mailbox<SyncMessage>
     /// nil if the write-ahead log is turned off.
     let writeAhead: WriteAheadQueue?
     var buffers: BufferedLogs
     var hasFlushTimer = false
+    /// The clients for which a sync may be due in the next round. A client may be listed twice.
     var waiting: [any DiskClient] = []
     var syncing: SyncRound?
     var failure: FileError?
     var isSlow = false
     /// The clients with a write on the pool, and since when.
     var poolWrites: [ObjectIdentifier: MonotonicTime] = [:]
+
+    var isIdle: Bool {
+        if let writeAhead, !writeAhead.isIdle { return false }
+        return syncing == nil && waiting.isEmpty && poolWrites.isEmpty
+    }
+}
+
+/// A sync that was taken from a client's log.
+struct ClientSync {
+    let client: any DiskClient
+    let sync: LogSync
+}
+
+/// An empty list that is kept for its memory, so that a tick allocates none for its clients.
+private struct SpareList {
+    private var spare: [any DiskClient] = []
+
+    /// Returns the clients of `list` and leaves it empty. Clients may be added to it while those are worked through.
+    @inline(__always)
+    mutating func takeAll(from list: inout [any DiskClient]) -> [any DiskClient] {
+        let empty = exchange(&spare, with: [])
+        return exchange(&list, with: empty)
+    }
+
+    /// Keeps the memory of a list that `takeAll` has returned. It is `inout`, since clearing a copy would allocate.
+    @inline(__always)
+    mutating func recycle(_ list: inout [any DiskClient]) {
+        list.clear()
+        spare = list
+    }
 }
 
 struct SyncRound {
     var number: UInt64
     var start: MonotonicTime
-    var clients: [(client: any DiskClient, sync: LogSync)]
+    var syncs: [ClientSync]
 }
 
 private struct Closing {
-    var isWhole: Bool
-    let then: (Bool) -> Void
+    var isDurable: Bool
+    let completion: (Bool) -> Void
 }
 
 private struct Retirement {
     let clients: Set<ObjectIdentifier>
-    let then: () -> Void
+    let completion: () -> Void
 }
 
 /// Counts of the scheduler's work since the process started.

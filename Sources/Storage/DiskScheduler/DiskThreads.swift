@@ -18,10 +18,12 @@ public struct DiskThreads: Sendable {
     ) throws(SystemError) {
         let sync = try SyncThread(directory: index, on: volume)
         self.sync = sync
+        guard writeAheadBytes > 0 else {
+            writeAhead = nil
+            return
+        }
         do throws(SystemError) {
-            writeAhead =
-                writeAheadBytes > 0
-                ? try WriteAheadThread(directory: index, directory, limit: writeAheadBytes, pool: pool) : nil
+            writeAhead = try WriteAheadThread(index: index, directory: directory, limit: writeAheadBytes, pool: pool)
         } catch {
             sync.stop()
             throw error

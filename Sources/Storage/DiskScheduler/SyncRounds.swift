@@ -13,6 +13,8 @@ public struct SyncRounds {
     private let volume: any Volume
     private var failure: FileError?
 
+    /// Creates the rounds of a directory.
+    ///
     /// - Parameter volume: the file system that holds the directory. It must have been opened before the first write,
     ///   so that `syncfs` reports all errors.
     public init(on volume: any Volume) { self.volume = volume }
@@ -26,7 +28,8 @@ public struct SyncRounds {
     public mutating func perform(_ syncs: [LogSync], inBackground: Int = 0) -> Result<[SyncRemainder], FileError> {
         if let failure, !PlantedBug.failedRoundForgotten.isOn { return .failure(failure) }
         do throws(FileError) {
-            let syncsVolume = syncs.reduce(0) { $0 + $1.segmentCount } - inBackground > SyncRounds.separateSyncs
+            let segmentCount = syncs.reduce(0) { $0 + $1.segmentCount }
+            let syncsVolume = segmentCount - inBackground > SyncRounds.separateSyncs
             var remainders: [SyncRemainder] = []
             for sync in syncs { remainders.append(try sync.prepare(forVolumeSync: syncsVolume)) }
             if syncsVolume {

@@ -62,7 +62,7 @@ private final class SyncLoop {
     init(_ loop: EventLoop, directory index: Int, on volume: any Volume) {
         self.index = index
         rounds = SyncRounds(on: volume)
-        // The shard holds this closure, which keeps the sync loop alive.
+        // The event loop holds this closure, which keeps the sync loop alive.
         loop.onEndOfTick { self.run() }
     }
 
@@ -78,7 +78,8 @@ private final class SyncLoop {
         let round = waiting
         waiting.removeAll(keepingCapacity: true)
         let start = MonotonicTime.current()
-        let result = rounds.perform(round.flatMap(\.syncs), inBackground: round.reduce(0) { $0 + $1.inBackground })
+        let inBackground = round.reduce(0) { $0 + $1.inBackground }
+        let result = rounds.perform(round.flatMap(\.syncs), inBackground: inBackground)
         let duration = MonotonicTime.current() - start
         var first = 0
         for request in round {

@@ -10,8 +10,6 @@ import WriteAheadLog
 /// What one shard has in the write-ahead log of one directory: the entries of this tick, the requests under way, and the logs whose
 /// writes are not released.
 final class WriteAheadQueue {
-    /// Producers that wait for no acknowledgement could fill the memory with requests.
-    private static var mostBytesInFlight: Int { Threshold.writeAheadBytesInFlight.isSmall ? 1_024 : 16 << 20 }
     /// So that a request fits into the smallest file.
     private static var releasesInRequest: Int { Threshold.writeAheadReleases.isSmall ? 1 : 256 }
     private static let releaseRetryInterval = Interval.milliseconds(20)
@@ -25,8 +23,9 @@ final class WriteAheadQueue {
 
     private unowned let scheduler: DiskScheduler
     private let thread: WriteAheadThread
-    /// Each of them keeps a file open.
-    private let mostLogs: Int
+    /// How many logs may have logged writes. Each of them keeps a file open.
+    private let maximumLogs: Int
+    /// Made at the first request: a shard that has logged nothing takes no part in checkpoints.
     private lazy var events: Mailbox<WriteAheadEvent> = {
         let events = scheduler.shard.makeMailbox(of: WriteAheadEvent.self) { [unowned self] in receive($0) }
         thread.mailbox.post(.attach(events))
@@ -40,12 +39,12 @@ final class WriteAheadQueue {
     /// The clients whose logs have logged writes.
     private var clients: [PartitionKey: any DiskClient] = [:]
     private var hasFailed = false
-    private var bypass = BypassPolicy()
+    private var recentLogs = RecentLogs()
     private var background = BackgroundSyncs()
 
-    init(_ thread: WriteAheadThread, mostLogs: Int, _ scheduler: DiskScheduler) {
+    init(_ thread: WriteAheadThread, maximumLogs: Int, scheduler: DiskScheduler) {
         self.thread = thread
-        self.mostLogs = mostLogs
+        self.maximumLogs = maximumLogs
         self.scheduler = scheduler
     }
 
@@ -62,25 +61,32 @@ final class WriteAheadQueue {
 
     // MARK: Writes
 
-    /// Whether the client's next write should be logged. If so, the client counts as one with logged writes from now on.
-    func admit(_ client: any DiskClient, _ log: Log) -> Bool {
-        guard log.canLogNextWrite, !bypass.isSyncedDirectly(log, now: scheduler.shard.now), !hasFailed,
-            bytesInFlight < WriteAheadQueue.mostBytesInFlight
-        else { return false }
-        if log.hasLoggedWrites { return true }
-        guard clients.count < mostLogs else { return false }
-        clients[client.key] = client
-        return true
+    /// Has the route of the client's next write chosen. If it uses the write-ahead log, the client counts as one with
+    /// logged writes from now on, and `add` must follow.
+    ///
+    /// - Parameter log: the client's. Passing it saves a call and a retain for each write.
+    func assignRoute(to client: any DiskClient, log: Log, hasBufferSpace: Bool, now: MonotonicTime) -> WriteRoute {
+        let write = log.nextWrite
+        if case .loggable = write.kind { recentLogs.recordWrite(to: ObjectIdentifier(log), now: now) }
+        let conditions = WriteRoute.Conditions(
+            hasBufferSpace: hasBufferSpace, areManyLogsWritten: recentLogs.areMany(now: now),
+            bytesInFlight: bytesInFlight, hasSpaceForAnotherLog: clients.count < maximumLogs,
+            hasDirectoryFailed: hasFailed)
+        let route = WriteRoute.choose(for: write, under: conditions)
+        if route.usesWriteAheadLog, !write.followsLoggedWrite { clients[client.key] = client }
+        return route
     }
 
     /// Adds the next write of each client to this tick's entries. Returns the bytes of those entries.
+    @discardableResult
     func add(_ admitted: some Collection<any DiskClient>) -> Buffer {
         let size = admitted.reduce(0) { $0 + WriteAheadEntry.writeHeaderSize + Int($1.log.nextWriteBytes) }
         var writer = ByteWriter(capacity: size)
         for client in admitted {
             let log = client.log
-            background.willLog(client, log)
-            next.writes.append((client, log.encodeNextWrite(as: client.key, into: &writer)))
+            background.willLog(client, log: log)
+            let offsets = log.encodeNextWrite(as: client.key, into: &writer)
+            next.writes.append((client, offsets))
         }
         next.byteCount += size
         let buffer = writer.finish()
@@ -91,13 +97,13 @@ final class WriteAheadQueue {
     /// Sends the writes that were added.
     func submit() {
         guard !entries.isEmpty else { return }
-        send(next, entries)
+        send(next, entries: entries)
         next = Request()
         entries = []
         next.writes.reserveCapacity(inFlight.last?.writes.count ?? 0)
     }
 
-    private func send(_ request: consuming Request, _ entries: [Buffer]) {
+    private func send(_ request: consuming Request, entries: [Buffer]) {
         request.start = scheduler.shard.now
         bytesInFlight += request.byteCount
         let message = WriteAheadRequest(
@@ -108,7 +114,7 @@ final class WriteAheadQueue {
 
     // MARK: Releases
 
-    /// The client's log was synced or retired.
+    /// Releases at the end of the tick what can be released, after the client's log was synced or retired.
     func releaseSoon(_ client: any DiskClient) {
         guard client.log.hasLoggedWrites else { return }
         releasable.append(client)
@@ -127,18 +133,24 @@ final class WriteAheadQueue {
                 request.releases.append((client, offset))
             }
             request.byteCount = writer.count
-            if !request.releases.isEmpty { send(request, [writer.finish()]) }
+            if !request.releases.isEmpty { send(request, entries: [writer.finish()]) }
         }
     }
 
     /// The clients whose segments should be synced now. Also tells the thread when this shard's part of a checkpoint is done.
     func takeBackgroundGroup() -> [any DiskClient] {
-        let group = background.takeGroup {
-            scheduler.shard.schedule(after: BackgroundSyncs.interval) { [weak self] in self?.background.isPaused = false
-            }
+        let group = background.takeGroup(onPause: { scheduleEndOfPause() })
+        if background.isCheckpointDone {
+            background.endCheckpoint()
+            thread.mailbox.post(.checkpointed)
         }
-        if background.endCheckpointIfDone() { thread.mailbox.post(.checkpointed) }
         return group
+    }
+
+    private func scheduleEndOfPause() {
+        scheduler.shard.schedule(after: BackgroundSyncs.interval) { [weak self] in
+            self?.background.isPaused = false
+        }
     }
 
     // MARK: Outcomes
@@ -147,12 +159,7 @@ final class WriteAheadQueue {
         switch event {
         case .stored(let duration): stored(takeRequest(), in: duration)
         case .refused: refused(takeRequest())
-        case .failed(let error):
-            let request = takeRequest()
-            for (client, offset) in request.releases { client.log.endRelease(upTo: offset, isDurable: false) }
-            for client in request.writes.map(\.client) + request.releases.map(\.client) {
-                scheduler.fail(client, error)
-            }
+        case .failed(let error): failed(takeRequest(), with: error)
         case .checkpoint: background.beginCheckpoint(of: clients.values)
         case .hurry: background.hurry()
         }
@@ -182,6 +189,13 @@ final class WriteAheadQueue {
         }
     }
 
+    private func failed(_ request: Request, with error: FileError) {
+        for (client, offset) in request.releases { client.log.endRelease(upTo: offset, isDurable: false) }
+        for (client, _) in request.writes { scheduler.fail(client, with: error) }
+        for (client, _) in request.releases { scheduler.fail(client, with: error) }
+    }
+
+    /// The write-ahead log had no space. Writes are synced in their segments instead; releases have to try again.
     private func refused(_ request: Request) {
         scheduler.statistics.refusedWrites += request.writes.count
         for (client, offsets) in request.writes {

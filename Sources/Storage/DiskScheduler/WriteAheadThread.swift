@@ -48,10 +48,10 @@ struct WriteAheadThread: Sendable {
     ///   - limit: the most bytes that the files may have.
     ///   - pool: creates the files.
     /// - Throws: if the thread or its event loop cannot be created.
-    init(directory index: Int, _ directory: LogDirectory, limit: Int, pool: BlockingPool) throws(SystemError) {
+    init(index: Int, directory: LogDirectory, limit: Int, pool: BlockingPool) throws(SystemError) {
         (handle, mailbox) = try EventLoop.start(name: "wal-\(index)", receiving: WriteAheadMessage.self) {
             loop, inbox in
-            let frames = WriteAheadLoop(loop, directory, limit: limit, pool: pool)
+            let frames = WriteAheadLoop(loop, directory: directory, limit: limit, pool: pool)
             inbox.open { frames.receive($0) }
         }
     }
@@ -80,10 +80,12 @@ private final class WriteAheadLoop {
     private var isCreatingFile = false
     private var checkpointTimer: DeadlineToken?
     private var isCheckpointLate = false
-    /// The shards that have not done their part of the checkpoint, and whether they were told to hurry.
-    private var checkpoint = (missing: 0, isHurried: false)
+    /// How many shards have not done their part of the checkpoint.
+    private var missingShards = 0
+    /// Whether the shards were told to hurry with this checkpoint.
+    private var areShardsHurried = false
 
-    init(_ loop: EventLoop, _ directory: LogDirectory, limit: Int, pool: BlockingPool) {
+    init(_ loop: EventLoop, directory: LogDirectory, limit: Int, pool: BlockingPool) {
         self.loop = loop
         self.directory = directory
         self.pool = pool
@@ -99,8 +101,8 @@ private final class WriteAheadLoop {
         case .append(let request): waiting.append(request)
         case .failed(let error): failure = failure ?? error
         case .checkpointed:
-            checkpoint.missing -= 1
-            if checkpoint.missing == 0 { writer.endCheckpoint() }
+            missingShards -= 1
+            if missingShards == 0 { writer.endCheckpoint() }
         }
     }
 
@@ -109,33 +111,35 @@ private final class WriteAheadLoop {
         do throws(FileError) {
             if let failure { throw failure }
             try writer.makeSpace()
-            while !requests.isEmpty { requests.removeFirst(try store(from: requests)) }
+            while !requests.isEmpty {
+                let doneCount = try store(from: requests)
+                requests.removeFirst(doneCount)
+            }
             createFile()
             driveCheckpoint()
         } catch {
             failure = error
             for request in requests { request.reply.post(.failed(error)) }
         }
+        // The slice shares the memory of `waiting`, which could not be reused otherwise.
         requests = []
         waiting.removeAll(keepingCapacity: true)
     }
 
     /// Stores as many of the first requests as one frame has space for, or refuses the first. Returns how many are done.
     private func store(from requests: ArraySlice<WriteAheadRequest>) throws(FileError) -> Int {
-        var group = requests.prefix(0)
+        var count = 0
         var bytes = 0
         for request in requests {
             guard writer.hasSpace(payload: bytes + request.byteCount) else { break }
-            group = requests.prefix(group.count + 1)
-            bytes = bytes + request.byteCount
+            count += 1
+            bytes += request.byteCount
         }
-        if group.isEmpty, let first = requests.first {
-            // There is nothing to release.
-            let isDone = !first.hasWrites && writer.isUnused
-            if !isDone { writer.refused() }
-            first.reply.post(isDone ? .stored(.zero) : .refused)
+        if count == 0, let first = requests.first {
+            respondWithoutSpace(to: first)
             return 1
         }
+        let group = requests.prefix(count)
         let start = MonotonicTime.current()
         let isStored = try writer.append(group.flatMap(\.entries))
         let duration = MonotonicTime.current() - start
@@ -148,6 +152,17 @@ private final class WriteAheadLoop {
         return group.count
     }
 
+    private func respondWithoutSpace(to request: WriteAheadRequest) {
+        let hasNothingToRelease = !request.hasWrites && writer.isUnused
+        if hasNothingToRelease {
+            request.reply.post(.stored(.zero))
+        } else {
+            writer.refused()
+            request.reply.post(.refused)
+        }
+    }
+
+    /// Has the pool create the next file, if the writer wants one.
     private func createFile() {
         guard !isCreatingFile, let order = writer.wantedFile else { return }
         isCreatingFile = true
@@ -169,16 +184,19 @@ private final class WriteAheadLoop {
         }
     }
 
+    /// Begins a checkpoint if one is due by size or by time, and hurries it once if the space is running out.
     private func driveCheckpoint() {
-        if writer.isCheckpointDue || isCheckpointLate && !writer.isCheckpointing {
-            if let timer = checkpointTimer.take(), !isCheckpointLate { loop.cancel(timer) }
+        if writer.isCheckpointDue || (isCheckpointLate && !writer.isCheckpointing) {
+            if let checkpointTimer, !isCheckpointLate { loop.cancel(checkpointTimer) }
+            checkpointTimer = nil
             isCheckpointLate = false
             writer.beginCheckpoint()
-            checkpoint = (shards.count, false)
+            missingShards = shards.count
+            areShardsHurried = false
             for shard in shards { shard.post(.checkpoint) }
         }
-        guard writer.isCheckpointUrgent, !checkpoint.isHurried else { return }
-        checkpoint.isHurried = true
+        guard writer.isCheckpointUrgent, !areShardsHurried else { return }
+        areShardsHurried = true
         for shard in shards { shard.post(.hurry) }
     }
 }

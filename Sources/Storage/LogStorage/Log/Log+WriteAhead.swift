@@ -5,13 +5,6 @@ import WriteAheadLog
 
 /// Writes that become durable in the directory's write-ahead log, and are synced in their segments later.
 extension Log {
-    /// Whether the write-ahead log can make the next write durable. The first write to a segment is synced directly, so a replay never
-    /// has to create a file.
-    public var canLogNextWrite: Bool {
-        guard !staged.isEmpty, failure == nil, configuration.flushMessages <= 1 else { return false }
-        return staged[0].position > 0 && !syncState.writeAhead.needsDirectSync && (hasGaps || !staged[0].hasGap)
-    }
-
     /// Bytes that were logged since the last sync of the segments began.
     public var unsyncedLoggedBytes: Int64 { syncState.writeAhead.unsyncedBytes }
 
@@ -49,7 +42,8 @@ extension Log {
 
     /// The offset up to which logged writes can be released now; nil if there are none. `endRelease` must follow.
     public func beginRelease() -> Int64? {
-        let offset = isRetired ? .max : PlantedBug.releasedBeforeSync.isOn ? writtenOffset : syncedOffset
+        let synced = PlantedBug.releasedBeforeSync.isOn ? writtenOffset : syncedOffset
+        let offset = isRetired ? .max : synced
         return syncState.writeAhead.beginRelease(upTo: offset) ? offset : nil
     }
 
@@ -67,17 +61,22 @@ extension Log {
 
     public var bufferedBytes: Int { buffer.byteCount }
 
-    /// Whether everything that is staged can go into the buffer, by `bufferStaged`.
-    ///
-    /// The space in the segment is reserved first: these batches are acknowledged before they are written there.
+    /// Whether the buffer can hold everything that is staged. `reserveSpaceForBuffer` and `bufferStaged` may follow.
     ///
     /// - Parameter now: milliseconds since 1970.
-    public func prepareBuffering(now: Int64) -> Bool {
-        guard staged.count == 1, !isWriteInFlight, canLogNextWrite, syncState.isSyncInFlight || !isSyncDue(now: now),
-            buffer.hasSpace(upTo: staged[0].end, in: staged[0].segment)
-        else { return false }
-        return segments.active.prepareBuffering(upTo: staged[0].end)
+    public func canBufferStaged(now: Int64) -> Bool {
+        guard staged.count == 1, !isWriteInFlight, nextWriteKind == .loggable else { return false }
+        // A sync that is about to begin would flush the buffer at once.
+        guard syncState.isSyncInFlight || !isSyncDue(now: now) else { return false }
+        let end = staged[0].end
+        return buffer.hasSpace(upTo: end, in: staged[0].segment) && segments.active.canBuffer(upTo: end)
     }
+
+    /// Reserves disk space in the segment for the staged batches, which will be acknowledged before they are written.
+    /// One `fallocate` covers all that the segment has allocated, so most calls do no I/O.
+    ///
+    /// - Returns: false if the space cannot be reserved. The batches must not be buffered then.
+    public func reserveSpaceForBuffer() -> Bool { segments.active.reserveSpace(upTo: staged[0].end) }
 
     /// Completes the next write without touching the file.
     ///
@@ -136,10 +135,19 @@ extension Log {
 }
 
 extension Segment {
-    fileprivate mutating func prepareBuffering(upTo end: Int64) -> Bool {
-        guard end <= allocatedSize, !hasIndexEntriesToStore, let log else { return false }
+    /// A flush writes only batches: it does not open the file, allocate more of it, or store index entries.
+    fileprivate func canBuffer(upTo end: Int64) -> Bool {
+        end <= allocatedSize && !hasIndexEntriesToStore && log != nil
+    }
+
+    fileprivate mutating func reserveSpace(upTo end: Int64) -> Bool {
         if end <= reservedSize { return true }
-        guard (try? log.allocate(at: writtenSize, count: allocatedSize - writtenSize)) != nil else { return false }
+        guard let log else { return false }
+        do {
+            try log.allocate(at: writtenSize, count: allocatedSize - writtenSize)
+        } catch {
+            return false
+        }
         reservedSize = allocatedSize
         return true
     }

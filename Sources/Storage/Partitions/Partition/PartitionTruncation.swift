@@ -74,7 +74,7 @@ final class PartitionTruncation {
         hosted.consult(log.cut(before: offset)) { [self] found in
             switch found {
             case .failure(let error):
-                resources.disk.fail(hosted, error)
+                resources.disk.fail(hosted, with: error)
                 then(false)
             case .success(let cut):
                 // The response may have taken a while.
@@ -139,7 +139,7 @@ final class PartitionTruncation {
             case .success(let value): next(value)
             case .failure(let error) where error.isTransient: retry { [self] in run(step, then: next) }
             case .failure(let error):
-                if isPossible { resources.disk.fail(hosted, error) }
+                if isPossible { resources.disk.fail(hosted, with: error) }
                 abandon()
             }
         }

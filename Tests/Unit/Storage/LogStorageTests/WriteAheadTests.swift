@@ -35,7 +35,8 @@ private final class LoggedHarness {
         var bytes = batch.bytes
         return try bytes.withUnsafeMutableBytes { bytes in
             _ = log.append(bytes, leaderEpoch: leaderEpoch, now: harness.now)
-            try #require(log.prepareBuffering(now: harness.now))
+            try #require(log.canBufferStaged(now: harness.now))
+            try #require(log.reserveSpaceForBuffer())
             var entry = ByteWriter()
             let offsets = log.encodeNextWrite(as: LoggedHarness.id, into: &entry)
             let encoded = entry.finish()

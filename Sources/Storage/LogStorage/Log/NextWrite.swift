@@ -1,0 +1,42 @@
+/// What a log knows about its next write. The disk scheduler chooses the write's route from it (`WriteRoute`).
+public struct NextWrite {
+    /// What it takes to make a write durable.
+    public enum Kind {
+        /// It extends a segment, so an entry in the write-ahead log is enough.
+        case loggable
+        /// It begins a segment. A replay of the write-ahead log creates no file.
+        case firstInSegment
+        /// It depends on a change of the partition's directory, which only a sync of the log makes durable: the marker
+        /// for a first gap in the offsets, or the removal of what a failed write has left.
+        case needsDirectorySync
+        /// Its topic has `flush.messages` above 1, so no acknowledgement waits for a sync.
+        case needsNoSync
+        /// Nothing is staged, or the log has failed or is retired.
+        case unavailable
+    }
+
+    public let kind: Kind
+    public let byteCount: Int64
+    /// Whether an earlier write was not logged, and waits for the sync of its segment.
+    public let followsUnloggedWrite: Bool
+    /// Whether the write-ahead log has earlier writes of this log that are not released.
+    public let followsLoggedWrite: Bool
+}
+
+extension Log {
+    /// Describes the write that is under way, or else the one that `takeWrite` would return.
+    public var nextWrite: NextWrite {
+        NextWrite(
+            kind: nextWriteKind, byteCount: nextWriteBytes, followsUnloggedWrite: hasUnloggedWrites,
+            followsLoggedWrite: hasLoggedWrites)
+    }
+
+    var nextWriteKind: NextWrite.Kind {
+        guard !staged.isEmpty, failure == nil else { return .unavailable }
+        if configuration.flushMessages > 1 { return .needsNoSync }
+        if staged[0].position == 0 { return .firstInSegment }
+        let hasFirstGap = staged[0].hasGap && !hasGaps
+        if hasFirstGap || syncState.writeAhead.needsDirectSync { return .needsDirectorySync }
+        return .loggable
+    }
+}
