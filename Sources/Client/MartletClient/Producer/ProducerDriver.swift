@@ -51,7 +51,10 @@ final class ProducerDriver: Driver {
     }
 
     func close() {
-        buffer.withLock { $0.close() }
+        buffer.withLock {
+            $0.isDriverClosed = true
+            $0.close()
+        }
         collect()
         producer.close()
         client.close()

@@ -85,7 +85,14 @@ struct SendBuffer {
         refuseWaiters(refusal(after: error))
     }
 
-    mutating func open(session: Int) { (self.session, loss) = (session, nil) }
+    /// Whether the driver is gone. No transaction can begin then.
+    var isDriverClosed = false
+
+    mutating func open(session: Int) {
+        guard !isDriverClosed else { return }
+        self.session = session
+        loss = nil
+    }
 
     mutating func close() {
         session = nil

@@ -3,6 +3,18 @@ import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(3)))
 struct TransactingTests {
+    @Test func aProducerThatOutlivesItsScopeTakesNoRecord() async throws {
+        try await Fixture.run { test in
+            let producer = try await test.client.withTransactionalProducer(id: test.name) { $0 }
+            await expectError(.closed) {
+                try await producer.withTransaction { transaction in
+                    try await transaction.enqueue(test.record("x"))
+                    Issue.record("a record was accepted that can never get a result")
+                }
+            }
+        }
+    }
+
     @Test func onlyWholeTransactionsAreSeen() async throws {
         try await Fixture.run { test in
             try await test.client.withTransactionalProducer(id: test.name) { producer in
