@@ -47,7 +47,7 @@ public struct KafkaClient: Sendable {
         configuration: KafkaProducer.Configuration? = nil, _ body: (KafkaProducer) async throws -> Value
     ) async throws -> Value {
         let producer = try await KafkaProducer.open(
-            on: thread, (configuration ?? self.configuration.producer).checked())
+            on: thread, configuration: (configuration ?? self.configuration.producer).checked())
         return try await withCleanUp {
             let value: Value
             do {
@@ -79,7 +79,7 @@ public struct KafkaClient: Sendable {
         _ body: (TransactionalProducer) async throws -> Value
     ) async throws -> Value {
         let producer = try await KafkaProducer.open(
-            on: thread, (configuration ?? self.configuration.producer).checked(transactionalID: id))
+            on: thread, configuration: (configuration ?? self.configuration.producer).checked(transactionalID: id))
         return try await withCleanUp {
             try await producer.driver.call { driver, reply in driver.producer.initTransactions { reply($0) } }
             return try await body(TransactionalProducer(producer))

@@ -6,11 +6,19 @@
 extension Producer {
     static let abandoned = ClientError(.abandoned, "an earlier record could not be written")
 
-    func noteLoss(of ordinal: Int) {
-        guard configuration.stopsAtFirstLoss || packing.isTransactional, ordinal < firstLoss ?? .max else { return }
-        firstLoss = ordinal
+    /// The ordinal at which the output ends; nil unless the producer is stopped.
+    var firstLoss: Int? { if case .stopped(let ordinal) = state { ordinal } else { nil } }
+
+    /// Stops at a lost record, if this producer does so and has lost no earlier one.
+    func recordLoss(of ordinal: Int) {
+        guard configuration.stopsAtFirstLoss || packing.isTransactional, !isClosed else { return }
+        if let firstLoss, firstLoss <= ordinal { return }
+        state = .stopped(firstLoss: ordinal)
         scheduleDrain()
     }
+
+    /// Sends nothing more of the transaction, as if a record before all others were lost.
+    func abandonAllRecords() { recordLoss(of: -1) }
 
     /// Reports the records after the first lost one, except those in flight.
     func abandonRecordsAfterLoss() {
@@ -18,12 +26,12 @@ extension Producer {
         for (topic, entries) in unrouted {
             let kept = entries.prefix { $0.ordinal <= firstLoss }
             unrouted[topic] = kept.isEmpty ? nil : Array(kept)
-            for entry in entries.dropFirst(kept.count) { report(entry, Producer.abandoned) }
+            for entry in entries.dropFirst(kept.count) { report(entry, error: Producer.abandoned) }
         }
         for partition in partitions.keys {
             partitions[partition]?.seal()
             let batches = partitions[partition]?.queue.takeRecords(after: firstLoss, packing) ?? []
-            for batch in batches { report(batch, partition, .failure(Producer.abandoned)) }
+            for batch in batches { report(batch, of: partition, result: .failure(Producer.abandoned)) }
         }
     }
 }

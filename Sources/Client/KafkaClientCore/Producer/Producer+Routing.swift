@@ -9,8 +9,9 @@ extension Producer {
     func accept(_ record: BorrowedRecord, to topic: String, ordinal: Int, delivery: DeliveryHandler?) {
         // Records of one topic keep their order, also while they wait.
         // A refusal by the known metadata may be out of date, so such a record waits for new metadata too.
-        if unrouted.isEmpty || unrouted[topic] == nil, case .success? = route(record, to: topic, ordinal, delivery) {
-            return
+        if unrouted.isEmpty || unrouted[topic] == nil {
+            let outcome = route(record, to: topic, ordinal: ordinal, delivery: delivery)
+            if case .success? = outcome { return }
         }
         unrouted[topic, default: []].append(
             UnroutedRecord(
@@ -31,7 +32,7 @@ extension Producer {
     }
 
     /// Reports records whose topic did not become known in time.
-    func expireUnrouted(_ now: MonotonicTime) {
+    func expireUnrouted(now: MonotonicTime) {
         for (topic, entries) in unrouted {
             let expired = entries.prefix { $0.acceptedAt + configuration.metadataTimeout <= now }
             if let next = entries.dropFirst(expired.count).first {
@@ -43,25 +44,26 @@ extension Producer {
             let error =
                 client.reason(forMissing: topic)
                 ?? ClientError(.timedOut, "no metadata of topic \(topic) in time")
-            for entry in expired { report(entry, error) }
+            for entry in expired { report(entry, error: error) }
         }
     }
 
     private func routeWaiting(_ topic: String) {
         guard let entries = unrouted.removeValue(forKey: topic) else { return }
         for (index, entry) in entries.enumerated() {
-            switch entry.record.borrowed({ route($0, to: topic, entry.ordinal, entry.delivery) }) {
+            let outcome = entry.record.borrowed { route($0, to: topic, ordinal: entry.ordinal, delivery: entry.delivery) }
+            switch outcome {
             case nil:
                 unrouted[topic] = Array(entries[index...])
                 return
-            case .failure(let error): report(entry, error)
+            case .failure(let error): report(entry, error: error)
             case .success: break
             }
         }
     }
 
-    /// Nil when the topic is not known yet.
-    private func route(_ record: BorrowedRecord, to name: String, _ ordinal: Int, _ delivery: DeliveryHandler?)
+    /// Chooses the record's partition, and adds it to the open batch there. Returns nil if the topic is not known yet.
+    private func route(_ record: BorrowedRecord, to name: String, ordinal: Int, delivery: DeliveryHandler?)
         -> Result<Void, ClientError>?
     {
         guard let topic = route(of: name) else {
@@ -69,11 +71,16 @@ extension Producer {
             return refusal(ClientError(error, doing: "finding topic \(name)"))
         }
         let count = topic.partitions.count
-        let index =
-            record.partition ?? record.key.map { Partitioner.partition(ofKey: $0, count: count) }
-            ?? partitioner.stickyPartition(
+        let index: Int32
+        if let partition = record.partition {
+            index = partition
+        } else if let key = record.key {
+            index = Partitioner.partition(ofKey: key, count: count)
+        } else {
+            index = partitioner.stickyPartition(
                 topic: name, size: record.sizeEstimate, available: topic.available, count: count,
                 using: &client.generator)
+        }
         guard (0..<count).contains(Int(index)) else {
             let error = ErrorCode.unknownTopicOrPartition
             return refusal(ClientError(error, "it has \(count)", doing: "topic \(name) has no partition \(index)"))
@@ -81,7 +88,8 @@ extension Producer {
         let entry = BatchedRecord(
             ordinal: ordinal, timestamp: record.timestamp ?? client.loop.wallClockMs, delivery: delivery)
         let state = topic.partitions[Int(index)] ?? partition(index, of: topic)
-        if !state.append(record, entry) { state.beginBatch(with: record, entry, at: client.loop.now) }
+        let isAppended = state.append(record, entry)
+        if !isAppended { state.beginBatch(with: record, entry, at: client.loop.now) }
         return .success(())
     }
 

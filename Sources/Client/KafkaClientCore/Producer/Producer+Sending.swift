@@ -19,27 +19,29 @@ extension Producer {
     /// Sends what can be sent, and sees to it that what cannot yet is looked at again.
     func drain() {
         let now = client.loop.now
-        expireUnrouted(now)
-        expireBatches(now)
+        expireUnrouted(now: now)
+        expireBatches(now: now)
         abandonRecordsAfterLoss()
         var ready: [Int32: [TopicPartition]] = [:]
         for (partition, state) in partitions where state.hasUnsent {
-            sealIfDue(state, now)
+            sealIfDue(state, now: now)
             if state.queue.needsIdentity { assignIdentity(to: state) }
             if let next = state.queue.nextAttempt, next > now { wakeUp(at: next) }
             if let oldest = state.queue.oldestWaiting { wakeUp(at: oldest + configuration.deliveryTimeout) }
-            guard state.queue.canTake(now), transaction?.admit(partition) ?? true else { continue }
+            guard state.queue.canTake(now) else { continue }
+            let isAdmitted = transaction?.admit(partition) ?? true
+            guard isAdmitted else { continue }
             if let leader = client.metadata.leader(of: partition) {
                 ready[leader.nodeId, default: []].append(partition)
             } else {
                 client.track(topic: partition.topic)
                 client.refreshMetadata()
-                noteRetry(partition, missingLeader(partition))
+                reportRetry(of: partition, error: missingLeader(partition))
             }
         }
         for (node, candidates) in ready {
             while inFlightRequests[node, default: 0] < configuration.maximumInFlight {
-                let batches = takeBatches(of: candidates, now)
+                let batches = takeBatches(of: candidates, now: now)
                 if batches.isEmpty { break }
                 transmit(batches, to: node)
             }
@@ -53,13 +55,13 @@ extension Producer {
     }
 
     /// A batch that could not leave yet, since another one waits before it, stays open.
-    private func sealIfDue(_ state: ProducerPartition, _ now: MonotonicTime) {
+    private func sealIfDue(_ state: ProducerPartition, now: MonotonicTime) {
         guard let open = state.open, state.queue.nextSize == nil else { return }
         let due = open.openedAt + configuration.linger
         if due <= now || isFlushing || isFull { state.seal() } else { wakeUp(at: due) }
     }
 
-    private func expireBatches(_ now: MonotonicTime) {
+    private func expireBatches(now: MonotonicTime) {
         let oldest = MonotonicTime(nanoseconds: now.nanoseconds - configuration.deliveryTimeout.nanoseconds)
         var expired: [(TopicPartition, ProducerBatch)] = []
         for (partition, state) in partitions where state.hasUnsent {
@@ -68,7 +70,7 @@ extension Producer {
                 expired.append((partition, batch))
             }
         }
-        for (partition, batch) in expired { report(batch, partition, .failure(overdue(partition))) }
+        for (partition, batch) in expired { report(batch, of: partition, result: .failure(overdue(partition))) }
     }
 
     /// The error of a batch that was not delivered in time: of the kind that stood in its way last.
@@ -83,23 +85,26 @@ extension Producer {
         return ClientError(last.code, "\(message), last because of this: \(last)")
     }
 
-    private func noteRetry(_ partition: TopicPartition, _ error: ClientError) {
+    private func reportRetry(of partition: TopicPartition, error: ClientError) {
         partitions[partition]?.lastError = error
         onRetry?(partition, error)
     }
 
     /// One batch of each partition, as many as fit into a request.
-    private func takeBatches(of candidates: [TopicPartition], _ now: MonotonicTime) -> [Sent] {
+    private func takeBatches(of candidates: [TopicPartition], now: MonotonicTime) -> [Sent] {
         var batches: [Sent] = []
         var size = 0
         // The oldest go first, so that none starves while requests are full.
-        let waiting = candidates.compactMap { name in partitions[name].map { (name, $0) } }
-            .sorted { $0.1.queue.oldestWaiting ?? .distantFuture < $1.1.queue.oldestWaiting ?? .distantFuture }
+        var waiting: [(partition: TopicPartition, state: ProducerPartition)] = []
+        for partition in candidates {
+            if let state = partitions[partition] { waiting.append((partition, state)) }
+        }
+        waiting.sort { ($0.state.queue.oldestWaiting ?? .distantFuture) < ($1.state.queue.oldestWaiting ?? .distantFuture) }
         for (partition, state) in waiting {
             guard let next = state.queue.nextSize else { continue }
             if !batches.isEmpty, size + next > configuration.maximumRequestSize { continue }
             guard let batch = state.queue.nextToSend(now) else { continue }
-            sealIfDue(state, now)
+            sealIfDue(state, now: now)
             size += next
             batches.append(
                 Sent(
@@ -136,7 +141,11 @@ extension Producer {
                     for batch in batches {
                         request.beginPartition(
                             batch.partition.partition, recordsLength: batch.bytes.count, into: &writer)
-                        batch.isCopied ? writer.write(batch.bytes) : insertions.append((writer.count, batch.bytes))
+                        if batch.isCopied {
+writer.write(batch.bytes)
+} else {
+insertions.append((writer.count, batch.bytes))
+}
                         request.endPartition(into: &writer)
                     }
                     request.endTopic(into: &writer)
@@ -144,39 +153,40 @@ extension Producer {
                 request.end(into: &writer)
                 return insertions
             },
-            complete: { [weak self] in self?.finished(batches, at: node, $0.mapError(ClientError.init)) })
+            complete: { [weak self] in self?.finished(batches, at: node, result: $0.mapError(ClientError.init)) })
         do throws(ClientError) {
             try client.transmit(request, to: .node(node))
         } catch {
-            finished(batches, at: node, .failure(error))
+            finished(batches, at: node, result: .failure(error))
         }
     }
 
-    private func finished(_ batches: [Sent], at node: Int32, _ result: Result<ReceivedResponse, ClientError>) {
+    private func finished(_ batches: [Sent], at node: Int32, result: Result<ReceivedResponse, ClientError>) {
         inFlightRequests[node, default: 1] -= 1
-        handleResponse(batches, result)
+        handleResponse(batches, result: result)
         scheduleDrain()
     }
 
-    private func handleResponse(_ batches: [Sent], _ result: Result<ReceivedResponse, ClientError>) {
+    private func handleResponse(_ batches: [Sent], result: Result<ReceivedResponse, ClientError>) {
         switch result {
         case .failure(let error):
             if error.isRetriable { client.refreshMetadata() }
-            for batch in batches { failed(batch, error) }
+            for batch in batches { failed(batch, with: error) }
         case .success where configuration.acks == .none:
             for batch in batches { delivered(batch, baseOffset: -1, logAppendTimeMs: -1) }
         case .success(let response):
             do throws(DecodeError) {
-                settle(batches, try ProduceResponseView(response.body, version: response.version))
+                let view = try ProduceResponseView(response.body, version: response.version)
+                apply(view, to: batches)
             } catch {
                 for batch in batches {
-                    failed(batch, ClientError(.malformedResponse, "a response to Produce that cannot be read").inDoubt)
+                    failed(batch, with: ClientError(.malformedResponse, "a response to Produce that cannot be read").inDoubt)
                 }
             }
         }
     }
 
-    private func settle(_ batches: [Sent], _ response: ProduceResponseView) {
+    private func apply(_ response: ProduceResponseView, to batches: [Sent]) {
         var byPartition: [TopicPartition: Sent] = [:]
         for batch in batches { byPartition[batch.partition] = batch }
         for topic in response.topics {
@@ -188,15 +198,15 @@ extension Producer {
             for partitionResponse in topic.partitions {
                 let partition = TopicPartition(topic: name, partition: partitionResponse.index)
                 guard let batch = byPartition.removeValue(forKey: partition) else { continue }
-                settle(batch, partitionResponse)
+                apply(partitionResponse, to: batch)
             }
         }
         for batch in batches where byPartition[batch.partition] != nil {
-            failed(batch, ClientError(.disconnected, "the response leaves out \(batch.partition)").inDoubt)
+            failed(batch, with: ClientError(.disconnected, "the response leaves out \(batch.partition)").inDoubt)
         }
     }
 
-    private func settle(_ batch: Sent, _ partitionResponse: ProduceResponsePartition) {
+    private func apply(_ partitionResponse: ProduceResponsePartition, to batch: Sent) {
         switch partitionResponse.errorCode {
         case .none:
             delivered(
@@ -212,9 +222,7 @@ extension Producer {
                 }
             }
             let details = partitionResponse.recordErrors.compactMap(\.message).first ?? partitionResponse.errorMessage
-            failed(
-                batch,
-                ClientError(partitionResponse.errorCode, details, doing: "writing to \(batch.partition)"))
+            failed(batch, with: ClientError(partitionResponse.errorCode, details, doing: "writing to \(batch.partition)"))
         }
     }
 
@@ -222,13 +230,13 @@ extension Producer {
         partitions[sent.partition]?.backoff.reset()
         partitions[sent.partition]?.lastError = nil
         guard let batch = partitions[sent.partition]?.queue.delivered(sent.batchId) else { return }
-        report(batch, sent.partition, .success((baseOffset, logAppendTimeMs)))
+        report(batch, of: sent.partition, result: .success((baseOffset, logAppendTimeMs)))
     }
 
-    private func failed(_ sent: Sent, _ error: ClientError) {
+    private func failed(_ sent: Sent, with error: ClientError) {
         guard let state = partitions[sent.partition], let batch = state.queue.inFlight(sent.batchId) else { return }
         var rejected: ProducerBatch?
-        if let code = retriableCode(of: error, batch) {
+        if let code = retriableCode(of: error, for: batch) {
             let wait = state.backoff.next(using: &client.generator)
             state.queue.failed(sent.batchId, code, isInDoubt: error.isInDoubt, retryAt: client.loop.now + wait)
         } else if batch.records.count > 1, case .broker(let code) = error.code, blamesContent(code) {
@@ -237,9 +245,9 @@ extension Producer {
             rejected = state.queue.rejected(sent.batchId)
         }
         if let rejected {
-            report(rejected, sent.partition, .failure(error))
+            report(rejected, of: sent.partition, result: .failure(error))
         } else if !(batch.wasSentBehindAnother && error.code == .broker(.outOfOrderSequenceNumber)) {
-            noteRetry(sent.partition, error)
+            reportRetry(of: sent.partition, error: error)
         }
     }
 
@@ -254,7 +262,7 @@ extension Producer {
     }
 
     /// The code to record for a retriable error; nil for any other error.
-    private func retriableCode(of error: ClientError, _ batch: ProducerBatch) -> ErrorCode? {
+    private func retriableCode(of error: ClientError, for batch: ProducerBatch) -> ErrorCode? {
         switch error.code {
         case .broker(let code):
             switch code {
@@ -284,9 +292,7 @@ extension Producer {
         guard !isIdentityRequested else { return }
         isIdentityRequested = true
         identity = nil
-        var request = InitProducerIdRequest()
-        request.transactionalId = nil
-        request.transactionTimeoutMs = Int32(clamping: Interval.seconds(60).milliseconds)
+        let request = InitProducerIdRequest(transactionalId: nil, transactionTimeoutMs: 60_000)
         client.send(
             request, timeout: configuration.deliveryTimeout,
             refusal: { $0.errorCode },
@@ -301,7 +307,7 @@ extension Producer {
             case .failure(let error): error
             }
         for partition in partitions.keys where partitions[partition]?.queue.needsIdentity == true {
-            noteRetry(partition, error)
+            reportRetry(of: partition, error: error)
         }
     }
 
@@ -321,13 +327,13 @@ extension Producer {
 
     /// Reports every batch that cannot be sent for lack of an identity.
     private func rejectWaiting(_ error: ClientError) {
-        rejectBatches(of: partitions.filter(\.value.queue.needsIdentity).map(\.key), error)
+        rejectBatches(of: partitions.filter(\.value.queue.needsIdentity).map(\.key), error: error)
     }
 
-    func rejectBatches(of refused: [TopicPartition], _ error: ClientError) {
+    func rejectBatches(of refused: [TopicPartition], error: ClientError) {
         for partition in refused {
             let batches = partitions[partition]?.queue.removeAll() ?? []
-            for batch in batches { report(batch, partition, .failure(error)) }
+            for batch in batches { report(batch, of: partition, result: .failure(error)) }
         }
     }
 }

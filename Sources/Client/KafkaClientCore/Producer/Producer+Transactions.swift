@@ -35,7 +35,7 @@ extension Producer {
         transaction?.beginOffsets()
         let finish = { [self] (result: Result<Void, ClientError>) in
             transaction?.endOffsets()
-            if case .failure = result { noteLoss(of: -1) }
+            if case .failure = result { abandonAllRecords() }
             scheduleDrain()
             completion(result.mapError { ClientError($0.code, $0.message) })
         }
@@ -51,7 +51,7 @@ extension Producer {
     /// - Parameter completion: after an error with `isInDoubt` the transaction may be committed or not, and the producer
     ///   cannot be used any more. After any other it is not committed, and should be aborted.
     public func commitTransaction(completion: @escaping (Result<Void, ClientError>) -> Void) {
-        endTransaction(.commit, completion)
+        endTransaction(.commit, completion: completion)
     }
 
     /// Gives up the records that are not sent yet, and aborts the others. No record is accepted meanwhile.
@@ -59,7 +59,7 @@ extension Producer {
     /// - Parameter completion: after an error the producer cannot be used any more. The coordinator aborts a transaction
     ///   that is still open when it times out.
     public func abortTransaction(completion: @escaping (Result<Void, ClientError>) -> Void) {
-        endTransaction(.abort, completion)
+        endTransaction(.abort, completion: completion)
     }
 
     /// Why a transactional producer takes no record now.
@@ -76,7 +76,7 @@ extension Producer {
     private var transactionTimeoutMs: Int32 { Int32(clamping: configuration.transactionTimeout.milliseconds) }
 
     private func endTransaction(
-        _ outcome: ProducerTransactionState.Outcome, _ completion: @escaping (Result<Void, ClientError>) -> Void
+        _ outcome: ProducerTransactionState.Outcome, completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         do throws(ClientError) {
             guard !isClosed else { throw ClientError(.closed, "the producer is closed") }
@@ -86,8 +86,7 @@ extension Producer {
             return completion(.failure(error))
         }
         onTransactionEnd = completion
-        // As if a record before all others were lost: nothing more is sent.
-        if outcome == .abort { noteLoss(of: -1) }
+        if outcome == .abort { abandonAllRecords() }
         scheduleDrain()
     }
 
@@ -98,7 +97,7 @@ extension Producer {
         case .addPartitions(let wanted):
             client.addPartitions(wanted, to: current, timeout: configuration.deliveryTimeout) { [self] error in
                 transaction?.handleAddResponse(isAdded: error == nil)
-                if let error { rejectBatches(of: wanted, error) }
+                if let error { rejectBatches(of: wanted, error: error) }
                 scheduleDrain()
             }
         case .endTransaction(let outcome):
@@ -118,7 +117,7 @@ extension Producer {
                 lastRoute = nil
             }
             identity = current.identity
-            firstLoss = nil
+            state = .running
             onTransactionEnd.take()?(.success(()))
         case .fail(let error):
             onTransactionEnd.take()?(.failure(error))

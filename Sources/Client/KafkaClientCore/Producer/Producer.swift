@@ -8,17 +8,53 @@ import Runtime
 /// record's offset or error.
 ///
 /// It belongs to its client's event loop. Handlers are called there.
+///
+/// A record is *unrouted* until its topic's partitions are known, then *batched*, *in flight* (and batched again for a
+/// retry), and at last *reported*. Nothing is stored on a disk: if the process crashes, a record that was never in
+/// flight is lost, and any other that is not reported may be written or not.
+///
+/// The commands and the console call `send`, which admits a record: it checks its size and counts its bytes. The Swift
+/// client has done that on the caller's thread (`SendBuffer`), so it sets `externalBuffer` and calls `sendAdmitted`.
 public final class Producer {
+    enum State {
+        case running
+        /// The output ends at the lost record with this ordinal, until its transaction is aborted or for ever. Only a
+        /// producer with transactions or with `stopsAtFirstLoss` gets here.
+        case stopped(firstLoss: Int)
+        /// All records are reported, and nothing more is sent.
+        case closed
+    }
+
+    /// A stage in front of the producer that admits the records and counts their bytes.
+    package struct ExternalBuffer {
+        /// Whether the records that were handed to the producer take all of the memory.
+        let isFull: () -> Bool
+        /// Gets the bytes of records that are reported, and the error of those that have no handler.
+        let release: (_ bytes: Int, _ unhandledError: ClientError?) -> Void
+
+        package init(isFull: @escaping () -> Bool, release: @escaping (Int, ClientError?) -> Void) {
+            self.isFull = isFull
+            self.release = release
+        }
+    }
+
+    /// A call of `flush`, which waits for the records with an ordinal below `end`.
+    private struct Flush {
+        let end: Int
+        var remaining: Int
+        let completion: () -> Void
+    }
+
     public let configuration: ProducerConfiguration
     /// Called when a full producer has buffer space again.
     public var onSpaceAvailable: (() -> Void)?
     /// Called with the reason whenever a partition's records could not be written, and are tried again. For people to read.
     public var onRetry: ((TopicPartition, ClientError) -> Void)?
-    /// Called with the bytes of records that leave the buffer, and with the error of those that have no handler.
-    package var onReport: ((_ bytes: Int, _ unhandled: ClientError?) -> Void)?
+    /// Set before the first record, if at all.
+    package var externalBuffer: ExternalBuffer?
     /// Records that were accepted and not yet reported.
     public private(set) var outstandingRecords = 0
-    /// Their bytes.
+    /// Their bytes; 0 if an external buffer counts them.
     public private(set) var bufferedBytes = 0
 
     let client: Client
@@ -30,10 +66,9 @@ public final class Producer {
     var unrouted: [String: [UnroutedRecord]] = [:]
     var partitioner: Partitioner
     let packing: BatchPacking
-    /// The place of the next record among all that were accepted.
+    /// The number of the next record among all that were accepted.
     private var nextOrdinal = 0
-    /// The earliest record that could not be written, if the producer stops there.
-    var firstLoss: Int?
+    var state = State.running
     /// Outstanding requests by broker.
     var inFlightRequests: [Int32: Int] = [:]
     /// The identity that partitions without one get.
@@ -43,11 +78,10 @@ public final class Producer {
     var transaction: ProducerTransactionState?
     /// The completion of the pending commit or abort.
     var onTransactionEnd: ((Result<Void, ClientError>) -> Void)?
-    var isClosed = false
     private var isDrainScheduled = false
     private var wakeUp: (timer: ClientTimer, at: MonotonicTime)?
-    /// Each waits for `remaining` records with an ordinal below `end`.
-    private var flushes: [(end: Int, remaining: Int, completion: () -> Void)] = []
+    private var flushes: [Flush] = []
+    /// Whether a call of `onSpaceAvailable` is owed. It comes when half of the buffer is free.
     private var wasFull = false
 
     struct UnroutedRecord {
@@ -73,39 +107,67 @@ public final class Producer {
     }
 
     /// Whether so much waits for delivery that no more should be sent until `onSpaceAvailable`.
-    public var isFull: Bool { bufferedBytes >= configuration.bufferMemory }
+    public var isFull: Bool {
+        if let externalBuffer { return externalBuffer.isFull() }
+        return bufferedBytes >= configuration.bufferMemory
+    }
+
+    var isClosed: Bool { if case .closed = state { true } else { false } }
 
     /// Queues a record, even if the producer is full. The outcome of every record is eventually reported.
     public func send(_ record: ProducerRecord, delivery: DeliveryHandler? = nil) {
-        record.borrowed { send($0, to: record.topic, delivery: delivery) }
+        precondition(externalBuffer == nil, "records pass through the external buffer")
+        record.borrowed { admit($0, to: record.topic, delivery: delivery) }
     }
 
-    package func send(_ record: BorrowedRecord, to topic: String, delivery: DeliveryHandler?) {
-        let size = record.sizeEstimate
-        let ordinal = nextOrdinal
-        func refuse(_ error: ClientError) {
-            onReport?(size, delivery == nil ? error : nil)
+    private func admit(_ record: BorrowedRecord, to topic: String, delivery: DeliveryHandler?) {
+        if let error = stateRefusal {
             delivery?(.failure(error))
+            return
         }
-        guard !isClosed else { return refuse(ClientError(.closed, "the producer is closed")) }
-        if packing.isTransactional, let transactionRefusal { return refuse(transactionRefusal) }
-        nextOrdinal += 1
-        guard firstLoss == nil else { return refuse(Producer.abandoned) }
-        if let error = Producer.refusal(ofSize: size, limit: configuration.maximumRequestSize) {
-            noteLoss(of: ordinal)
-            return refuse(error)
+        if let error = Producer.refusal(ofSize: record.sizeEstimate, limit: configuration.maximumRequestSize) {
+            recordLoss(of: takeOrdinal())
+            delivery?(.failure(error))
+            return
         }
-        outstandingRecords += 1
-        bufferedBytes += size
+        bufferedBytes += record.sizeEstimate
         if isFull { wasFull = true }
-        accept(record, to: topic, ordinal: ordinal, delivery: delivery)
+        enqueue(record, to: topic, delivery: delivery)
+    }
+
+    /// Queues a record that the external buffer has admitted. It fails at once if its transaction has failed since.
+    package func sendAdmitted(_ record: BorrowedRecord, to topic: String, delivery: DeliveryHandler?) {
+        if packing.isTransactional, let error = stateRefusal {
+            release(bytes: record.sizeEstimate, unhandledError: delivery == nil ? error : nil)
+            delivery?(.failure(error))
+            return
+        }
+        precondition(!isClosed, "the external buffer is closed and emptied before the producer")
+        enqueue(record, to: topic, delivery: delivery)
+    }
+
+    /// Why no record is taken now; nil if records are taken. Inlined, since it is read for each record.
+    @inline(__always)
+    private var stateRefusal: ClientError? {
+        switch state {
+        case .running: packing.isTransactional ? transactionRefusal : nil
+        case .stopped: transactionRefusal ?? Producer.abandoned
+        case .closed: ClientError(.closed, "the producer is closed")
+        }
+    }
+
+    private func enqueue(_ record: BorrowedRecord, to topic: String, delivery: DeliveryHandler?) {
+        outstandingRecords += 1
+        accept(record, to: topic, ordinal: takeOrdinal(), delivery: delivery)
         scheduleDrain()
     }
 
+    private func takeOrdinal() -> Int { exchange(&nextOrdinal, with: nextOrdinal + 1) }
+
     /// The error for a record that does not fit into a request of `limit` bytes.
     package static func refusal(ofSize size: Int, limit: Int) -> ClientError? {
-        size + RecordBatchHeader.size <= limit
-            ? nil : ClientError(.recordTooLarge, "a record of \(size) bytes is larger than a request may be (\(limit))")
+        if size + RecordBatchHeader.size <= limit { return nil }
+        return ClientError(.recordTooLarge, "a record of \(size) bytes is larger than a request may be (\(limit))")
     }
 
     /// Sends records without waiting for more, and reports their outcomes in the same order.
@@ -113,36 +175,39 @@ public final class Producer {
         all records: [ProducerRecord], completion: @escaping ([Result<RecordMetadata, ClientError>]) -> Void
     ) {
         let outcomes = ResultCollector<Result<RecordMetadata, ClientError>>(count: records.count, then: completion)
-        for (place, record) in records.enumerated() { send(record) { outcomes.put($0, at: place) } }
+        for (index, record) in records.enumerated() { send(record) { outcomes.put($0, at: index) } }
         flush {}
     }
 
     /// Calls back when every record that was accepted so far has been reported. Batches do not wait for more records meanwhile.
     public func flush(_ completion: @escaping () -> Void) {
-        flushes.append((nextOrdinal, outstandingRecords, completion))
+        flushes.append(Flush(end: nextOrdinal, remaining: outstandingRecords, completion: completion))
         scheduleDrain()
     }
 
     /// Gives up on everything that was not delivered.
     public func close() {
         guard !isClosed else { return }
-        isClosed = true
+        state = .closed
         if let wakeUp { client.loop.cancel(wakeUp.timer) }
         let error = ClientError(.closed, "the producer was closed first")
         let left = unrouted.values.flatMap { $0 }
         unrouted = [:]
-        for record in left { report(record, error) }
+        for record in left { report(record, error: error) }
         for partition in partitions.keys {
             partitions[partition]?.seal()
             let batches = partitions[partition]?.queue.removeAll() ?? []
-            for batch in batches { report(batch, partition, .failure(error)) }
+            for batch in batches { report(batch, of: partition, result: .failure(error)) }
         }
         partitions = [:]
-        onTransactionEnd.take()?(.failure(transaction?.isCommitting == true ? error.inDoubt : error))
+        guard let completion = onTransactionEnd.take() else { return }
+        let isCommitting = transaction?.isCommitting == true
+        completion(.failure(isCommitting ? error.inDoubt : error))
     }
 
     var isFlushing: Bool { !flushes.isEmpty || onTransactionEnd != nil }
 
+    /// Has `drain` run once at the end of the tick, so that the records of a tick share their requests.
     func scheduleDrain() {
         guard !isDrainScheduled, !isClosed else { return }
         isDrainScheduled = true
@@ -171,35 +236,34 @@ public final class Producer {
 // MARK: - Reports
 
 extension Producer {
-    func report(_ unrouted: UnroutedRecord, _ error: ClientError) {
+    func report(_ unrouted: UnroutedRecord, error: ClientError) {
         outstandingRecords -= 1
         let size = unrouted.record.borrowed { $0.sizeEstimate }
-        bufferedBytes -= size
         for index in flushes.indices where unrouted.ordinal < flushes[index].end { flushes[index].remaining -= 1 }
-        onReport?(size, unrouted.delivery == nil ? error : nil)
-        noteLoss(of: unrouted.ordinal)
+        release(bytes: size, unhandledError: unrouted.delivery == nil ? error : nil)
+        recordLoss(of: unrouted.ordinal)
         unrouted.delivery?(.failure(error))
         madeProgress()
     }
 
     /// Reports the records of a batch; on success with the offset of the first and the broker's time, each -1 if unknown.
     func report(
-        _ batch: ProducerBatch, _ partition: TopicPartition,
-        _ result: Result<(baseOffset: Int64, logAppendTimeMs: Int64), ClientError>
+        _ batch: ProducerBatch, of partition: TopicPartition,
+        result: Result<(baseOffset: Int64, logAppendTimeMs: Int64), ClientError>
     ) {
         outstandingRecords -= batch.records.count
-        bufferedBytes -= batch.bufferedBytes
         for (index, flush) in flushes.enumerated() {
             flushes[index].remaining -= batch.records.count { $0.ordinal < flush.end }
         }
         switch result {
         case .failure(let error):
-            noteLoss(of: batch.id)
+            recordLoss(of: batch.id)
             let error = batch.isInDoubt ? error.inDoubt : error
-            onReport?(batch.bufferedBytes, batch.records.contains { $0.delivery == nil } ? error : nil)
+            let isUnhandled = batch.records.contains { $0.delivery == nil }
+            release(bytes: batch.bufferedBytes, unhandledError: isUnhandled ? error : nil)
             for record in batch.records { record.delivery?(.failure(error)) }
         case .success(let (baseOffset, logAppendTimeMs)):
-            onReport?(batch.bufferedBytes, nil)
+            release(bytes: batch.bufferedBytes, unhandledError: nil)
             for (index, record) in batch.records.enumerated() {
                 guard let delivery = record.delivery else { continue }
                 let offset = baseOffset < 0 ? -1 : baseOffset &+ Int64(index)
@@ -208,6 +272,15 @@ extension Producer {
             }
         }
         madeProgress()
+    }
+
+    /// Gives the bytes of reported records back to whoever has counted them.
+    private func release(bytes: Int, unhandledError: ClientError?) {
+        if let externalBuffer {
+            externalBuffer.release(bytes, unhandledError)
+        } else {
+            bufferedBytes -= bytes
+        }
     }
 
     private func madeProgress() {

@@ -7,14 +7,14 @@ public struct KafkaProducer: Sendable {
     let driver: DriverHandle<ProducerDriver>
     let buffer: Shared<SendBuffer>
     let maximumRequestBytes: Int
-    /// The number of its transaction; 0 without one.
-    var session = 0
+    /// The number of its transaction; nil without one.
+    var transactionNumber: Int?
 
-    static func open(on thread: ClientThread, _ configuration: ProducerConfiguration) async throws(KafkaError)
+    static func open(on thread: ClientThread, configuration: ProducerConfiguration) async throws(KafkaError)
         -> KafkaProducer
     {
         let buffer = Shared(SendBuffer(limit: configuration.bufferMemory))
-        let driver = try await DriverHandle.open(on: thread) { ProducerDriver($0, configuration, buffer) }
+        let driver = try await DriverHandle.open(on: thread) { ProducerDriver($0, configuration: configuration, buffer: buffer) }
         return KafkaProducer(driver: driver, buffer: buffer, maximumRequestBytes: configuration.maximumRequestSize)
     }
 
@@ -25,19 +25,18 @@ public struct KafkaProducer: Sendable {
     @discardableResult
     public func send(_ record: ProducerRecord) async throws -> RecordMetadata {
         let result = Promise<RecordMetadata>()
-        if let wait = try admit(record, isAwaited: true, delivery: { result.resolve($0) }) {
-            try await awaitMemory(wait)
-        }
+        let wait = try admit(record, isAwaited: true, delivery: { result.resolve($0) })
+        if let wait { try await awaitMemory(wait) }
         return try await result.value(ifCancelled: .cancelled.with { $0.isInDoubt = true })
     }
 
-    /// Writes records together, and returns their places in the same order. It is not atomic: that takes a transaction.
+    /// Writes records together, and returns their offsets in the same order. It is not atomic: that takes a transaction.
     ///
     /// - Throws: the first error, with ``KafkaError/isInDoubt`` if other records may be written.
     @discardableResult
     public func send(contentsOf records: some Sequence<ProducerRecord>) async throws -> [RecordMetadata] {
         var results: [Promise<RecordMetadata>] = []
-        var places: [RecordMetadata] = []
+        var written: [RecordMetadata] = []
         var areAccepted = false
         do {
             for record in records {
@@ -47,12 +46,13 @@ public struct KafkaProducer: Sendable {
             }
             areAccepted = true
             driver.post { $0.flush(Reply(Promise())) }
-            for result in results { places.append(try await result.value()) }
-            return places
+            for result in results { written.append(try await result.value()) }
+            return written
         } catch let error as KafkaError {
-            throw error.with {
-                $0.isInDoubt = $0.isInDoubt || results.count > (areAccepted && $0.code != .cancelled ? 1 : 0)
-            }
+            // An error that is the result of an accepted record says itself whether that record may be written.
+            let isResultOfRecord = areAccepted && error.code != .cancelled
+            let otherRecords = isResultOfRecord ? results.count - 1 : results.count
+            throw error.with { $0.isInDoubt = error.isInDoubt || otherRecords > 0 }
         }
     }
 
@@ -66,7 +66,8 @@ public struct KafkaProducer: Sendable {
     public func enqueue(
         _ record: ProducerRecord, onDelivery: (@Sendable (Result<RecordMetadata, KafkaError>) -> Void)? = nil
     ) async throws {
-        if let wait = try admit(record, isAwaited: false, delivery: onDelivery) { try await awaitMemory(wait) }
+        let wait = try admit(record, isAwaited: false, delivery: onDelivery)
+        if let wait { try await awaitMemory(wait) }
     }
 
     /// Waits until all records that were accepted so far have their results.
@@ -74,38 +75,37 @@ public struct KafkaProducer: Sendable {
     /// - Throws: if a record that was enqueued without `onDelivery` was not written.
     public func flush() async throws { try await driver.call(isChange: true) { $0.flush($1) } }
 
-    /// The last flush.
+    /// Accepts no more records, and waits for the results of the others.
     func finish(isUrgent: Bool) async throws(KafkaError) {
-        buffer.withLock { $0.close() }
+        buffer.withLock { $0.beginDraining() }
         try await driver.finish(isUrgent: isUrgent) { $0.flush($1) }
     }
 
-    private typealias Wait = (promise: Promise<Void>, ticket: Int)
-
+    /// Hands a record to the buffer. Returns what to wait for if there is no memory for it yet.
     private func admit(_ record: ProducerRecord, isAwaited: Bool, delivery: StagedRecords.Delivery?) throws(KafkaError)
-        -> Wait?
+        -> SendBuffer.Wait?
     {
         if Task.isCancelled { throw .cancelled }
         let entry = StagedRecords.Entry(record, delivery: delivery)
         do throws(KafkaError) {
-            try require(topic: record.topic)
-            try require(
-                record.seconds == nil || entry.timestamp != nil, "a timestamp must be finite, and not before 1970")
-            if let error = Producer.refusal(ofSize: entry.size, limit: maximumRequestBytes) { throw KafkaError(error) }
+            try SendBuffer.validate(record, entry: entry, maximumRequestBytes: maximumRequestBytes)
         } catch {
-            buffer.withLock { if session > 0, $0.session == session { $0.noteLoss(error) } }
+            if let transactionNumber { buffer.withLock { $0.fail(transaction: transactionNumber, with: error) } }
             throw error
         }
-        switch buffer.withLock({ $0.admit(entry, record, session: session, isAwaited: isAwaited) }) {
+        let admission = buffer.withLock {
+            $0.admit(record, entry: entry, transaction: transactionNumber, isAwaited: isAwaited)
+        }
+        switch admission {
         case .staged(let wakesLoop):
             if wakesLoop { driver.post { $0.collect() } }
             return nil
-        case .waiting(let promise, let ticket): return (promise, ticket)
+        case .waiting(let wait): return wait
         case .refused(let error): throw error
         }
     }
 
-    private func awaitMemory(_ wait: Wait) async throws(KafkaError) {
+    private func awaitMemory(_ wait: SendBuffer.Wait) async throws(KafkaError) {
         defer { buffer.withLock { $0.withdraw(ticket: wait.ticket) } }
         try await wait.promise.value()
     }

@@ -9,27 +9,34 @@ final class ProducerDriver: Driver {
     let producer: Producer
     private let client: Client
     private let buffer: Shared<SendBuffer>
+    /// Empty records, which are swapped with the staged ones so that both keep their memory.
     private var spare = StagedRecords()
     private var isTimerSet = false
+    /// What the buffer has said last. The producer reads it for each open batch, which should not take the lock.
+    private var isFull = false
 
-    init(_ context: LoopContext, _ configuration: ProducerConfiguration, _ buffer: Shared<SendBuffer>) {
+    init(_ context: LoopContext, configuration: ProducerConfiguration, buffer: Shared<SendBuffer>) {
         self.buffer = buffer
         client = context.makeClient(createsTopics: true)
         producer = Producer(client: client, configuration: configuration)
-        producer.onReport = { [weak self] in self?.reported(bytes: $0, unhandled: $1) }
+        producer.externalBuffer = Producer.ExternalBuffer(
+            isFull: { [weak self] in self?.isFull ?? false },
+            release: { [weak self] bytes, error in self?.release(bytes: bytes, unhandledError: error) })
     }
 
     private var isTransactional: Bool { producer.configuration.transactionalId != nil }
 
+    /// Hands the staged records to the producer.
     func collect() {
         var records = exchange(&spare, with: StagedRecords())
         let mayPoll = producer.configuration.linger >= Self.pollInterval
-        let polls = buffer.withLock { $0.collect(into: &records, mayPoll: mayPoll) }
+        let update = buffer.withLock { $0.collect(into: &records, mayPoll: mayPoll) }
+        isFull = update.isFull
         let isUrgent = records.isUrgent
-        records.drain(into: producer, at: client.loop.wallClockMs, handler)
+        records.drain(into: producer, at: client.loop.wallClockMs, handler: makeHandler)
         spare = records
         if isUrgent { producer.flush {} }
-        guard polls, !isTimerSet else { return }
+        guard update.mustCollect, !isTimerSet else { return }
         isTimerSet = true
         _ = client.loop.schedule(after: Self.pollInterval) { [weak self] in
             self?.isTimerSet = false
@@ -37,49 +44,63 @@ final class ProducerDriver: Driver {
         }
     }
 
+    /// Replies when all records that were accepted so far are reported, with the first loss if there is one.
     func flush(_ reply: Reply<Void>) {
         collect()
-        producer.flush { [buffer] in reply.resolve(buffer.withLock { $0.loss }.map(Result.failure) ?? .success(())) }
+        producer.flush { [buffer] in
+            if let loss = buffer.withLock({ $0.firstLoss }) {
+                reply.resolve(.failure(loss))
+            } else {
+                reply.resolve(.success(()))
+            }
+        }
     }
 
-    /// Succeeds only if another transaction can follow.
+    /// Aborts the transaction. It succeeds only if another transaction can follow.
     func abortTransaction(_ reply: Reply<Void>) {
         collect()
-        producer.abortTransaction { [producer] in
-            reply($0.flatMap { producer.transactionRefusal.map(Result.failure) ?? .success(()) })
+        producer.abortTransaction { [producer] result in
+            if case .success = result, let refusal = producer.transactionRefusal {
+                reply(.failure(refusal))
+            } else {
+                reply(result)
+            }
         }
     }
 
+    /// Fails all records that have no result yet. The buffer is closed before it is emptied, so that no record stays
+    /// staged with a task waiting for it.
     func close() {
-        buffer.withLock {
-            $0.isDriverClosed = true
-            $0.close()
-        }
+        buffer.withLock { $0.close() }
         collect()
         producer.close()
         client.close()
     }
 
-    private func handler(_ delivery: @escaping StagedRecords.Delivery) -> DeliveryHandler {
+    private func makeHandler(for delivery: @escaping StagedRecords.Delivery) -> DeliveryHandler {
         { [buffer, isTransactional] result in
             switch result.mapError(KafkaError.init) {
             case .success(let metadata): delivery(.success(RecordMetadata(metadata)))
             case .failure(let error) where isTransactional:
-                // The first loss is the cause of the others.
-                buffer.withLock { $0.noteLoss(error) }
-                delivery(.failure(buffer.withLock { $0.loss } ?? error))
+                let firstLoss = buffer.withLock { $0.recordLoss(error) }
+                delivery(.failure(firstLoss))
             case .failure(let error): delivery(.failure(error))
             }
         }
     }
 
-    private func reported(bytes: Int, unhandled: ClientError?) {
-        if var loss = unhandled.map(KafkaError.init) {
+    /// Frees the memory of reported records. A loss is recorded first, so that no waiting record gets that memory.
+    private func release(bytes: Int, unhandledError: ClientError?) {
+        if let unhandledError {
+            var loss = KafkaError(unhandledError)
             loss.message = "an enqueued record was not written: \(loss.message)"
+            // Only a new transaction lets a failed producer take records again.
             loss.isRetriable = loss.isRetriable && isTransactional
-            buffer.withLock { $0.noteLoss(loss) }
+            buffer.withLock { _ = $0.recordLoss(loss) }
         }
-        if buffer.withLock({ $0.release(bytes) }) { client.loop.atEndOfTick { [weak self] in self?.collect() } }
+        let update = buffer.withLock { $0.release(bytes: bytes) }
+        isFull = update.isFull
+        if update.mustCollect { client.loop.atEndOfTick { [weak self] in self?.collect() } }
         if producer.outstandingRecords == 0 { spare.shrink() }
     }
 }

@@ -1,10 +1,58 @@
-/// What a producer's tasks and its driver share: the staged records, the memory in use, and the tasks that wait for memory.
+import KafkaClientCore
+
+/// Admits the records of a `KafkaProducer`. Its tasks and its driver share this value under a lock.
+///
+/// A send has two stages, so that records cross to the client's thread in bulk. This first stage alone decides whether
+/// a record is accepted: it checks it, counts its memory, and knows whether the producer has failed or is closed. The
+/// second, the core's `Producer`, makes batches of what was accepted, sends them, and reports each record once.
+///
+/// | a record is | until                                  | if its task is cancelled | if the process crashes |
+/// |-------------|----------------------------------------|--------------------------|------------------------|
+/// | waiting     | there is memory for it                 | it is withdrawn          | it is not written      |
+/// | staged      | the driver collects it                 | it is sent all the same  | it is not written      |
+/// | collected   | a broker acknowledges it, or it fails  | it is sent all the same  | it may be written      |
+/// | reported    | (its memory is free, its result given) |                          | its result holds       |
+///
+/// After a crash the coordinator aborts an open transaction, with its reported records. If a broker crashes, collected
+/// records are sent again until `deliveryTimeout`; an idempotent producer writes them only once.
 struct SendBuffer {
+    /// Whether records are accepted. Each state leads only to later ones, except that a new transaction leads from
+    /// `draining` back to `open`.
+    private enum State {
+        case open
+        /// A record is lost (`firstLoss`). Later ones get this error.
+        case failed(refusal: KafkaError)
+        /// The body of the producer's scope, or of its transaction, has ended. What was accepted still gets its result.
+        case draining
+        /// The driver is gone.
+        case closed
+    }
+
     enum Admission {
         case staged(wakesLoop: Bool)
-        /// The promise succeeds when the record is staged. If it fails, the record never is.
-        case waiting(Promise<Void>, ticket: Int)
+        case waiting(Wait)
         case refused(KafkaError)
+    }
+
+    /// A task's wait for memory.
+    struct Wait {
+        /// Succeeds when the record is staged. If it fails, the record never is.
+        let promise: Promise<Void>
+        let ticket: Int
+    }
+
+    /// What the driver has to know after it has collected or released records.
+    struct DriverUpdate {
+        /// Whether it has to collect again without being woken.
+        let mustCollect: Bool
+        /// Whether the collected records take all of the memory, so that their batches need not wait for more.
+        let isFull: Bool
+    }
+
+    private struct Waiter {
+        let entry: StagedRecords.Entry
+        let record: ProducerRecord
+        let promise: Promise<Void>
     }
 
     /// When the driver comes for the staged records.
@@ -15,96 +63,150 @@ struct SendBuffer {
         case now
     }
 
-    /// The transaction whose records are accepted, or 0 without transactions; nil for none.
-    private(set) var session: Int? = 0
-    /// The first lost record that nobody was told about; in a transaction, the first of any.
-    private(set) var loss: KafkaError?
+    private var state = State.open
+    /// The number of the newest transaction; nil without transactions.
+    private var transaction: Int?
+    /// The error of the first lost record that had no handler; in a transaction, of the first of any. It outlasts the
+    /// state `failed`, because the last flush throws it.
+    private(set) var firstLoss: KafkaError?
+    /// `buffer.memory` in bytes. The last record that is accepted may exceed it.
     private let limit: Int
+    /// Bytes of the staged and the collected records.
     private var usedBytes = 0
+    private var collectedBytes = 0
     private var staged = StagedRecords()
     private var collection = Collection.whenWoken
-    private var waiters: [Int: (entry: StagedRecords.Entry, record: ProducerRecord, promise: Promise<Void>)] = [:]
+    /// By ticket, so that a cancelled task leaves the queue without a search.
+    private var waiters: [Int: Waiter] = [:]
+    /// The tickets that were given out and not served, including withdrawn ones.
     private var tickets = 0..<0
 
     init(limit: Int) { self.limit = limit }
 
+    // MARK: Admitting
+
+    /// Throws if a record can never be written. It needs no state, and so no lock.
+    ///
+    /// This and `admit` are inlined, since they run for each record.
     @inline(__always)
-    mutating func admit(_ entry: StagedRecords.Entry, _ record: ProducerRecord, session: Int, isAwaited: Bool)
+    static func validate(_ record: ProducerRecord, entry: StagedRecords.Entry, maximumRequestBytes: Int)
+        throws(KafkaError)
+    {
+        try require(topic: record.topic)
+        try require(record.seconds == nil || entry.timestamp != nil, "a timestamp must be finite, and not before 1970")
+        if let error = Producer.refusal(ofSize: entry.size, limit: maximumRequestBytes) { throw KafkaError(error) }
+    }
+
+    /// Stages a valid record, makes it wait for memory, or refuses it.
+    ///
+    /// - Parameters:
+    ///   - transaction: the one that the caller's producer was made for.
+    ///   - isAwaited: whether the caller waits for the result. On an idle producer such a record does not linger.
+    @inline(__always)
+    mutating func admit(_ record: ProducerRecord, entry: StagedRecords.Entry, transaction: Int?, isAwaited: Bool)
         -> Admission
     {
-        guard self.session == session else { return .refused(.closed) }
-        if let loss { return .refused(refusal(after: loss)) }
+        guard transaction == self.transaction else { return .refused(.closed) }
+        switch state {
+        case .open: break
+        case .failed(let refusal): return .refused(refusal)
+        case .draining, .closed: return .refused(.closed)
+        }
         guard usedBytes < limit else {
-            let promise = Promise<Void>()
-            let ticket = tickets.upperBound
-            waiters[ticket] = (entry, record, promise)
-            tickets = tickets.lowerBound..<ticket + 1
-            return .waiting(promise, ticket: ticket)
+            let wait = Wait(promise: Promise(), ticket: tickets.upperBound)
+            waiters[wait.ticket] = Waiter(entry: entry, record: record, promise: wait.promise)
+            tickets = tickets.lowerBound..<wait.ticket + 1
+            return .waiting(wait)
         }
         if isAwaited, usedBytes == 0 { staged.isUrgent = true }
-        staged.append(entry, record)
+        staged.append(record, entry: entry)
         usedBytes += entry.size
-        let wakes =
-            collection == .whenWoken
-            || collection == .byTimer && (staged.isUrgent || staged.isLarge || usedBytes >= limit)
-        if wakes { collection = .now }
-        return .staged(wakesLoop: wakes)
+        let wakesLoop =
+            switch collection {
+            case .whenWoken: true
+            case .byTimer: staged.isUrgent || staged.isLarge || usedBytes >= limit
+            case .now: false
+            }
+        if wakesLoop { collection = .now }
+        return .staged(wakesLoop: wakesLoop)
     }
 
+    /// Forgets a record that still waits for memory.
     mutating func withdraw(ticket: Int) { waiters[ticket] = nil }
 
-    /// Swaps the staged records with empty ones.
+    // MARK: The driver's side
+
+    /// Swaps the staged records with empty ones, whose memory is reused.
     ///
-    /// - Returns: whether the driver has to come again without being woken.
-    mutating func collect(into records: inout StagedRecords, mayPoll: Bool) -> Bool {
+    /// - Parameter mayPoll: whether the next records can wait for the driver's timer.
+    mutating func collect(into records: inout StagedRecords, mayPoll: Bool) -> DriverUpdate {
         swap(&staged, &records)
-        collection = mayPoll && !records.isEmpty && !records.isUrgent ? .byTimer : .whenWoken
-        return collection == .byTimer
+        collectedBytes = usedBytes
+        let polls = mayPoll && !records.isEmpty && !records.isUrgent
+        collection = polls ? .byTimer : .whenWoken
+        return DriverUpdate(mustCollect: polls, isFull: collectedBytes >= limit)
     }
 
-    /// Frees the memory of reported records, and gives it to the waiters in order.
-    ///
-    /// - Returns: whether records were staged.
-    mutating func release(_ bytes: Int) -> Bool {
+    /// Frees the memory of reported records, and stages waiting ones in their order.
+    mutating func release(bytes: Int) -> DriverUpdate {
         usedBytes -= bytes
-        precondition(usedBytes >= 0, "a record is reported once")
-        let before = usedBytes
+        collectedBytes -= bytes
+        precondition(collectedBytes >= 0, "a record is reported once")
+        let bytesBefore = usedBytes
         while usedBytes < limit, let ticket = tickets.popFirst() {
-            guard let waiter = waiters.removeValue(forKey: ticket), waiter.promise.resolve(.success(())) else {
-                continue
-            }
-            staged.append(waiter.entry, waiter.record)
+            guard let waiter = waiters.removeValue(forKey: ticket) else { continue }
+            // A cancellation may have come first. Its task was told that the record is not written.
+            let isStillWanted = waiter.promise.resolve(.success(()))
+            guard isStillWanted else { continue }
+            staged.append(waiter.record, entry: waiter.entry)
             usedBytes += waiter.entry.size
         }
         if usedBytes == 0 { staged.shrink() }
-        return usedBytes > before
+        return DriverUpdate(mustCollect: usedBytes > bytesBefore, isFull: collectedBytes >= limit)
     }
 
-    mutating func noteLoss(_ error: KafkaError) {
-        loss = loss ?? error
-        refuseWaiters(refusal(after: error))
+    // MARK: Changes of the state
+
+    /// Fails the producer, or its transaction. Returns the first loss, which is the cause of later ones.
+    @discardableResult
+    mutating func recordLoss(_ error: KafkaError) -> KafkaError {
+        if let firstLoss { return firstLoss }
+        firstLoss = error
+        guard case .open = state else { return error }
+        // A later record is not at fault, so it gets another code. A transaction fails as a whole, with one error.
+        let refusal = transaction == nil ? KafkaError(.invalidState, error.message) : error
+        state = .failed(refusal: refusal)
+        refuseWaiters(with: refusal)
+        return error
     }
 
-    /// Whether the driver is gone. No transaction can begin then.
-    var isDriverClosed = false
+    /// Fails a transaction that is still open because of an invalid record. Otherwise a caller that ignores the error
+    /// would commit the transaction without that record.
+    mutating func fail(transaction: Int, with error: KafkaError) {
+        guard case .open = state, transaction == self.transaction else { return }
+        recordLoss(error)
+    }
 
-    mutating func open(session: Int) {
-        guard !isDriverClosed else { return }
-        self.session = session
-        loss = nil
+    mutating func begin(transaction: Int) {
+        if case .closed = state { return }
+        state = .open
+        self.transaction = transaction
+        firstLoss = nil
+    }
+
+    mutating func beginDraining() {
+        if case .closed = state { return }
+        state = .draining
+        refuseWaiters(with: .closed)
     }
 
     mutating func close() {
-        session = nil
-        refuseWaiters(.closed)
+        state = .closed
+        refuseWaiters(with: .closed)
     }
 
-    /// A later record is not at fault, and is not written. In a transaction the first error decides about all.
-    private func refusal(after loss: KafkaError) -> KafkaError {
-        session == 0 ? KafkaError(.invalidState, loss.message) : loss
-    }
-
-    private mutating func refuseWaiters(_ error: KafkaError) {
-        for waiter in exchange(&waiters, with: [:]).values { waiter.promise.resolve(.failure(error)) }
+    private mutating func refuseWaiters(with error: KafkaError) {
+        for waiter in waiters.values { waiter.promise.resolve(.failure(error)) }
+        waiters = [:]
     }
 }

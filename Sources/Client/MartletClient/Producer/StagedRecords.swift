@@ -31,10 +31,11 @@ struct StagedRecords {
 
     /// Whether they are to leave without waiting for more.
     var isUrgent = false
-    /// Consecutive records that differ only in their keys and values share an entry: less memory changes its core.
+    /// Consecutive records that differ only in their keys and values share an entry: less memory has to move between processor cores.
     private var runs: [(entry: Entry, count: Int)] = []
     /// The topic of the last run, if more records can join it.
     private var plainTopic = ""
+    /// For each record, what it has in `bytes`; -1 for a key or a value that is nil.
     private var lengths: [(key: Int32, value: Int32)] = []
     private var bytes: [UInt8] = []
 
@@ -43,7 +44,7 @@ struct StagedRecords {
     var isLarge: Bool { bytes.count >= 256 << 10 }
 
     @inline(__always)
-    mutating func append(_ entry: Entry, _ record: ProducerRecord) {
+    mutating func append(_ record: ProducerRecord, entry: Entry) {
         if entry.isPlain, !runs.isEmpty, entry.topic == plainTopic {
             runs[runs.count - 1].count += 1
         } else {
@@ -56,7 +57,7 @@ struct StagedRecords {
     }
 
     /// Hands over the records in order, and removes them.
-    mutating func drain(into producer: Producer, at now: Int64, _ handler: (@escaping Delivery) -> DeliveryHandler) {
+    mutating func drain(into producer: Producer, at now: Int64, handler: (@escaping Delivery) -> DeliveryHandler) {
         bytes.withUnsafeBytes { bytes in
             var position = 0
             func take(_ count: Int) -> UnsafeRawBufferPointer? {
@@ -69,10 +70,11 @@ struct StagedRecords {
                 let timestamp = entry.timestamp ?? now
                 let delivery = entry.delivery.map(handler)
                 for length in rest.prefix(count) {
+                    let key = take(Int(length.key))
+                    let value = take(Int(length.value))
                     let record = BorrowedRecord(
-                        partition: entry.partition, timestamp: timestamp, key: take(Int(length.key)),
-                        value: take(Int(length.value)), headers: entry.headers)
-                    producer.send(record, to: entry.topic, delivery: delivery)
+                        partition: entry.partition, timestamp: timestamp, key: key, value: value, headers: entry.headers)
+                    producer.sendAdmitted(record, to: entry.topic, delivery: delivery)
                 }
                 rest.removeFirst(count)
             }

@@ -35,16 +35,16 @@ public struct TransactionalProducer: Sendable {
         let offsets: RecordQueue.Offsets
         do {
             value = try await body(transaction)
-            producer.buffer.withLock { $0.close() }
+            producer.buffer.withLock { $0.beginDraining() }
             try await producer.flush()
             offsets = try await sendOffsets(of: consumer)
         } catch {
-            throw await abort(after: error, consumer)
+            throw await abort(after: error, consumer: consumer)
         }
         do throws(KafkaError) {
             try await producer.driver.finish { driver, reply in driver.producer.commitTransaction { reply($0) } }
         } catch {
-            guard error.isInDoubt else { throw await abort(after: error, consumer) }
+            guard error.isInDoubt else { throw await abort(after: error, consumer: consumer) }
             let failure = stop(error)
             consumer?.queue.withLock { $0.fail(failure) }
             throw failure.with { $0.isInDoubt = true }
@@ -54,15 +54,16 @@ public struct TransactionalProducer: Sendable {
     }
 
     private func begin() throws(KafkaError) -> KafkaProducer {
-        var transaction = producer
-        transaction.session = try state.withLock { state -> Result<Int, KafkaError> in
+        let number = try state.withLock { state -> Result<Int, KafkaError> in
             if let failure = state.failure { return .failure(failure) }
             if state.isOpen { return .failure(KafkaError(.invalidState, "a producer has one transaction at a time")) }
-            state.count = state.count + 1
+            state.count += 1
             state.isOpen = true
             return .success(state.count)
         }.get()
-        producer.buffer.withLock { $0.open(session: transaction.session) }
+        producer.buffer.withLock { $0.begin(transaction: number) }
+        var transaction = producer
+        transaction.transactionNumber = number
         return transaction
     }
 
@@ -76,9 +77,9 @@ public struct TransactionalProducer: Sendable {
         return offsets
     }
 
-    /// - Returns: the error to throw.
-    private func abort(after cause: any Error, _ consumer: KafkaConsumer?) async -> any Error {
-        producer.buffer.withLock { $0.close() }
+    /// Aborts the transaction, and rewinds the consumer. Returns the error to throw.
+    private func abort(after cause: any Error, consumer: KafkaConsumer?) async -> any Error {
+        producer.buffer.withLock { $0.beginDraining() }
         try? await consumer?.driver.perform { $0.rewind() }
         do throws(KafkaError) {
             try await producer.driver.finish { $0.abortTransaction($1) }
@@ -95,7 +96,10 @@ public struct TransactionalProducer: Sendable {
     }
 
     private func stop(_ error: KafkaError) -> KafkaError {
-        let failure = error.with { ($0.isRetriable, $0.isInDoubt) = (false, false) }
+        let failure = error.with {
+            $0.isRetriable = false
+            $0.isInDoubt = false
+        }
         state.withLock { $0.failure = failure }
         return failure
     }
