@@ -163,8 +163,8 @@ let storageTargets: [Target] = [
     tests(
         "Storage/Partitions",
         [
-            "BrokerCore", "Bytes", "DiskScheduler", "Files", "LogStorage", "MartletConfiguration", "Metadata",
-            "Records", "Replication", "Runtime", "SimulatedDisk",
+            "BrokerCore", "Bytes", "DiskScheduler", "Files", "KafkaProtocol", "LogStorage", "MartletConfiguration",
+            "Metadata", "Records", "Replication", "Runtime", "SimulatedDisk",
         ]),
 ]
 

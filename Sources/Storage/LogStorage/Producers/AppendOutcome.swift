@@ -58,18 +58,4 @@ public enum AppendError: Error, Sendable, Equatable {
     case wrongLeaderEpoch
     /// The log takes no writes since a write or sync failed.
     case storage
-
-    /// Kafka's error code.
-    public var code: Int16 {
-        switch self {
-        case .corruptMessage, .outOfOrderOffset, .beginsBeforeEmptyLog, .wrongLeaderEpoch: 2
-        case .messageTooLarge: 10
-        case .recordListTooLarge: 18
-        case .outOfOrderSequence: 45
-        case .invalidProducerEpoch: 47
-        case .invalidTransactionState: 48
-        case .transactionCoordinatorFenced: 52
-        case .storage: 56
-        }
-    }
 }

@@ -21,6 +21,7 @@ struct LogOpening: Sendable {
     let knowledge: Knowledge
 
     /// Up to so many new partitions are synced one by one, which does not wait for other programs' writes.
+    /// It is not `SyncRounds.separateSyncs`, which counts the segments that produce requests wait for.
     private static var separateCreations: Int { Threshold.partitionsInJob.isSmall ? 1 : 8 }
 
     static func run(_ openings: [LogOpening], _ environment: PartitionEnvironment, now: Int64) -> [OpenedLog] {

@@ -34,6 +34,9 @@ final class PartitionMove {
         truncations = source.status.truncations
     }
 
+    /// The recovery point of the closed log. One that is clean has nothing to recover.
+    func recoveryPoint(isClean: Bool) -> Int64 { isClean ? source.log.logEndOffset : source.log.recoveryPoint }
+
     var id: TopicPartition { source.id }
     var key: PartitionKey { PartitionKey(topicID: source.topicID, partition: id.partition) }
 }

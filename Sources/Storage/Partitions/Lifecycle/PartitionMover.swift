@@ -184,7 +184,7 @@ final class PartitionMover {
         let source = move.source.checkpoint
         let log = move.source.log
         let checkpoint = LogCheckpoint(
-            id: move.id, directory: move.target, recoveryPoint: move.isCopyClean ? log.logEndOffset : log.recoveryPoint,
+            id: move.id, directory: move.target, recoveryPoint: move.recoveryPoint(isClean: move.isCopyClean),
             logStartOffset: log.logStartOffset,
             firstSegmentOffset: source.firstSegmentOffset, highWatermark: log.logEndOffset,
             cleanedOffset: log.cleanedOffset)
@@ -235,7 +235,7 @@ final class PartitionMover {
         let opening = LogOpening(
             key: move.key, id: move.id, directory: directory, configuration: log.configuration,
             knowledge: .fromMove(
-                isClean: isClean, recoveryPoint: isClean ? log.logEndOffset : log.recoveryPoint,
+                isClean: isClean, recoveryPoint: move.recoveryPoint(isClean: isClean),
                 logStartOffset: log.logStartOffset, highWatermark: move.source.replica.highWatermark))
         opener.open(opening) { [self] in
             moves[move.key] = nil

@@ -145,7 +145,7 @@ public struct PartitionAppender {
                 produced.isWaiting = true
             }
         case .rejected(let error):
-            produced.error = ErrorCode(rawValue: error.code)
+            produced.error = error.code
             hosted.metrics.rejected(produced.error, bytes: batch.bytes.count)
             if error == .recordListTooLarge { produced.logStartOffset = -1 }
         }
@@ -215,5 +215,21 @@ public struct PartitionAppender {
         guard case .appended(let appended) = outcome else { return false }
         staged(appended, bytes: batch.count, token, .allInSync)
         return true
+    }
+}
+
+extension AppendError {
+    /// The error that the producer gets.
+    var code: ErrorCode {
+        switch self {
+        case .corruptMessage, .outOfOrderOffset, .beginsBeforeEmptyLog, .wrongLeaderEpoch: .corruptMessage
+        case .messageTooLarge: .messageTooLarge
+        case .recordListTooLarge: .recordListTooLarge
+        case .outOfOrderSequence: .outOfOrderSequenceNumber
+        case .invalidProducerEpoch: .invalidProducerEpoch
+        case .invalidTransactionState: .invalidTxnState
+        case .transactionCoordinatorFenced: .transactionCoordinatorFenced
+        case .storage: .kafkaStorageError
+        }
     }
 }

@@ -150,7 +150,6 @@ struct DiskTroubleTests {
         #expect(throws: FileError.self) { try harness.append(Batch()) }
         #expect(harness.log.failure != nil)
         #expect(try harness.append(Batch()).error == .storage)
-        #expect(AppendError.storage.code == 56)
         #expect(try harness.offsets() == [0...0])
         #expect(harness.log.takeSync(now: .max) == nil)
         #expect(harness.log.close() == nil)

@@ -155,7 +155,6 @@ struct LogTests {
         #expect(try harness.append(large).error == .messageTooLarge)
         #expect(try harness.append(large, origin: .coordinator).baseOffset == 0)
         #expect(try harness.append(Batch(valueSize: 5000).bytes, origin: .coordinator).error == .recordListTooLarge)
-        #expect(AppendError.recordListTooLarge.code == 18 && AppendError.messageTooLarge.code == 10)
         #expect(harness.log.logEndOffset == 1)
     }
 

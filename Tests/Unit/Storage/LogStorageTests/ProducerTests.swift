@@ -32,7 +32,6 @@ struct ProducerTests {
         #expect(try send(0, count: 3).baseOffset == 0)
         #expect(try send(4).error == .outOfOrderSequence)
         #expect(try send(3).baseOffset == 3)
-        #expect(AppendError.outOfOrderSequence.code == 45)
     }
 
     @Test func aDuplicateGetsItsFormerOffset() throws {
@@ -58,7 +57,6 @@ struct ProducerTests {
         #expect(try send(1, epoch: 4).error == .outOfOrderSequence)
         #expect(try send(0, epoch: 4).baseOffset == 1)
         #expect(try send(1, epoch: 3).error == .invalidProducerEpoch)
-        #expect(AppendError.invalidProducerEpoch.code == 47)
     }
 
     @Test func anUnknownProducerMayBeginAnywhereAndSequencesWrap() throws {
