@@ -76,13 +76,13 @@ public final class EmbeddedLog: MetadataLog {
     public func wantsSnapshot(now: Int64) -> Bool { !isRunning && journal.wantsSnapshot(now: now) }
 
     public func writeSnapshot(of image: ClusterImage, now: Int64, then: @escaping (_ problem: String?) -> Void) {
-        run({ $0.writeSnapshot(of: image, now: now) }, then: then)
+        attempt({ try $0.writeSnapshot(of: image, now: now) }, completion: then)
     }
 
     public func eraseHistory(
         before offset: Int64, keeping image: ClusterImage, now: Int64, then: @escaping (_ problem: String?) -> Void
     ) {
-        run({ $0.eraseHistory(keeping: image, now: now) }, then: then)
+        attempt({ try $0.eraseHistory(keeping: image, now: now) }, completion: then)
     }
 
     /// Ends the log after all earlier proposals. It goes on elsewhere from then on.
@@ -91,10 +91,25 @@ public final class EmbeddedLog: MetadataLog {
     }
 
     public func close(now: Int64, then: @escaping (_ problem: String?) -> Void) {
-        run({ $0.close(now: now) }, then: then)
+        attempt({ try $0.close(now: now) }, completion: then)
     }
 
     // MARK: Jobs
+
+    /// Runs `work` as a job, and reports the text of its error; nil if it has succeeded.
+    private func attempt(
+        _ work: @escaping @Sendable (inout EntryJournal) throws -> Void, completion: @escaping (String?) -> Void
+    ) {
+        let job: @Sendable (inout EntryJournal) -> String? = { journal in
+            do {
+                try work(&journal)
+                return nil
+            } catch {
+                return "\(error)"
+            }
+        }
+        run(job, then: completion)
+    }
 
     private func run<Outcome: Sendable>(
         _ work: @escaping @Sendable (inout EntryJournal) -> Outcome, then: @escaping (Outcome) -> Void

@@ -173,49 +173,32 @@ struct EntryJournal: Sendable {
 
     func wantsSnapshot(now: Int64) -> Bool { !isClosed && successor == nil && store.wantsSnapshot(now: now) }
 
-    /// - Returns: the reason if no snapshot was written.
-    mutating func writeSnapshot(of image: ClusterImage, now: Int64) -> String? {
-        do { try store.write(Snapshot(of: image, time: now)) } catch { return "\(error)" }
-        return nil
+    /// Writes a snapshot of `image`.
+    mutating func writeSnapshot(of image: ClusterImage, now: Int64) throws(StoreError) {
+        try store.write(Snapshot(of: image, time: now))
     }
 
-    /// - Returns: the reason if older files may be left.
-    mutating func eraseHistory(keeping image: ClusterImage, now: Int64) -> String? {
-        guard !isClosed, successor == nil else { return "the metadata log has ended" }
-        guard image.position.offset + 1 == store.endOffset else { return "the snapshot is not one of the newest entry" }
-        do throws(StoreError) {
-            try store.write(Snapshot(of: image, time: now))
-            try store.removeFilesBeforeSnapshot()
-        } catch {
-            return "\(error)"
-        }
-        return nil
+    /// Why `eraseHistory` has not begun.
+    enum ErasureRefusal: String, Error, CustomStringConvertible {
+        case ended = "the metadata log has ended"
+        case outdatedImage = "the snapshot is not one of the newest entry"
+
+        var description: String { rawValue }
     }
 
-    /// - Returns: the reason if the journal could not be ended.
-    mutating func close(now: Int64) -> String? {
+    /// Writes a snapshot of `image`, and deletes all older journal and snapshot files.
+    ///
+    /// - Throws: an `ErasureRefusal`, or a `StoreError` if a file operation fails. Older files may remain then.
+    mutating func eraseHistory(keeping image: ClusterImage, now: Int64) throws {
+        guard !isClosed, successor == nil else { throw ErasureRefusal.ended }
+        guard image.position.offset + 1 == store.endOffset else { throw ErasureRefusal.outdatedImage }
+        try writeSnapshot(of: image, now: now)
+        try store.removeFilesBeforeSnapshot()
+    }
+
+    /// Ends the journal. It counts as closed even if that fails.
+    mutating func close(now: Int64) throws(StoreError) {
         isClosed = true
-        do { try store.close(now: now) } catch { return "\(error)" }
-        return nil
-    }
-}
-
-extension Snapshot {
-    init(of image: ClusterImage, time: Int64) {
-        self.init(
-            endOffset: image.position.offset + 1, controllerEpoch: image.position.controllerEpoch, time: time,
-            records: image.snapshotRecords().map(EncodedRecord.init))
-    }
-}
-
-extension ProposalID {
-    /// Makes the id of an entry from its position, since the files have no ids. A position is unique: each epoch
-    /// belongs to one controller, which stores each offset once.
-    fileprivate init(_ position: MetadataPosition) {
-        guard position.offset >= 0 else {
-            self = .none
-            return
-        }
-        self.init(UUID(high: UInt64(UInt32(bitPattern: position.controllerEpoch)) + 1, low: UInt64(position.offset)))
+        try store.close(now: now)
     }
 }

@@ -166,35 +166,35 @@ public struct BatchVerifier {
         }
         if isRefused(header, summary) { try explain(header, records) }
         if rules.timestampType == .logAppendTime {
-            return accepted(header, .logAppendTime, now, header.lastOffsetDelta, summary.hasConsecutiveOffsets)
+            return facts(for: header, timestampType: .logAppendTime, maxTimestamp: now, indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: summary.hasConsecutiveOffsets)
         }
         if header.attributes.timestampType == .logAppendTime {
             let time = max(header.maxTimestamp, -1)
-            return accepted(header, .createTime, time, header.lastOffsetDelta, summary.hasConsecutiveOffsets)
+            return facts(for: header, timestampType: .createTime, maxTimestamp: time, indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: summary.hasConsecutiveOffsets)
         }
-        return accepted(
-            header, .createTime, summary.maxTimestamp, summary.indexOfMaxTimestamp, summary.hasConsecutiveOffsets)
+        return facts(for: header, timestampType: .createTime, maxTimestamp: summary.maxTimestamp, indexOfMaxTimestamp: summary.indexOfMaxTimestamp, hasConsecutiveOffsets: summary.hasConsecutiveOffsets)
     }
 
     /// The facts of a batch whose records are not read, as the rules say: only its header is checked.
     private func factsOfUnopened(_ header: RecordBatchHeader) throws(BatchRejection) -> BatchFacts {
         if rules.timestampType == .logAppendTime {
-            return accepted(header, .logAppendTime, now, header.lastOffsetDelta, true)
+            return facts(for: header, timestampType: .logAppendTime, maxTimestamp: now, indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: true)
         }
         guard rules.allows(timestamp: header.baseTimestamp, now: now),
             rules.allows(timestamp: header.maxTimestamp, now: now)
         else { throw BatchRejection(.invalidTimestamp, BatchVerifier.badTimestamps, isMessageForClient: true) }
-        return accepted(header, .createTime, header.maxTimestamp, header.lastOffsetDelta, true)
+        return facts(for: header, timestampType: .createTime, maxTimestamp: header.maxTimestamp, indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: true)
     }
 
-    private func accepted(
-        _ header: RecordBatchHeader, _ type: TimestampType, _ maxTimestamp: Int64, _ index: Int32,
-        _ hasConsecutiveOffsets: Bool
+    /// The facts of an accepted batch. They have a stamp if its header has to be given another timestamp or type.
+    private func facts(
+        for header: RecordBatchHeader, timestampType: TimestampType, maxTimestamp: Int64, indexOfMaxTimestamp: Int32,
+        hasConsecutiveOffsets: Bool
     ) -> BatchFacts {
-        let isTrue = header.attributes.timestampType == type && header.maxTimestamp == maxTimestamp
+        let isHeaderCorrect = header.attributes.timestampType == timestampType && header.maxTimestamp == maxTimestamp
         return BatchFacts(
-            header: header, maxTimestamp: maxTimestamp, indexOfMaxTimestamp: index,
-            stamp: isTrue ? nil : TimestampStamp(type: type, maxTimestamp: maxTimestamp),
+            header: header, maxTimestamp: maxTimestamp, indexOfMaxTimestamp: indexOfMaxTimestamp,
+            stamp: isHeaderCorrect ? nil : TimestampStamp(type: timestampType, maxTimestamp: maxTimestamp),
             hasConsecutiveOffsets: hasConsecutiveOffsets)
     }
 }
