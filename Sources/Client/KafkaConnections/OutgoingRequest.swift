@@ -9,13 +9,19 @@ package struct OutgoingRequest {
     /// Writes the body in the version that was agreed with the broker, and returns what it has left out, in order.
     package typealias Encode = (_ writer: inout ByteWriter, _ version: Int16) throws(EncodeError) -> [Insertion]
 
+    /// Two cases, because wrapping one kind of closure in the other would cost an allocation for each request.
+    private enum Body {
+        case whole((inout ByteWriter, Int16) throws(EncodeError) -> Void)
+        case withInsertions(Encode)
+    }
+
     package let apiKey: ApiKey
     /// The versions that the sender can write and read, without gaps.
     package let versions: ClosedRange<Int16>
     /// False only for a produce request without acknowledgement.
     package let expectsResponse: Bool
     package let deadline: MonotonicTime
-    package let encode: Encode
+    private let body: Body
     /// Called once.
     package let complete: (Result<ReceivedResponse, RequestError>) -> Void
 
@@ -28,8 +34,18 @@ package struct OutgoingRequest {
         self.versions = versions
         self.expectsResponse = expectsResponse
         self.deadline = deadline
-        self.encode = encode
+        body = .withInsertions(encode)
         self.complete = complete
+    }
+
+    /// Writes the body, as `Encode` describes.
+    func encode(_ writer: inout ByteWriter, _ version: Int16) throws(EncodeError) -> [Insertion] {
+        switch body {
+        case .whole(let write):
+            try write(&writer, version)
+            return []
+        case .withInsertions(let write): return try write(&writer, version)
+        }
     }
 }
 
@@ -40,12 +56,12 @@ extension OutgoingRequest {
         encode: @escaping (_ writer: inout ByteWriter, _ version: Int16) throws(EncodeError) -> Void,
         complete: @escaping (Result<ReceivedResponse, RequestError>) -> Void
     ) {
-        self.init(
-            apiKey: apiKey, versions: versions, expectsResponse: true, deadline: deadline,
-            encode: { (writer, version) throws(EncodeError) in
-                try encode(&writer, version)
-                return []
-            }, complete: complete)
+        self.apiKey = apiKey
+        self.versions = versions
+        expectsResponse = true
+        self.deadline = deadline
+        body = .whole(encode)
+        self.complete = complete
     }
 
     /// One of Martlet's own requests for a broker that lacks its key. The body of its response is valid only within `complete`.

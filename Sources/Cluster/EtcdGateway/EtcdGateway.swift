@@ -11,8 +11,8 @@ public final class EtcdGateway: EtcdClient {
         public var tls = TLSFiles()
         /// After this time a request counts as timed out.
         public var timeout = Interval.seconds(2)
-        /// The time for a new connection, with its TLS handshake.
-        public var connectTimeout = Interval.seconds(1)
+        /// The time for a new connection, with its TLS handshake; nil for the HTTP client's default.
+        public var connectTimeout: Interval?
 
         public init(address: EtcdAddress) { self.address = address }
     }
@@ -116,7 +116,8 @@ public final class EtcdGateway: EtcdClient {
         var sent = HTTPClientRequest(
             url: "\(scheme)://\(settings.address.endpoints[endpoint])\(request.path)", body: request.body,
             timeout: timeout)
-        (sent.tls, sent.connectTimeout) = (settings.tls, settings.connectTimeout)
+        sent.tls = settings.tls
+        if let connectTimeout = settings.connectTimeout { sent.connectTimeout = connectTimeout }
         // etcd 3.4 does not know the word "Bearer".
         if let token { sent.headers.append(("Authorization", token)) }
         return sent

@@ -15,18 +15,22 @@ public final class AssignmentJob: Sendable {
     let assignor: Name
     private let image: ClusterImage
     private let standbyCount: Int
+    /// Only a streams group has one.
+    private let topology: ConfiguredTopology?
 
     init(_ name: Name, _ group: ModernGroup, _ image: ClusterImage, assignors: [Name], standbyCount: Int) {
         self.standbyCount = standbyCount
-        (self.name, self.group, self.image) = (name, group, image)
+        self.name = name
+        self.group = group
+        self.image = image
+        topology = group.topology.map { ConfiguredTopology($0, image.topics) }
         assignor = group.preferredAssignor(of: assignors)
     }
 
     /// Whether the job is quick enough for the shard's own thread.
     var isSmall: Bool {
-        if let topology = group.topology {
-            let configured = ConfiguredTopology(topology, image.topics)
-            let tasks = configured.status == nil ? configured.taskCount * (1 + standbyCount) : 0
+        if let topology {
+            let tasks = topology.status == nil ? topology.taskCount * (1 + standbyCount) : 0
             let members = group.members.count
             // The assignor compares all members for each task.
             return members + tasks + members * tasks / 10 <= AssignmentJob.largestSmallSize
@@ -44,10 +48,7 @@ public final class AssignmentJob: Sendable {
     public func run() -> AssignmentResult { AssignmentResult(job: self, targets: targets()) }
 
     private func targets() -> [Name: PartitionSet] {
-        if let topology = group.topology {
-            return StickyTaskAssignor.assign(
-                ConfiguredTopology(topology, image.topics), to: group, standbyCount: standbyCount)
-        }
+        if let topology { return StickyTaskAssignor.assign(topology, to: group, standbyCount: standbyCount) }
         let input = AssignmentInput(group, image)
         if group.kind == .share { return ShareAssignor.assign(input) }
         return assignor == RangeAssignor.name ? RangeAssignor.assign(input) : UniformAssignor.assign(input)

@@ -24,23 +24,17 @@ enum OffsetFetchHandler {
         // Many groups are handled in slices, but each group at once.
         try context.limits.check(partitions: requested.lazy.map(\.elementCount).max() ?? 0)
         let isVisible = context.access.visibility(of: .topic)
-        let respond: (OffsetFetchResponse) -> Void = context.respondLater()
-        let rows = ResultCollector<Row>(count: requested.count) { rows in
-            var all = OffsetFetchResponse()
-            all.groups = rows
-            respond(version >= 8 ? all : singleResponse(rows[0], of: requested[0], version))
+        let response = { (rows: [Row]) in
+            version >= 8 ? OffsetFetchResponse(groups: rows) : singleResponse(rows[0], of: requested[0], version)
         }
-        context.forEachInSlices(requested) { place, group in
-            guard context.may(.describe, .group(group.groupId)) else {
-                return rows.put(failed(group, .groupAuthorizationFailed), at: place)
-            }
+        context.respond(toEach: requested, group: { $0.groupId }, needs: .describe, failed: failed, response: response) { group, completion in
             var group = group
             let refused = screen(&group, context)
             fetch(group, requiresStable: body.requireStable, manager) { row in
                 var row = row
                 row.topics.removeAll { !isVisible($0.name) }
                 if row.errorCode == .none, !refused.isEmpty { row.topics += refused }
-                rows.put(row, at: place)
+                completion(row)
             }
         }
     }
@@ -60,20 +54,18 @@ enum OffsetFetchHandler {
     }
 
     private static func failed(_ group: Group, _ error: ErrorCode) -> Row {
-        var row = Row()
-        (row.groupId, row.errorCode) = (group.groupId, error)
-        return row
+        Row(groupId: group.groupId, errorCode: error)
     }
 
     /// Merges the rows that name the same group, so that each group has one row in the response.
     private static func eachOnce(_ groups: [Group]) -> [Group] {
-        var places: [Name: Int] = [:]
+        var indexes: [Name: Int] = [:]
         var result: [Group] = []
         for group in groups {
-            if let place = places[Name(group.groupId)] {
-                if let topics = group.topics { result[place].topics? += topics } else { result[place].topics = nil }
+            if let index = indexes[Name(group.groupId)] {
+                if let topics = group.topics { result[index].topics? += topics } else { result[index].topics = nil }
             } else {
-                places[Name(group.groupId)] = result.count
+                indexes[Name(group.groupId)] = result.count
                 result.append(group)
             }
         }
@@ -88,8 +80,8 @@ enum OffsetFetchHandler {
         guard var topics = group.topics else { return [] }
         defer { group.topics = topics }
         let usesIDs = context.version >= 10
-        for place in topics.indices where usesIDs {
-            topics[place].name = context.topics[topics[place].topicId]?.name ?? ""
+        for index in topics.indices where usesIDs {
+            topics[index].name = context.topics[topics[index].topicId]?.name ?? ""
         }
         return topics.removeRefused { topic in
             let isUnknown = usesIDs && topic.name.isEmpty

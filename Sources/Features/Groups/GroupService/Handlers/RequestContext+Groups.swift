@@ -50,15 +50,34 @@ extension RequestContext {
         row: @escaping (GroupReply) -> Row?, failed: @escaping (String, ErrorCode) -> Row,
         response: @escaping ([Row]) -> Response
     ) {
-        let respond: (Response) -> Void = respondLater()
-        let gathered = ResultCollector<Row>(count: commands.count) { respond(response($0)) }
-        forEachInSlices(commands) { place, asked in
-            let (group, command) = asked
-            guard may(operation, .group(group)) else {
-                return gathered.put(failed(group, .groupAuthorizationFailed), at: place)
+        respond(
+            toEach: commands, group: { $0.group }, needs: operation, failed: { failed($0.group, $1) },
+            response: response
+        ) { item, completion in
+            manager.call(item.group, item.command) { outcome in
+                completion(outcome.settled(row) { failed(item.group, $0) })
             }
-            manager.call(group, command) { outcome in
-                gathered.put(outcome.settled(row) { failed(group, $0) }, at: place)
+        }
+    }
+
+    /// Responds with one row for each item of a request, in their order. Many items are spread over several ticks.
+    ///
+    /// - Parameters:
+    ///   - group: the group that an item is about.
+    ///   - failed: makes the row of a group for which the client lacks the permission.
+    ///   - makeRow: gets the row of any other group, at once or later.
+    func respond<Item, Row, Response: KafkaResponse>(
+        toEach items: [Item], group: @escaping (Item) -> String, needs operation: AclOperation,
+        failed: @escaping (Item, ErrorCode) -> Row, response: @escaping ([Row]) -> Response,
+        makeRow: @escaping (Item, _ completion: @escaping (Row) -> Void) -> Void
+    ) {
+        let respond: (Response) -> Void = respondLater()
+        let rows = ResultCollector<Row>(count: items.count) { respond(response($0)) }
+        forEachInSlices(items) { index, item in
+            if may(operation, .group(group(item))) {
+                makeRow(item) { rows.put($0, at: index) }
+            } else {
+                rows.put(failed(item, .groupAuthorizationFailed), at: index)
             }
         }
     }
