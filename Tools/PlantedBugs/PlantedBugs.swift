@@ -20,25 +20,29 @@ import Simulator
         }
         let arguments = CommandLine.arguments.dropFirst()
         if arguments == ["list"] { return print(PlantedBug.allCases.map { "\($0)" }.joined(separator: "\n")) }
+        if arguments.count == 2, let seed = UInt64(arguments[2]) { return try show(bugs(named: arguments[1])[0], seed) }
+        LogSystem.shared.setLevel(.critical)
         if arguments.count == 4, arguments[1] == Search.childCommand, let model = Model(rawValue: arguments[3]),
             let first = UInt64(arguments[4])
         {
-            LogSystem.shared.setLevel(.critical)
             return try Search(bug: bugs(named: arguments[2])[0], model: model, firstSeed: first).runInChild()
         }
         let wanted = arguments.first.map(bugs) ?? PlantedBug.allCases
-        if arguments.count == 2, let seed = UInt64(arguments[2]) { return try show(wanted[0], seed) }
-        LogSystem.shared.setLevel(.critical)
         let first = getenv("MARTLET_SEED").flatMap { UInt64(String(cString: $0)) } ?? 1
         let searches = wanted.flatMap { bug in bug.models.map { Search(bug: bug, model: $0, firstSeed: first) } }
         var failed = 0
         print("| planted bug | model | seed | runs | seconds | what was noticed |")
         print("|---|---|---|---|---|---|")
         for search in searches {
-            let found = try row(of: search)
-            if found == nil { failed += 1 }
             defer { fflush(nil) }
-            print(found ?? "| \(search.bug) | \(search.model) | not found | | \(search.limit) | |")
+            do {
+                let found = try row(of: search)
+                if found == nil { failed += 1 }
+                print(found ?? "| \(search.bug) | \(search.model) | not found | | \(search.limit) | |")
+            } catch let interruption as Search.Interruption {
+                failed += 1
+                print("| \(search.bug) | \(search.model) | interrupted | | | \(interruption.reason) |")
+            }
         }
         print("\n\(searches.count - failed) of \(searches.count) were found, from seed \(first) on.")
         exit(failed == 0 ? 0 : 1)

@@ -14,6 +14,11 @@ struct Search {
         let noticed: String
     }
 
+    /// The child process has ended without a verdict, for example because it was killed for lack of memory.
+    struct Interruption: Error {
+        let reason: String
+    }
+
     /// The first argument of the child process; the bug, the model and the first seed follow.
     static let childCommand = "search"
 
@@ -24,10 +29,14 @@ struct Search {
     /// Seconds of the processor. A seed of `combined` takes about twenty.
     var limit: Double { model == .combined ? 600 : 300 }
 
+    /// Looks for the bug in a child process.
+    ///
     /// - Returns: nil if the time is up.
-    /// - Throws: if the child process cannot be started.
+    /// - Throws: an `Interruption`, or if the child process cannot be started.
     func run() throws -> Finding? {
-        let (child, output, before) = (Process(), Pipe(), Search.secondsOfChildren)
+        let child = Process()
+        let output = Pipe()
+        let before = Search.secondsOfChildren
         child.executableURL = URL(filePath: "/proc/self/exe").resolvingSymlinksInPath()
         child.arguments = [Search.childCommand, "\(bug)", model.rawValue, "\(firstSeed)"]
         child.environment = ProcessInfo.processInfo.environment.merging(["SWIFT_BACKTRACE": "enable=no"]) { $1 }
@@ -36,17 +45,23 @@ struct Search {
         let lines = String(decoding: try output.fileHandleForReading.readToEnd() ?? Data(), as: UTF8.self)
             .split(separator: "\n")
         child.waitUntilExit()
+        let isSignal = child.terminationReason == .uncaughtSignal
+        let hasTrapped = isSignal && [SIGILL, SIGTRAP].contains(child.terminationStatus)
+        guard hasTrapped || child.terminationStatus == 0 else {
+            let cause = isSignal ? "signal" : "exit status"
+            let seed = lines.last { UInt64($0) != nil } ?? "none"
+            throw Interruption(reason: "\(cause) \(child.terminationStatus) at seed \(seed)")
+        }
         guard let last = lines.lastIndex(where: { UInt64($0) != nil }), let seed = UInt64(lines[last]) else {
             return nil
         }
-        let hasTrapped =
-            child.terminationReason == .uncaughtSignal && [SIGILL, SIGTRAP].contains(child.terminationStatus)
         guard let noticed = hasTrapped ? "an assertion fails" : lines[last...].dropFirst().first else { return nil }
         return Finding(seed: seed, seconds: Search.secondsOfChildren - before, noticed: String(noticed))
     }
 
     /// Prints each seed before it runs, and after the last one what has failed, if anything has.
     func runInChild() throws {
+        Search.exitWithParent()
         #if PLANTED_BUGS
         PlantedBug.plant(bug)
         #endif
@@ -56,6 +71,15 @@ struct Search {
             fflush(nil)
             if let failure = try model.failure(of: seed) { return print(failure.description) }
             seed &+= 1
+        }
+    }
+
+    /// Ends this process when the parent is gone, even by kill -9: `poll` reports a pipe that has lost its reader.
+    private static func exitWithParent() {
+        Thread.detachNewThread {
+            var output = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
+            while output.revents == 0 { poll(&output, 1, -1) }
+            _exit(1)
         }
     }
 

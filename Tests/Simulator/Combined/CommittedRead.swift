@@ -36,12 +36,11 @@ struct CommittedRead: Sendable {
             }
             if let problem = page.problem { throw ModelFailure("contents: \(place): \(problem)") }
             logStartOffset = page.logStartOffset
-            if next >= min(offsets.upperBound, page.lastStableOffset) { return }
-            guard page.nextOffset > next else {
-                // Compaction may have left a gap that reaches an open transaction.
-                if page.lastStableOffset < offsets.upperBound { return }
-                throw NotYet("\(place) has nothing at \(next)")
-            }
+            let isAtEnd = next >= min(offsets.upperBound, page.lastStableOffset)
+            // Compaction may have left a gap that reaches an open transaction.
+            let isAtLastGap = page.nextOffset <= next && page.lastStableOffset < offsets.upperBound
+            if isAtEnd || isAtLastGap { return }
+            guard page.nextOffset > next else { throw NotYet("\(place) has nothing at \(next)") }
             records += page.records.filter { $0.offset >= next }
             next = page.nextOffset
         } while next < offsets.upperBound
