@@ -3,17 +3,18 @@ import LogStorage
 import MartletCollections
 import Runtime
 
-/// The syncs of one shard's logs in one directory that no acknowledgement waits for, because their writes are in the write-ahead log.
-/// They go a few at a time, so that frames get their turn on the disk in between.
+/// The syncs of one shard's logs in one directory that no acknowledgement waits for, because their writes are in the
+/// write-ahead log. They go a few at a time, so that frames get their turn on the disk in between.
 struct BackgroundSyncs {
-    /// A log is synced when it has logged so many bytes. A frame that meets that sync on the disk waits half a millisecond.
+    /// A log is synced when it has logged so many bytes. A frame that meets that sync on the disk waits half a
+    /// millisecond.
     private static var syncBytes: Int64 { Threshold.backgroundSync.isSmall ? 1_024 : 256 << 10 }
     /// The most logs in one sync round, which ends with the one that brings it to `syncBytes`.
     private static let groupSize = 4
     /// A round is so many times larger when the write-ahead log is running out of space.
     private static let urgency = 16
-    /// The time from one round to the next, unless it is urgent. Under a heavy load logs have to wait, so their syncs get larger and
-    /// cost the disk less.
+    /// The time from one round to the next, unless it is urgent. Under a heavy load logs have to wait, so their syncs
+    /// get larger and cost the disk less.
     static let interval = Interval.milliseconds(5)
 
     private var queue = Deque<any DiskClient>()

@@ -4,8 +4,8 @@ import Runtime
 
 /// Limits the memory and the age of the buffers of one shard's logs in one directory.
 ///
-/// Buffered batches are not copied: they lie in the entries that were made for the write-ahead log, one piece of memory for many logs.
-/// The oldest piece is free once the logs are flushed whose buffers begin in it.
+/// Buffered batches are not copied: they lie in the entries that were made for the write-ahead log, one piece of memory
+/// for many logs. The oldest piece is free once the logs are flushed whose buffers begin in it.
 struct BufferedLogs {
     /// Other programs find a batch in its segment after this time.
     static let longestAge = Interval.seconds(1)

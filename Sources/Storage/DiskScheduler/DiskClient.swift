@@ -12,8 +12,8 @@ public protocol DiskClient: AnyObject {
     var isStaged: Bool { get set }
     /// Whether `diskWritten` wants a copy of what was written.
     var keepsWrites: Bool { get }
-    /// Batches with these offsets are in the page cache or the log's buffer. `buffers` hold their bytes in order; nil if the client did not
-    /// ask for them and no copy was made anyway.
+    /// Batches with these offsets are in the page cache or the log's buffer. `buffers` hold their bytes in order; nil
+    /// if the client did not ask for them and no copy was made anyway.
     func diskWritten(_ offsets: Range<Int64>, in buffers: [Buffer]?)
     /// What was written is durable up to the log's `durableOffset`.
     func diskSynced()

@@ -15,7 +15,8 @@ public struct WriteBehindLimits {
     ///
     /// - Parameters:
     ///   - bufferBytes: the memory for batches that are not in their segments yet.
-    ///   - fewestLogs: a tick that writes to fewer logs begins no buffer: a write to each costs less than the tick itself.
+    ///   - fewestLogs: a tick that writes to fewer logs begins no buffer: a write to each costs less than the tick
+    ///     itself.
     ///   - openLogs: how many logs may keep a file open until a later sync.
     public init(bufferBytes: Int, fewestLogs: Int, openLogs: Int) {
         self.bufferBytes = bufferBytes
@@ -24,11 +25,11 @@ public struct WriteBehindLimits {
     }
 }
 
-/// Segments that are written behind: a small write goes to the write-ahead log and into its log's buffer, and reaches the segment later
-/// with many others.
+/// Segments that are written behind: a small write goes to the write-ahead log and into its log's buffer, and reaches
+/// the segment later with many others.
 extension DiskScheduler {
-    /// A tick flushes so many bytes more than twice what it has buffered. Logs that are written together come of age together, and
-    /// flushing them all at once would stall the shard.
+    /// A tick flushes so many bytes more than twice what it has buffered. Logs that are written together come of age
+    /// together, and flushing them all at once would stall the shard.
     private static var flushBytesInTick: Int { Threshold.flushesInTick.isSmall ? 1 : 64 << 10 }
     /// What a system call counts for, in bytes.
     private static let flushCost = 8 << 10
@@ -86,7 +87,8 @@ extension DiskScheduler {
 
     /// Writes the client's buffer to its segment, or has the pool do that if the directory is slow.
     ///
-    /// - Returns: whether the buffer is empty now. If not, the log's staged batches and its sync are looked at again when it is.
+    /// - Returns: whether the buffer is empty now. If not, the log's staged batches and its sync are looked at again
+    ///   when it is.
     func flush(_ client: any DiskClient) -> Bool {
         guard let flush = client.log.takeFlush() else { return client.log.bufferedOffset == nil }
         guard directories[client.directory.rawValue].isSlow, !isClosed else {

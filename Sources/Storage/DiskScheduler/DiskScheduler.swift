@@ -7,13 +7,14 @@ public import MartletMetrics
 public import Runtime
 
 /// Runs the disk work of one shard's logs. At the end of each tick, every log with staged batches is written, and then
-/// every directory in which a sync is due gets one sync round. Small writes become durable in the directory's write-ahead log instead,
-/// and their segments are written and synced later. `WriteRoute` has the states of a write, and what a crash does in each.
+/// every directory in which a sync is due gets one sync round. Small writes become durable in the directory's
+/// write-ahead log instead, and their segments are written and synced later. `WriteRoute` has the states of a write,
+/// and what a crash does in each.
 ///
 /// For syncs a directory has three states: *idle*; *syncing*, while one round is under way and further logs wait for
-/// the next; *failed*, permanently, after a write or sync error other than a lack of space. For writes it is *quick*, when
-/// the shard makes them itself, or *slow*, when the blocking pool makes them. It becomes slow when a write has blocked
-/// the shard for too long, and quick again when the pool has finished all writes and the last one was quick.
+/// the next; *failed*, permanently, after a write or sync error other than a lack of space. For writes it is *quick*,
+/// when the shard makes them itself, or *slow*, when the blocking pool makes them. It becomes slow when a write has
+/// blocked the shard for too long, and quick again when the pool has finished all writes and the last one was quick.
 public final class DiskScheduler {
     /// A write that takes longer makes its directory slow.
     static let longestWrite = Interval.milliseconds(5)
@@ -77,9 +78,11 @@ public final class DiskScheduler {
 
     // MARK: Writing
 
-    /// Schedules the write of the client's staged batches for the end of this tick, or at once if many bytes are staged.
+    /// Schedules the write of the client's staged batches for the end of this tick, or at once if many bytes are
+    /// staged.
     ///
-    /// A write that is made at once may fail. So when this returns, any log of the shard may have been reverted to an earlier end.
+    /// A write that is made at once may fail. So when this returns, any log of the shard may have been reverted to an
+    /// earlier end.
     ///
     /// - Parameter bytes: the size of the newly staged batches.
     public func stage(_ client: any DiskClient, bytes: Int) {
@@ -117,7 +120,8 @@ public final class DiskScheduler {
         if client.log.awaitsSync, !unflushed.contains(ObjectIdentifier(client)) { requestSync(client) }
     }
 
-    /// Whether a replay might write to a log of this id in the directory. No new log may get that id there until this is false.
+    /// Whether a replay might write to a log of this id in the directory. No new log may get that id there until this
+    /// is false.
     public func hasLoggedWrites(of id: PartitionKey, in directory: DirectoryIndex) -> Bool {
         directories[directory.rawValue].writeAhead?.hasWrites(of: id) ?? false
     }
@@ -148,7 +152,8 @@ public final class DiskScheduler {
 
     /// Writes to the segments what was not buffered.
     ///
-    /// It leaves logs to the next tick once this one has taken too long, as when it creates the first segments of a thousand partitions.
+    /// It leaves logs to the next tick once this one has taken too long, as when it creates the first segments of a
+    /// thousand partitions.
     private func writeInTime(_ clients: [any DiskClient]) {
         var writes = 0
         var isLate = false
@@ -358,8 +363,8 @@ public final class DiskScheduler {
 
     // MARK: Retiring
 
-    /// Removes closed clients, and runs `completion` when their last writes and syncs have ended. From then on their files
-    /// are not used any more.
+    /// Removes closed clients, and runs `completion` when their last writes and syncs have ended. From then on their
+    /// files are not used any more.
     public func retire(_ clients: [any DiskClient], completion: @escaping () -> Void) {
         let gone = Set(clients.map { ObjectIdentifier($0) })
         staged.removeAll { gone.contains(ObjectIdentifier($0)) }

@@ -2,7 +2,8 @@ public import Files
 public import LogStorage
 public import Runtime
 
-/// The threads that make the writes to one log directory durable. They are two, so that no frame waits for the sync of a segment.
+/// The threads that make the writes to one log directory durable. They are two, so that no frame waits for the sync of
+/// a segment.
 public struct DiskThreads: Sendable {
     let sync: SyncThread
     let writeAhead: WriteAheadThread?

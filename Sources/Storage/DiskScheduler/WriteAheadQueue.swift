@@ -7,8 +7,8 @@ import MartletMetrics
 import Runtime
 import WriteAheadLog
 
-/// What one shard has in the write-ahead log of one directory: the entries of this tick, the requests under way, and the logs whose
-/// writes are not released.
+/// What one shard has in the write-ahead log of one directory: the entries of this tick, the requests under way, and
+/// the logs whose writes are not released.
 final class WriteAheadQueue {
     /// So that a request fits into the smallest file.
     private static var releasesInRequest: Int { Threshold.writeAheadReleases.isSmall ? 1 : 256 }
@@ -137,7 +137,8 @@ final class WriteAheadQueue {
         }
     }
 
-    /// The clients whose segments should be synced now. Also tells the thread when this shard's part of a checkpoint is done.
+    /// The clients whose segments should be synced now. Also tells the thread when this shard's part of a checkpoint is
+    /// done.
     func takeBackgroundGroup() -> [any DiskClient] {
         let group = background.takeGroup(onPause: { scheduleEndOfPause() })
         if background.isCheckpointDone {

@@ -37,7 +37,8 @@ enum WriteAheadEvent: Sendable {
     case hurry
 }
 
-/// Writes the write-ahead log of one log directory, one frame at a time: what arrives meanwhile joins the next (group commit).
+/// Writes the write-ahead log of one log directory, one frame at a time: what arrives meanwhile joins the next (group
+/// commit).
 struct WriteAheadThread: Sendable {
     let mailbox: Mailbox<WriteAheadMessage>
     private let handle: EventLoopHandle
@@ -126,7 +127,8 @@ private final class WriteAheadLoop {
         waiting.removeAll(keepingCapacity: true)
     }
 
-    /// Stores as many of the first requests as one frame has space for, or refuses the first. Returns how many are done.
+    /// Stores as many of the first requests as one frame has space for, or refuses the first. Returns how many are
+    /// done.
     private func store(from requests: ArraySlice<WriteAheadRequest>) throws(FileError) -> Int {
         var count = 0
         var bytes = 0

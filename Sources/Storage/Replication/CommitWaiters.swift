@@ -33,7 +33,8 @@ struct CommitWaiters {
         CommitWaiters.release(&byLeader, upTo: offset, into: &acknowledgements)
     }
 
-    /// All in-sync replicas have stored the records before `offset`. Returns the bytes of the batches that are committed now.
+    /// All in-sync replicas have stored the records before `offset`. Returns the bytes of the batches that are
+    /// committed now.
     mutating func committed(upTo offset: Int64, into acknowledgements: inout [Acknowledgement]) -> Int {
         var bytes = 0
         while let first = batches.first, first.endOffset <= offset {

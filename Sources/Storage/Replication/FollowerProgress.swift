@@ -3,10 +3,11 @@ public import Bytes
 /// A follower's progress, as the partition's leader knows it. Each new leader epoch resets it.
 public struct FollowerProgress: Sendable, Equatable {
     public let node: NodeID
-    /// The registration of the broker with which the follower fetched last; unknown until it has fetched in this leader epoch.
+    /// The registration of the broker with which the follower fetched last; unknown until it has fetched in this leader
+    /// epoch.
     public private(set) var brokerEpoch = BrokerEpoch.unknown
-    /// The follower has all records below this offset, as durable as the topic demands. -1 until it has fetched in this leader
-    /// epoch without a divergence. Never above the end of the leader's log.
+    /// The follower has all records below this offset, as durable as the topic demands. -1 until it has fetched in this
+    /// leader epoch without a divergence. Never above the end of the leader's log.
     public private(set) var durableOffset: Int64 = -1
     /// When the follower last had all records that the leader had, in milliseconds of the leader's monotonic clock.
     public private(set) var caughtUpAt: Int64
@@ -16,7 +17,8 @@ public struct FollowerProgress: Sendable, Equatable {
     /// The end of the leader's log at the time of the last fetch.
     private var endAtLastFetch: Int64 = .max
 
-    /// - Parameter now: the beginning of the leader epoch. The follower gets as much time as one that has just caught up.
+    /// - Parameter now: the beginning of the leader epoch. The follower gets as much time as one that has just caught
+    ///   up.
     init(_ node: NodeID, now: Int64) {
         self.node = node
         caughtUpAt = now

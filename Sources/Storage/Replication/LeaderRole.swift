@@ -3,9 +3,9 @@ public import Bytes
 
 /// What the leader of a partition knows of its other replicas, and which of them are in sync.
 ///
-/// `inSyncReplicas` is what the metadata has. The leader proposes changes of it, one at a time. Replicas that a proposal adds
-/// hold back the high watermark from the moment of the proposal, since the metadata may have them already. Replicas that it
-/// removes hold it back until the metadata is known to have the change.
+/// `inSyncReplicas` is what the metadata has. The leader proposes changes of it, one at a time. Replicas that a
+/// proposal adds hold back the high watermark from the moment of the proposal, since the metadata may have them
+/// already. Replicas that it removes hold it back until the metadata is known to have the change.
 public struct LeaderRole: Sendable {
     public private(set) var followers: [FollowerProgress]
     public private(set) var inSyncReplicas: [NodeID]
@@ -59,8 +59,8 @@ public struct LeaderRole: Sendable {
         }
     }
 
-    /// A failed write has cut the leader's log back to `endOffset`. The batches may be some that this broker took as a follower, and
-    /// that other replicas have: what these have from there on is not what the leader will append.
+    /// A failed write has cut the leader's log back to `endOffset`. The batches may be some that this broker took as a
+    /// follower, and that other replicas have: what these have from there on is not what the leader will append.
     mutating func revert(to endOffset: Int64) {
         startOffset = min(startOffset, endOffset)
         for place in followers.indices { followers[place].revert(to: endOffset) }
@@ -68,8 +68,8 @@ public struct LeaderRole: Sendable {
 
     // MARK: The high watermark
 
-    /// The end of the records that all in-sync replicas have. nil while the metadata has fewer in-sync replicas than the topic
-    /// demands: the high watermark stands still then (KIP-966).
+    /// The end of the records that all in-sync replicas have. nil while the metadata has fewer in-sync replicas than
+    /// the topic demands: the high watermark stands still then (KIP-966).
     ///
     /// - Parameter durable: the end of what the leader itself has stored.
     func committedOffset(durable: Int64, minimumInSyncReplicas: Int) -> Int64? {
@@ -108,8 +108,8 @@ public struct LeaderRole: Sendable {
             from: offset, logStartOffset: logStartOffset, epoch, logEndOffset: logEndOffset, now: now)
     }
 
-    /// The follower from which a consumer can read the records from `offset` on: of the in-sync ones that `isEligible` names,
-    /// the one whose log reaches furthest. nil if there is none.
+    /// The follower from which a consumer can read the records from `offset` on: of the in-sync ones that `isEligible`
+    /// names, the one whose log reaches furthest. nil if there is none.
     public func readReplica(for offset: Int64, where isEligible: (NodeID) -> Bool) -> NodeID? {
         let able = followers.filter { follower in
             inSyncReplicas.contains(follower.node) && follower.durableOffset >= offset
@@ -142,7 +142,8 @@ public struct LeaderRole: Sendable {
 
     // MARK: Proposals
 
-    /// The in-sync replicas that the metadata should have, if they differ from what it has and no proposal is under way.
+    /// The in-sync replicas that the metadata should have, if they differ from what it has and no proposal is under
+    /// way.
     ///
     /// - Parameters:
     ///   - maximumLag: how long a follower may lack records, in milliseconds (`replica.lag.time.max.ms`).
@@ -174,8 +175,8 @@ public struct LeaderRole: Sendable {
         return wanted
     }
 
-    /// - Parameter isRefused: whether it is certain that the metadata does not have the change. Otherwise the replicas that it
-    ///   adds go on holding back the high watermark.
+    /// - Parameter isRefused: whether it is certain that the metadata does not have the change. Otherwise the replicas
+    ///   that it adds go on holding back the high watermark.
     mutating func proposalEnded(isRefused: Bool, now: Int64) {
         isProposing = false
         guard isRefused else {

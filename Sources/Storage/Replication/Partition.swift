@@ -2,12 +2,12 @@ import BugInjection
 public import Bytes
 public import LogStorage
 
-/// The replica of a partition that this broker has: the log, the high watermark, and the requests and readers that wait until
-/// they advance.
+/// The replica of a partition that this broker has: the log, the high watermark, and the requests and readers that wait
+/// until they advance.
 ///
-/// The *leader* takes batches of producers. Its high watermark is the end of the records that all in-sync replicas have, as
-/// durable as the topic demands: synced, or written for a topic without a sync before each acknowledgement. A *follower* takes
-/// the leader's batches, and its high watermark is the leader's, as far as its own log reaches.
+/// The *leader* takes batches of producers. Its high watermark is the end of the records that all in-sync replicas
+/// have, as durable as the topic demands: synced, or written for a topic without a sync before each acknowledgement. A
+/// *follower* takes the leader's batches, and its high watermark is the leader's, as far as its own log reaches.
 public final class Partition {
     /// Which replica this is.
     private let identity: (id: TopicPartition, topicID: UUID, node: NodeID)
@@ -95,7 +95,8 @@ public final class Partition {
         leadership?.hasEnoughInSyncReplicas(minimumInSyncReplicas) ?? false
     }
 
-    /// Whether this is the leader, and each in-sync replica has shown in this epoch that its log ends where this one does.
+    /// Whether this is the leader, and each in-sync replica has shown in this epoch that its log ends where this one
+    /// does.
     public var isFullyReplicated: Bool {
         leadership?.committedOffset(durable: log.acknowledgeableOffset, minimumInSyncReplicas: minimumInSyncReplicas)
             == log.logEndOffset
@@ -114,8 +115,8 @@ public final class Partition {
         if let token { waiters.wait(for: endOffset, token, level) }
     }
 
-    /// Acknowledges `token` once the records before `endOffset` are stored as `level` demands. For a duplicate of a batch that is
-    /// not committed yet.
+    /// Acknowledges `token` once the records before `endOffset` are stored as `level` demands. For a duplicate of a
+    /// batch that is not committed yet.
     public func wait(for endOffset: Int64, token: AcknowledgementToken, level: CommitLevel = .allInSync) {
         waiters.wait(for: endOffset, token, level)
     }
@@ -192,8 +193,8 @@ public final class Partition {
 
     // MARK: The disk
 
-    /// Called after the log has written or synced. Advances the high watermark, and adds the acknowledgements that are due to
-    /// `acknowledgements`.
+    /// Called after the log has written or synced. Advances the high watermark, and adds the acknowledgements that are
+    /// due to `acknowledgements`.
     public func advance(into acknowledgements: inout [Acknowledgement]) {
         if log.writtenOffset > followers.end { followers.moved(to: log.writtenOffset, bytes: .max) }
         let durable = PlantedBug.highWatermarkAheadOfSync.isOn ? log.writtenOffset : log.acknowledgeableOffset

@@ -1,8 +1,8 @@
 public import Bytes
 import MartletCollections
 
-/// The newest batches of a shard's partitions in memory, for consumers that read at the end of their logs: they share one
-/// copy, and no file is read for them.
+/// The newest batches of a shard's partitions in memory, for consumers that read at the end of their logs: they share
+/// one copy, and no file is read for them.
 ///
 /// Batches are kept only for partitions that are read at their end: each such read keeps the next `readerLife` writes.
 /// All partitions share one capacity, and the oldest batches are dropped first.

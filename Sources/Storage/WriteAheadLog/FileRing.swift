@@ -1,9 +1,11 @@
 import BugInjection
 
-/// Decides where each frame goes, when the log needs another file or a checkpoint, and when a file may be overwritten. It does no I/O.
+/// Decides where each frame goes, when the log needs another file or a checkpoint, and when a file may be overwritten.
+/// It does no I/O.
 ///
-/// A file is *free*, *current*, or *full*. A full one becomes free when a durable frame says that none of its frames is needed. The last
-/// block of the current file is kept for such a frame, so that a log without free files can always get one.
+/// A file is *free*, *current*, or *full*. A full one becomes free when a durable frame says that none of its frames is
+/// needed. The last block of the current file is kept for such a frame, so that a log without free files can always get
+/// one.
 struct FileRing {
     private struct Slot {
         let file: Int
@@ -53,7 +55,8 @@ struct FileRing {
 
     // MARK: Frames
 
-    /// Whether a frame with so many bytes of entries has a place. With one file there is none: it could never be recycled.
+    /// Whether a frame with so many bytes of entries has a place. With one file there is none: it could never be
+    /// recycled.
     func hasSpace(payload: Int) -> Bool {
         let size = FrameHeader.frameSize(payload: payload) + FrameHeader.blockSize
         return fileCount >= 2 && (size <= spaceInCurrent || free.contains { size <= $0.size })

@@ -36,7 +36,8 @@ public struct WriteAheadContents: Sendable {
         }
     }
 
-    /// nil if the log directory has no write-ahead log. Beside a running broker, frames may seem damaged that it has recycled.
+    /// nil if the log directory has no write-ahead log. Beside a running broker, frames may seem damaged that it has
+    /// recycled.
     ///
     /// - Throws: if a file cannot be read.
     public init?(_ files: WriteAheadFiles) throws(FileError) {
@@ -56,7 +57,8 @@ public struct WriteAheadContents: Sendable {
         apply(frames, from: firstNeeded)
     }
 
-    /// Looks at every block: the length in a header that is left from an earlier use of the file says nothing about the next frame.
+    /// Looks at every block: the length in a header that is left from an earlier use of the file says nothing about the
+    /// next frame.
     private static func frames(in file: Buffer, path: String, salt: UInt64, number: Int) -> [Frame] {
         file.withUnsafeBytes { bytes in
             stride(from: 0, to: bytes.count, by: FrameHeader.blockSize).compactMap { position in

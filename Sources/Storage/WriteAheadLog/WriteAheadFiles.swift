@@ -19,10 +19,11 @@ public struct WriteAheadFiles: Sendable {
 
     public var path: String { "\(parent)/write-ahead-log" }
 
-    /// Creates a file of zeros, durably. Only a write over blocks that were written before can be synced without a commit of the
-    /// file system's journal.
+    /// Creates a file of zeros, durably. Only a write over blocks that were written before can be synced without a
+    /// commit of the file system's journal.
     ///
-    /// - Throws: if the file cannot be written or synced, or if the disk has less than eight times its size left (ENOSPC).
+    /// - Throws: if the file cannot be written or synced, or if the disk has less than eight times its size left
+    ///   (ENOSPC).
     public func create(_ order: FileOrder) throws(FileError) -> any File {
         let name = "\(path)/\(String(order.salt, radix: 16))-\(order.number)\(WriteAheadFiles.suffix)"
         guard try fileSystem.space(parent).usable / 8 >= order.size else { throw FileError("write", name, code: 28) }

@@ -13,7 +13,8 @@ public struct WriteAheadWriter {
     private var ring: FileRing
     private var files: [any File] = []
     private var output = FrameOutput()
-    /// Whether a write has failed, which may have left a whole frame. It is overwritten before any other frame gets its number.
+    /// Whether a write has failed, which may have left a whole frame. It is overwritten before any other frame gets its
+    /// number.
     private var hasFailedFrame = false
     /// Whether entries have found no space since the last frame.
     private var hasRefused = false
@@ -38,7 +39,8 @@ public struct WriteAheadWriter {
 
     /// Writes and syncs one frame, for which there must be space.
     ///
-    /// - Returns: false if the disk is full, as it can be for an overwrite on btrfs and ZFS. A replay may find the entries all the same.
+    /// - Returns: false if the disk is full, as it can be for an overwrite on btrfs and ZFS. A replay may find the
+    ///   entries all the same.
     /// - Throws: if the write or the sync fails otherwise. The writer must not be used any more.
     public mutating func append(_ entries: [Buffer]) throws(FileError) -> Bool {
         let length = entries.reduce(0) { $0 + $1.count }
@@ -63,7 +65,8 @@ public struct WriteAheadWriter {
         return true
     }
 
-    /// Writes an empty frame where that gives space: over a frame that has failed, or to recycle files after a checkpoint.
+    /// Writes an empty frame where that gives space: over a frame that has failed, or to recycle files after a
+    /// checkpoint.
     ///
     /// - Throws: as `append`.
     public mutating func makeSpace() throws(FileError) {

@@ -166,24 +166,34 @@ public struct BatchVerifier {
         }
         if isRefused(header, summary) { try explain(header, records) }
         if rules.timestampType == .logAppendTime {
-            return facts(for: header, timestampType: .logAppendTime, maxTimestamp: now, indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: summary.hasConsecutiveOffsets)
+            return facts(
+                for: header, timestampType: .logAppendTime, maxTimestamp: now,
+                indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: summary.hasConsecutiveOffsets)
         }
         if header.attributes.timestampType == .logAppendTime {
             let time = max(header.maxTimestamp, -1)
-            return facts(for: header, timestampType: .createTime, maxTimestamp: time, indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: summary.hasConsecutiveOffsets)
+            return facts(
+                for: header, timestampType: .createTime, maxTimestamp: time,
+                indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: summary.hasConsecutiveOffsets)
         }
-        return facts(for: header, timestampType: .createTime, maxTimestamp: summary.maxTimestamp, indexOfMaxTimestamp: summary.indexOfMaxTimestamp, hasConsecutiveOffsets: summary.hasConsecutiveOffsets)
+        return facts(
+            for: header, timestampType: .createTime, maxTimestamp: summary.maxTimestamp,
+            indexOfMaxTimestamp: summary.indexOfMaxTimestamp, hasConsecutiveOffsets: summary.hasConsecutiveOffsets)
     }
 
     /// The facts of a batch whose records are not read, as the rules say: only its header is checked.
     private func factsOfUnopened(_ header: RecordBatchHeader) throws(BatchRejection) -> BatchFacts {
         if rules.timestampType == .logAppendTime {
-            return facts(for: header, timestampType: .logAppendTime, maxTimestamp: now, indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: true)
+            return facts(
+                for: header, timestampType: .logAppendTime, maxTimestamp: now,
+                indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: true)
         }
         guard rules.allows(timestamp: header.baseTimestamp, now: now),
             rules.allows(timestamp: header.maxTimestamp, now: now)
         else { throw BatchRejection(.invalidTimestamp, BatchVerifier.badTimestamps, isMessageForClient: true) }
-        return facts(for: header, timestampType: .createTime, maxTimestamp: header.maxTimestamp, indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: true)
+        return facts(
+            for: header, timestampType: .createTime, maxTimestamp: header.maxTimestamp,
+            indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: true)
     }
 
     /// The facts of an accepted batch. They have a stamp if its header has to be given another timestamp or type.

@@ -5,9 +5,9 @@ import Runtime
 
 /// The batches of one partition, in order, and what becomes of them.
 ///
-/// A pure machine. Batches go out in order, up to `maximumInFlight` at a time. When one fails and may be retried, nothing
-/// more goes out until the responses of all that are in flight are there; then those that failed go out again, in their order
-/// one by one and with their sequences, so that a broker that has one of them recognises it.
+/// A pure machine. Batches go out in order, up to `maximumInFlight` at a time. When one fails and may be retried,
+/// nothing more goes out until the responses of all that are in flight are there; then those that failed go out again,
+/// in their order one by one and with their sequences, so that a broker that has one of them recognises it.
 struct PartitionQueue {
     private let maximumInFlight: Int
     private let isIdempotent: Bool
@@ -21,8 +21,8 @@ struct PartitionQueue {
     /// A producer id that brokers no longer take from here.
     private(set) var refusedProducerId: Int64?
     private var nextSequence: Int32 = 0
-    /// Whether the broker has a batch of this identity. Until then it takes any sequence for the first, so that a second
-    /// batch could overtake.
+    /// Whether the broker has a batch of this identity. Until then it takes any sequence for the first, so that a
+    /// second batch could overtake.
     private var isKnownToBroker = false
 
     init(maximumInFlight: Int, isIdempotent: Bool, isTransactional: Bool = false) {
@@ -177,8 +177,8 @@ struct PartitionQueue {
         retrying = []
         // Only its coordinator gives a transactional producer another epoch.
         guard !isTransactional else { return }
-        // A gap before the first of all outstanding batches: what came before it is lost, or was given up. The broker has
-        // none of them under this epoch, so they can start anew under the next.
+        // A gap before the first of all outstanding batches: what came before it is lost, or was given up. The broker
+        // has none of them under this epoch, so they can start anew under the next.
         switch first.lastFailure {
         case .outOfOrderSequenceNumber?, .unknownProducerId?: raiseEpoch()
         case .invalidProducerEpoch?, .invalidProducerIdMapping?: dropIdentity()

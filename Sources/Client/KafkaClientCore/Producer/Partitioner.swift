@@ -17,8 +17,8 @@ package struct Partitioner {
         return Int32(truncatingIfNeeded: Int(positive) % count)
     }
 
-    /// The partition for a record of `size` bytes without a key. `available` are those with a leader, `count` is that of
-    /// all.
+    /// The partition for a record of `size` bytes without a key. `available` are those with a leader, `count` is that
+    /// of all.
     mutating func stickyPartition(
         topic: String, size: Int, available: [Int32], count: Int, using generator: inout some RandomNumberGenerator
     ) -> Int32 {

@@ -1,8 +1,9 @@
 /// How a producer that stops at a lost record handles the loss.
 ///
-/// The output ends at the earliest lost record. Records accepted before it are still written; when one of them is lost too,
-/// the output ends there. Records behind it are not sent any more. Those that are on their way to the partition of the lost
-/// record are out of sequence, so that the broker refuses them; a producer without sequences sends one batch at a time.
+/// The output ends at the earliest lost record. Records accepted before it are still written; when one of them is lost
+/// too, the output ends there. Records behind it are not sent any more. Those that are on their way to the partition of
+/// the lost record are out of sequence, so that the broker refuses them; a producer without sequences sends one batch
+/// at a time.
 extension Producer {
     static let abandoned = ClientError(.abandoned, "an earlier record could not be written")
 

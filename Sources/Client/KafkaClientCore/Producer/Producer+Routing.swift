@@ -51,7 +51,9 @@ extension Producer {
     private func routeWaiting(_ topic: String) {
         guard let entries = unrouted.removeValue(forKey: topic) else { return }
         for (index, entry) in entries.enumerated() {
-            let outcome = entry.record.borrowed { route($0, to: topic, ordinal: entry.ordinal, delivery: entry.delivery) }
+            let outcome = entry.record.borrowed {
+                route($0, to: topic, ordinal: entry.ordinal, delivery: entry.delivery)
+            }
             switch outcome {
             case nil:
                 unrouted[topic] = Array(entries[index...])

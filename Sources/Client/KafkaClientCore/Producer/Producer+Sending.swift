@@ -99,7 +99,9 @@ extension Producer {
         for partition in candidates {
             if let state = partitions[partition] { waiting.append((partition, state)) }
         }
-        waiting.sort { ($0.state.queue.oldestWaiting ?? .distantFuture) < ($1.state.queue.oldestWaiting ?? .distantFuture) }
+        waiting.sort {
+            ($0.state.queue.oldestWaiting ?? .distantFuture) < ($1.state.queue.oldestWaiting ?? .distantFuture)
+        }
         for (partition, state) in waiting {
             guard let next = state.queue.nextSize else { continue }
             if !batches.isEmpty, size + next > configuration.maximumRequestSize { continue }
@@ -142,10 +144,10 @@ extension Producer {
                         request.beginPartition(
                             batch.partition.partition, recordsLength: batch.bytes.count, into: &writer)
                         if batch.isCopied {
-writer.write(batch.bytes)
-} else {
-insertions.append((writer.count, batch.bytes))
-}
+                            writer.write(batch.bytes)
+                        } else {
+                            insertions.append((writer.count, batch.bytes))
+                        }
                         request.endPartition(into: &writer)
                     }
                     request.endTopic(into: &writer)
@@ -180,7 +182,9 @@ insertions.append((writer.count, batch.bytes))
                 apply(view, to: batches)
             } catch {
                 for batch in batches {
-                    failed(batch, with: ClientError(.malformedResponse, "a response to Produce that cannot be read").inDoubt)
+                    failed(
+                        batch,
+                        with: ClientError(.malformedResponse, "a response to Produce that cannot be read").inDoubt)
                 }
             }
         }
@@ -222,7 +226,8 @@ insertions.append((writer.count, batch.bytes))
                 }
             }
             let details = partitionResponse.recordErrors.compactMap(\.message).first ?? partitionResponse.errorMessage
-            failed(batch, with: ClientError(partitionResponse.errorCode, details, doing: "writing to \(batch.partition)"))
+            failed(
+                batch, with: ClientError(partitionResponse.errorCode, details, doing: "writing to \(batch.partition)"))
         }
     }
 
@@ -251,8 +256,8 @@ insertions.append((writer.count, batch.bytes))
         }
     }
 
-    /// Whether some of a batch's records may be written though the broker refused the whole. As in Kafka's own producer the
-    /// size counts; where the first lost record matters, it is searched for behind other errors as well.
+    /// Whether some of a batch's records may be written though the broker refused the whole. As in Kafka's own producer
+    /// the size counts; where the first lost record matters, it is searched for behind other errors as well.
     private func blamesContent(_ error: ErrorCode) -> Bool {
         switch error {
         case .messageTooLarge, .recordListTooLarge: true

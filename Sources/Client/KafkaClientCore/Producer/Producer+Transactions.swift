@@ -48,16 +48,16 @@ extension Producer {
 
     /// Waits for all records, and commits them. No record is accepted meanwhile.
     ///
-    /// - Parameter completion: after an error with `isInDoubt` the transaction may be committed or not, and the producer
-    ///   cannot be used any more. After any other it is not committed, and should be aborted.
+    /// - Parameter completion: after an error with `isInDoubt` the transaction may be committed or not, and the
+    ///   producer cannot be used any more. After any other it is not committed, and should be aborted.
     public func commitTransaction(completion: @escaping (Result<Void, ClientError>) -> Void) {
         endTransaction(.commit, completion: completion)
     }
 
     /// Gives up the records that are not sent yet, and aborts the others. No record is accepted meanwhile.
     ///
-    /// - Parameter completion: after an error the producer cannot be used any more. The coordinator aborts a transaction
-    ///   that is still open when it times out.
+    /// - Parameter completion: after an error the producer cannot be used any more. The coordinator aborts a
+    ///   transaction that is still open when it times out.
     public func abortTransaction(completion: @escaping (Result<Void, ClientError>) -> Void) {
         endTransaction(.abort, completion: completion)
     }

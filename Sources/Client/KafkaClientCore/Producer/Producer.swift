@@ -48,7 +48,8 @@ public final class Producer {
     public let configuration: ProducerConfiguration
     /// Called when a full producer has buffer space again.
     public var onSpaceAvailable: (() -> Void)?
-    /// Called with the reason whenever a partition's records could not be written, and are tried again. For people to read.
+    /// Called with the reason whenever a partition's records could not be written, and are tried again. For people to
+    /// read.
     public var onRetry: ((TopicPartition, ClientError) -> Void)?
     /// Set before the first record, if at all.
     package var externalBuffer: ExternalBuffer?
@@ -179,7 +180,8 @@ public final class Producer {
         flush {}
     }
 
-    /// Calls back when every record that was accepted so far has been reported. Batches do not wait for more records meanwhile.
+    /// Calls back when every record that was accepted so far has been reported. Batches do not wait for more records
+    /// meanwhile.
     public func flush(_ completion: @escaping () -> Void) {
         flushes.append(Flush(end: nextOrdinal, remaining: outstandingRecords, completion: completion))
         scheduleDrain()
@@ -246,7 +248,8 @@ extension Producer {
         madeProgress()
     }
 
-    /// Reports the records of a batch; on success with the offset of the first and the broker's time, each -1 if unknown.
+    /// Reports the records of a batch; on success with the offset of the first and the broker's time, each -1 if
+    /// unknown.
     func report(
         _ batch: ProducerBatch, of partition: TopicPartition,
         result: Result<(baseOffset: Int64, logAppendTimeMs: Int64), ClientError>

@@ -28,8 +28,8 @@ public struct ProducerConfiguration: Sendable {
     public var bufferMemory = 32 << 20
     /// Bytes of one request, and so of one record.
     public var maximumRequestSize = 1 << 20
-    /// Requests to one broker that may be outstanding at a time; of one partition only one without idempotence, so that a
-    /// retry cannot overtake.
+    /// Requests to one broker that may be outstanding at a time; of one partition only one without idempotence, so that
+    /// a retry cannot overtake.
     public var maximumInFlight = 5
     /// From accepting a record to giving up on it.
     public var deliveryTimeout = Interval.seconds(120)

@@ -20,13 +20,15 @@ extension KafkaProducer {
     public struct Configuration: Sendable {
         /// By default `all`: `acks`. The property's value 0 is taken as 1, since every record has a result.
         public var acks = Acks.all
-        /// Whether brokers recognize a retried record (KIP-98), by default true: `enable.idempotence`. It needs `acks` to be `all`.
+        /// Whether brokers recognize a retried record (KIP-98), by default true: `enable.idempotence`. It needs `acks`
+        /// to be `all`.
         public var isIdempotent = true
         /// By default none: `compression.type`.
         public var compression = Compression.none
         /// Nil for Kafka's default: `compression.zstd.level` and the like.
         public var compressionLevel: Int?
-        /// How long a batch waits for more records, by default 5 ms: `linger.ms`. A `send` on an idle producer does not wait.
+        /// How long a batch waits for more records, by default 5 ms: `linger.ms`. A `send` on an idle producer does not
+        /// wait.
         public var linger = Duration.milliseconds(5)
         /// The size of a full batch before compression, by default 1 MB: `batch.size`.
         public var batchBytes = 1_000_000
@@ -34,7 +36,8 @@ extension KafkaProducer {
         public var bufferBytes = 32 << 20
         /// The limit of a request, and so of a record before compression, by default 1 MiB: `max.request.size`.
         public var maximumRequestBytes = 1 << 20
-        /// How long a record is retried, by default 120 s: `delivery.timeout.ms`. It waits half as long for its topic to exist.
+        /// How long a record is retried, by default 120 s: `delivery.timeout.ms`. It waits half as long for its topic
+        /// to exist.
         public var deliveryTimeout = Duration.seconds(120)
         /// When the broker aborts an open transaction, by default after 60 s: `transaction.timeout.ms`.
         public var transactionTimeout = Duration.seconds(60)

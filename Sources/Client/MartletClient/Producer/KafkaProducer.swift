@@ -2,7 +2,8 @@ import KafkaClientCore
 
 /// Writes records. Any number of tasks may share it; the records of one task reach each partition in order.
 ///
-/// It comes from ``KafkaClient/withProducer(configuration:_:)``, or from ``TransactionalProducer/withTransaction(consuming:_:)``.
+/// It comes from ``KafkaClient/withProducer(configuration:_:)``, or from
+/// ``TransactionalProducer/withTransaction(consuming:_:)``.
 public struct KafkaProducer: Sendable {
     let driver: DriverHandle<ProducerDriver>
     let buffer: Shared<SendBuffer>
@@ -14,14 +15,16 @@ public struct KafkaProducer: Sendable {
         -> KafkaProducer
     {
         let buffer = Shared(SendBuffer(limit: configuration.bufferMemory))
-        let driver = try await DriverHandle.open(on: thread) { ProducerDriver($0, configuration: configuration, buffer: buffer) }
+        let driver = try await DriverHandle.open(on: thread) {
+            ProducerDriver($0, configuration: configuration, buffer: buffer)
+        }
         return KafkaProducer(driver: driver, buffer: buffer, maximumRequestBytes: configuration.maximumRequestSize)
     }
 
     /// Writes a record, and waits until it is acknowledged. Concurrent calls share batches.
     ///
-    /// - Throws: if it was not written within ``Configuration/deliveryTimeout``, or never can be. A cancelled call does not take back a
-    ///   record that is in the buffer: see ``KafkaError/isInDoubt``.
+    /// - Throws: if it was not written within ``Configuration/deliveryTimeout``, or never can be. A cancelled call does
+    ///   not take back a record that is in the buffer: see ``KafkaError/isInDoubt``.
     @discardableResult
     public func send(_ record: ProducerRecord) async throws -> RecordMetadata {
         let result = Promise<RecordMetadata>()
@@ -30,7 +33,8 @@ public struct KafkaProducer: Sendable {
         return try await result.value(ifCancelled: .cancelled.with { $0.isInDoubt = true })
     }
 
-    /// Writes records together, and returns their offsets in the same order. It is not atomic: that takes a transaction.
+    /// Writes records together, and returns their offsets in the same order. It is not atomic: that takes a
+    /// transaction.
     ///
     /// - Throws: the first error, with ``KafkaError/isInDoubt`` if other records may be written.
     @discardableResult
@@ -56,12 +60,13 @@ public struct KafkaProducer: Sendable {
         }
     }
 
-    /// Puts a record into the buffer, and waits only if that is full. This is the fast way to write many records from one task.
+    /// Puts a record into the buffer, and waits only if that is full. This is the fast way to write many records from
+    /// one task.
     ///
     /// - Parameters:
     ///   - record: what to write.
-    ///   - onDelivery: gets the result on the client's thread, and must not block. Without it, a record that cannot be written
-    ///     makes all later calls throw, and the end of the producer's scope too.
+    ///   - onDelivery: gets the result on the client's thread, and must not block. Without it, a record that cannot be
+    ///     written makes all later calls throw, and the end of the producer's scope too.
     /// - Throws: if the record was not accepted; `onDelivery` is not called then.
     public func enqueue(
         _ record: ProducerRecord, onDelivery: (@Sendable (Result<RecordMetadata, KafkaError>) -> Void)? = nil

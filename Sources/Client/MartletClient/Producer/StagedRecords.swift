@@ -1,7 +1,8 @@
 import KafkaClientCore
 import Records
 
-/// Records on their way from tasks to the event loop. Keys and values are copied, so that the thread which has allocated them frees them.
+/// Records on their way from tasks to the event loop. Keys and values are copied, so that the thread which has
+/// allocated them frees them.
 struct StagedRecords {
     typealias Delivery = @Sendable (Result<RecordMetadata, KafkaError>) -> Void
 
@@ -31,7 +32,8 @@ struct StagedRecords {
 
     /// Whether they are to leave without waiting for more.
     var isUrgent = false
-    /// Consecutive records that differ only in their keys and values share an entry: less memory has to move between processor cores.
+    /// Consecutive records that differ only in their keys and values share an entry: less memory has to move between
+    /// processor cores.
     private var runs: [(entry: Entry, count: Int)] = []
     /// The topic of the last run, if more records can join it.
     private var plainTopic = ""
@@ -73,7 +75,8 @@ struct StagedRecords {
                     let key = take(Int(length.key))
                     let value = take(Int(length.value))
                     let record = BorrowedRecord(
-                        partition: entry.partition, timestamp: timestamp, key: key, value: value, headers: entry.headers)
+                        partition: entry.partition, timestamp: timestamp, key: key, value: value, headers: entry.headers
+                    )
                     producer.sendAdmitted(record, to: entry.topic, delivery: delivery)
                 }
                 rest.removeFirst(count)

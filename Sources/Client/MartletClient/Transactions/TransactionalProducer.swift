@@ -19,11 +19,12 @@ public struct TransactionalProducer: Sendable {
     /// Commits what `body` writes if it returns, and aborts if it throws, a record fails, or the task is cancelled.
     ///
     /// - Parameters:
-    ///   - consumer: a member of a group, of the same client, without automatic commits. All records that it has handed out are
-    ///     committed with the transaction. After an abort it hands them out again.
+    ///   - consumer: a member of a group, of the same client, without automatic commits. All records that it has handed
+    ///     out are committed with the transaction. After an abort it hands them out again.
     ///   - body: gets a producer that is valid until it returns.
-    /// - Throws: what `body` throws, or a ``KafkaError``. With ``KafkaError/isRetriable`` the transaction is aborted, and the
-    ///   next may succeed. With ``KafkaError/isInDoubt`` it may be committed, and producer and consumer have to be replaced.
+    /// - Throws: what `body` throws, or a ``KafkaError``. With ``KafkaError/isRetriable`` the transaction is aborted,
+    ///   and the next may succeed. With ``KafkaError/isInDoubt`` it may be committed, and producer and consumer have to
+    ///   be replaced.
     @discardableResult
     public func withTransaction<Value>(
         consuming consumer: KafkaConsumer? = nil, _ body: (KafkaProducer) async throws -> Value

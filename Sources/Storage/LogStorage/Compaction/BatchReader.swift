@@ -57,7 +57,8 @@ struct BatchReader: ~Copyable {
         return batch
     }
 
-    /// At least `count` bytes from the position on, and all behind them that the buffer holds; fewer where the file ends.
+    /// At least `count` bytes from the position on, and all behind them that the buffer holds; fewer where the file
+    /// ends.
     private mutating func load(_ count: Int) throws(CompactionError) -> UnsafeRawBufferPointer {
         if position < bufferStart || position + Int64(count) > bufferStart + Int64(bufferCount) {
             let size = max(bufferSize, count)

@@ -21,8 +21,8 @@ public struct CompactionOptions: Sendable {
     public var bufferBytes = 512 << 10
     /// The bytes that a compressed batch may unpack to.
     public var maximumDecompressedSize = 64 << 20
-    /// Whether tombstones and markers are removed when they expire. A replica that never gets one keeps the deleted key,
-    /// or takes aborted records for those of a later transaction.
+    /// Whether tombstones and markers are removed when they expire. A replica that never gets one keeps the deleted
+    /// key, or takes aborted records for those of a later transaction.
     public var expiresDeletions = true
     /// Random bits that are known nowhere else.
     public var secret: (UInt64, UInt64)

@@ -1,8 +1,8 @@
 /// The 128-bit hash that stands for a record's key while its log is compacted.
 ///
-/// Two keys with the same hash count as one key, and the older one's value would be lost. SipHash-2-4 with a secret key,
-/// drawn anew for each compaction, is a pseudorandom function: a producer cannot choose two keys that collide, as is
-/// easy with MD5, and by chance it happens among 100 million keys once in 2⁷⁵ compactions.
+/// Two keys with the same hash count as one key, and the older one's value would be lost. SipHash-2-4 with a secret
+/// key, drawn anew for each compaction, is a pseudorandom function: a producer cannot choose two keys that collide, as
+/// is easy with MD5, and by chance it happens among 100 million keys once in 2⁷⁵ compactions.
 struct KeyHash: Hashable, Sendable {
     var high: UInt64
     var low: UInt64

@@ -27,8 +27,8 @@ public struct CompactionNeed: Sendable, Equatable {
 }
 
 extension Log {
-    /// Computes what there is to compact: whole sealed segments that are synced and released, lie below the last stable offset, and
-    /// have no records newer than `min.compaction.lag.ms` allows.
+    /// Computes what there is to compact: whole sealed segments that are synced and released, lie below the last stable
+    /// offset, and have no records newer than `min.compaction.lag.ms` allows.
     ///
     /// - Parameters:
     ///   - lastStableOffset: every transaction below it is decided.

@@ -173,8 +173,8 @@ extension LogDirectory {
     }
 }
 
-/// The content of `partition.metadata`: Kafka's two lines, and a third, which Kafka does not read, with their checksum. A
-/// changed id would make the partition another topic's.
+/// The content of `partition.metadata`: Kafka's two lines, and a third, which Kafka does not read, with their checksum.
+/// A changed id would make the partition another topic's.
 enum PartitionMetadata {
     static func encode(_ topicID: UUID) -> [UInt8] { CheckedText.encode("version: 0\ntopic_id: \(topicID)\n") }
 

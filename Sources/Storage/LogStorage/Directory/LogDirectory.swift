@@ -87,8 +87,8 @@ public struct LogDirectory: Sendable {
         if isNew, !PlantedBug.newDirectoryNotSynced.isOn { try syncPath() }
     }
 
-    /// Makes the name of the directory durable, and those of the directories above it: this start may have created them, or one
-    /// that was killed.
+    /// Makes the name of the directory durable, and those of the directories above it: this start may have created
+    /// them, or one that was killed.
     private func syncPath() throws(FileError) {
         var rest = path[...]
         while let name = rest.lastIndex(where: { $0 != "/" }) {
@@ -110,8 +110,8 @@ public struct LogDirectory: Sendable {
         return try WriteAheadFiles(in: path, fileSystem).create(order)
     }
 
-    /// Notes that all logs were closed and synced: the next start need not check them, and the write-ahead log is removed. The last
-    /// thing before `release`.
+    /// Notes that all logs were closed and synced: the next start need not check them, and the write-ahead log is
+    /// removed. The last thing before `release`.
     ///
     /// - Throws: if a file cannot be removed, written or synced.
     public func markCleanShutdown(brokerEpoch: Int64) throws(FileError) {

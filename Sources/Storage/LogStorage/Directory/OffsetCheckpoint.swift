@@ -15,7 +15,8 @@ public enum OffsetCheckpoint: String, Sendable, CaseIterable {
     /// No log can reach this offset; a checkpoint with a larger one is damaged.
     static let offsetLimit: Int64 = 1 << 62
 
-    /// Empty if there is no such file; nil if its content is not a whole checkpoint, or has an offset that no log can have.
+    /// Empty if there is no such file; nil if its content is not a whole checkpoint, or has an offset that no log can
+    /// have.
     ///
     /// - Throws: if the file exists and cannot be read.
     public func read(
@@ -40,8 +41,8 @@ public enum OffsetCheckpoint: String, Sendable, CaseIterable {
         try fileSystem.status("\(directory)/\(rawValue)") != nil
     }
 
-    /// Replaces the file as a whole. Durable on return when `sync`; otherwise a power loss may leave the old content, or
-    /// none. The log start checkpoint is not lost that way: what it says cannot be found out again.
+    /// Replaces the file as a whole. Durable on return when `sync`; otherwise a power loss may leave the old content,
+    /// or none. The log start checkpoint is not lost that way: what it says cannot be found out again.
     ///
     /// - Throws: if the file cannot be written or synced.
     public func write(

@@ -53,8 +53,8 @@ enum TextCheckpoint {
 }
 
 extension FileSystem {
-    /// Replaces a small file as a whole: a reader sees the old or the new content. Durable on return when `sync`, but for
-    /// the name, which needs its directory synced.
+    /// Replaces a small file as a whole: a reader sees the old or the new content. Durable on return when `sync`, but
+    /// for the name, which needs its directory synced.
     ///
     /// - Throws: if the temporary file cannot be written, synced or renamed.
     package func replace(_ path: String, with bytes: [UInt8], sync: Bool) throws(FileError) {
@@ -65,7 +65,8 @@ extension FileSystem {
         try rename(temporary, to: path)
     }
 
-    /// As `replace` with a sync, for content that only the owner of the file may read. A failure leaves nothing of it behind.
+    /// As `replace` with a sync, for content that only the owner of the file may read. A failure leaves nothing of it
+    /// behind.
     ///
     /// - Throws: if the temporary file cannot be written, synced or renamed.
     package func replacePrivate(_ path: String, with bytes: [UInt8]) throws(FileError) {
@@ -90,8 +91,8 @@ extension FileSystem {
         try removeIfPresent(path)
     }
 
-    /// As `replace`; false, with the old content in place, where the disk has no space for the new one, or the process no
-    /// descriptor.
+    /// As `replace`; false, with the old content in place, where the disk has no space for the new one, or the process
+    /// no descriptor.
     ///
     /// - Throws: for any other error of `replace`.
     package func replaceUnlessDiskFull(_ path: String, with bytes: [UInt8], sync: Bool) throws(FileError) -> Bool {

@@ -2,7 +2,8 @@ import Bytes
 import Files
 import Records
 
-/// Where the log in a partition's directory will end after the next start of its broker. Nothing is changed to find that out.
+/// Where the log in a partition's directory will end after the next start of its broker. Nothing is changed to find
+/// that out.
 public struct LogEnd: Sendable {
     /// The offset after the last record.
     public private(set) var offset: Int64 = 0
@@ -16,8 +17,8 @@ public struct LogEnd: Sendable {
     /// Reads the log from the segment with the recovery point on. No broker may have it open.
     ///
     /// - Parameters:
-    ///   - recoveryPoint: the offset up to which the log is known to be durable; nil if no checkpoint has it. Damage below
-    ///     it is skipped; damage behind it ends the log.
+    ///   - recoveryPoint: the offset up to which the log is known to be durable; nil if no checkpoint has it. Damage
+    ///     below it is skipped; damage behind it ends the log.
     ///   - replay: that of the log directory, if it has a write-ahead log.
     /// - Throws: if the directory or a file cannot be read.
     public init(

@@ -42,7 +42,8 @@ public struct LogFileReader: ~Copyable {
     /// Bytes behind the batches that were returned.
     public var remaining: Int64 { end - position }
 
-    /// At least `count` bytes from the position on, and all behind them that the buffer holds; fewer where the file ends.
+    /// At least `count` bytes from the position on, and all behind them that the buffer holds; fewer where the file
+    /// ends.
     private mutating func load(_ count: Int) throws(FileError) -> UnsafeRawBufferPointer {
         if position < bufferStart || position + Int64(count) > bufferStart + Int64(bufferCount) {
             if buffer.count < count { buffer = MutableBuffer(uninitializedCount: count) }

@@ -128,8 +128,8 @@ public struct FutureLog: Sendable {
         }
     }
 
-    /// Copies bytes of a file to the same place in its copy, and ends the copy there. nil if the file is gone, as those of
-    /// deleted segments may be.
+    /// Copies bytes of a file to the same place in its copy, and ends the copy there. nil if the file is gone, as those
+    /// of deleted segments may be.
     private func copyRange(of name: String, from start: Int64, upTo limit: Int64?) throws(FileError) -> Int64? {
         let input: any File
         do throws(FileError) {
@@ -153,7 +153,8 @@ extension Log {
         return FutureLog.Position(activeSegment: growing.baseOffset, activeBytes: storedSize(of: growing))
     }
 
-    /// Whether nothing is staged, being written or synced, every append was acknowledged, and every logged write is released: the log may be closed.
+    /// Whether nothing is staged, being written or synced, every append was acknowledged, and every logged write is
+    /// released: the log may be closed.
     public var isAtRest: Bool {
         staged.isEmpty && !isWriteInFlight && !syncState.isSyncInFlight && !isTruncating
             && (acknowledgeableOffset == logEndOffset && !hasLoggedWrites || failure != nil)

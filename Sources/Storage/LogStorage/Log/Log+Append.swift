@@ -7,8 +7,8 @@ extension Log {
     /// Assigns offsets to a verified batch: checks it against the producer's earlier ones, writes offset and leader
     /// epoch into its header, and stages it. The batch's bytes must not change until the end of the tick.
     ///
-    /// A follower's batch keeps its offsets and its leader epoch, and may leave a gap behind the one before; `leaderEpoch`
-    /// is then the epoch of the leader that has sent it.
+    /// A follower's batch keeps its offsets and its leader epoch, and may leave a gap behind the one before;
+    /// `leaderEpoch` is then the epoch of the leader that has sent it.
     ///
     /// - Parameter now: milliseconds since 1970.
     public func append(

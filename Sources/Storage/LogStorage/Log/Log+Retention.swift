@@ -137,8 +137,8 @@ extension Log {
     /// delete: whole segments, the oldest first, with all records below the high watermark. nil if there are none.
     ///
     /// The log's start moves at once; the returned value then deletes the files. Nothing is removed while
-    /// `postponesRetention` is true, and no segment that a staged write adds to or rolls. One with logged writes that are not synced
-    /// stays too, as its deletion is not durable at once; `awaitsSync` is true then.
+    /// `postponesRetention` is true, and no segment that a staged write adds to or rolls. One with logged writes that
+    /// are not synced stays too, as its deletion is not durable at once; `awaitsSync` is true then.
     ///
     /// - Parameters:
     ///   - now: milliseconds since 1970.

@@ -2,8 +2,8 @@ import BugInjection
 import Files
 
 extension Log {
-    /// Whether a sync is due, or will be when the one under way has ended: as `flush.messages` and `flush.ms` say, after a roll, and
-    /// when logged writes are to be released.
+    /// Whether a sync is due, or will be when the one under way has ended: as `flush.messages` and `flush.ms` say,
+    /// after a roll, and when logged writes are to be released.
     public func isSyncDue(now: Int64) -> Bool {
         isActiveDue(now: now) || snapshots.hasWaiting || syncState.dirty.logStart
     }
@@ -12,8 +12,8 @@ extension Log {
         syncState.isFlushDue(flushMessages: configuration.flushMessages, flushMs: configuration.flushMs, now: now)
     }
 
-    /// The sync that is due; nil if there is none, one is under way, or the buffer has to be flushed first. `syncCompleted` or
-    /// `syncFailed` must follow.
+    /// The sync that is due; nil if there is none, one is under way, or the buffer has to be flushed first.
+    /// `syncCompleted` or `syncFailed` must follow.
     public func takeSync(now: Int64) -> LogSync? {
         guard !syncState.isSyncInFlight, !isTruncating, failure == nil, buffer.isEmpty, isSyncDue(now: now) else {
             return nil
@@ -98,8 +98,8 @@ extension Log {
     /// The last sync before a clean stop: afterwards everything is durable and all files are complete. The log must not
     /// be used any more. nil if there is nothing to do.
     public func close() -> LogSync? {
-        // A log that has failed may have staged batches, which are never written. One that is being truncated, or whose buffer
-        // has found no space, has to be recovered by the next start.
+        // A log that has failed may have staged batches, which are never written. One that is being truncated, or whose
+        // buffer has found no space, has to be recovered by the next start.
         guard failure == nil, !isTruncating, buffer.isEmpty else { return nil }
         precondition(staged.isEmpty && !syncState.isSyncInFlight, "a log is closed between two ticks and two syncs")
         guard logEndOffset > segments.segments[0].baseOffset || segments.active.exists else { return nil }

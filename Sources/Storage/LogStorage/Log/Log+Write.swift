@@ -99,8 +99,8 @@ extension Log {
         writtenOffset..<(staged.count > 1 ? staged[1].before.logEndOffset : logEndOffset)
     }
 
-    /// The next write; nil if there is none, one is under way, or the buffer has to be flushed first. `writeCompleted` or
-    /// `writeFailed` must follow, also when this call itself throws.
+    /// The next write; nil if there is none, one is under way, or the buffer has to be flushed first. `writeCompleted`
+    /// or `writeFailed` must follow, also when this call itself throws.
     ///
     /// - Throws: if a file cannot be opened or created, or the directory cannot be synced.
     public func takeWrite() throws(FileError) -> LogWrite? {

@@ -8,11 +8,11 @@ import Records
 ///
 /// It makes the decisions and keeps the offsets; the values that it returns move the bytes. The life of a batch:
 /// `append` stages it, `takeWrite` → `LogWrite.perform` → `writeCompleted` puts it into the file, `takeSync` →
-/// `LogSync.perform` → `syncCompleted` makes it durable. Staged bytes are borrowed until the end of the tick. A small write
-/// takes a shorter way: `encodeNextWrite` → the write-ahead log → `writeConfirmed`, and its sync comes later.
+/// `LogSync.perform` → `syncCompleted` makes it durable. Staged bytes are borrowed until the end of the tick. A small
+/// write takes a shorter way: `encodeNextWrite` → the write-ahead log → `writeConfirmed`, and its sync comes later.
 ///
-/// `logStartOffset` ≤ `syncedOffset` ≤ `durableOffset` ≤ `writtenOffset` ≤ `logEndOffset`, but that deleting records may move the start past
-/// what is synced.
+/// `logStartOffset` ≤ `syncedOffset` ≤ `durableOffset` ≤ `writtenOffset` ≤ `logEndOffset`, but that deleting records
+/// may move the start past what is synced.
 public final class Log {
     /// The partition's directory.
     public var directory: String { place.directory }
@@ -81,7 +81,8 @@ public final class Log {
 
     public var segmentCount: Int { segments.segments.count }
 
-    /// Whether compaction removes records from this log, or has done so here or on the replica that it was replicated from.
+    /// Whether compaction removes records from this log, or has done so here or on the replica that it was replicated
+    /// from.
     public var isCompacted: Bool { configuration.cleanupPolicy.contains(.compact) || cleanedOffset > 0 || hasGaps }
 
     /// Offsets whose records are lost to damage on the disk, as far as reads have met it since the log was opened.
@@ -110,7 +111,8 @@ public final class Log {
         revertStaged(from: isWriteInFlight ? 1 : 0)
     }
 
-    /// Stops all writes: a write or sync in the log's directory has failed, and only recovery can tell what is on the disk.
+    /// Stops all writes: a write or sync in the log's directory has failed, and only recovery can tell what is on the
+    /// disk.
     public func fence(_ error: FileError) { if failure == nil { failure = error } }
 }
 

@@ -14,7 +14,8 @@ public struct LogRead: Sendable {
 }
 
 extension LogRead {
-    /// The segment's own file. Unlike `segment.file`, it lacks the batches that were in the log's buffer at the time of the read.
+    /// The segment's own file. Unlike `segment.file`, it lacks the batches that were in the log's buffer at the time of
+    /// the read.
     public var storedFile: any File { patched?.base ?? segment.file }
     /// How many of the bytes are in `storedFile`. They come first.
     public var storedCount: Int { patched.map { min(max(Int($0.patchedFrom - position), 0), count) } ?? count }

@@ -15,8 +15,8 @@ public struct RecoveredLog: Sendable {
     public var checkedBytes: Int64 {
         events.reduce(0) { if case .recovered(_, _, let bytes) = $1 { $0 + bytes } else { $0 } }
     }
-    /// Whether the log start checkpoint has an offset that was not believed, or that may be from before a restart of the
-    /// log. It has to be stored anew before the log reaches that offset.
+    /// Whether the log start checkpoint has an offset that was not believed, or that may be from before a restart of
+    /// the log. It has to be stored anew before the log reaches that offset.
     public var isCheckpointWrong: Bool {
         events.contains {
             switch $0 {

@@ -255,7 +255,8 @@ extension Segment {
         }
     }
 
-    /// Throws `badIndex` if a batch in front of `limit` has a larger timestamp than the last entry, or the entry a wrong one.
+    /// Throws `badIndex` if a batch in front of `limit` has a larger timestamp than the last entry, or the entry a
+    /// wrong one.
     mutating func confirmNewestTime(upTo limit: Int64, _ place: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
         var start = Start(position: 0, expectedOffset: baseOffset)
         if let last = timeIndex.last {

@@ -2,8 +2,8 @@ import BugInjection
 
 /// What the directory's write-ahead log has of one log. It does no I/O.
 ///
-/// A write is *logged* when it is handed to the write-ahead log, *confirmed* when it is durable there, and *released* when a replay
-/// would leave it out. It may be released once its segment is synced.
+/// A write is *logged* when it is handed to the write-ahead log, *confirmed* when it is durable there, and *released*
+/// when a replay would leave it out. It may be released once its segment is synced.
 struct WriteAheadState {
     /// From the first to the last offset of the writes that a replay might apply.
     private(set) var unreleased: Range<Int64>?
@@ -16,7 +16,8 @@ struct WriteAheadState {
     /// The segments have to be synced up to this offset.
     private(set) var syncTarget: Int64 = 0
     private(set) var isReleaseInFlight = false
-    /// Whether the next write has to be synced in its segment, since that sync also makes a change of the partition's directory durable.
+    /// Whether the next write has to be synced in its segment, since that sync also makes a change of the partition's
+    /// directory durable.
     var needsDirectSync = false
 
     /// Whether a replay would not touch the log, and no outcome is awaited.

@@ -1,8 +1,8 @@
 import Bytes
 import Files
 
-/// The newest written batches of a log, where they are only in memory and in the write-ahead log. They go to the segment's file in one
-/// larger write.
+/// The newest written batches of a log, where they are only in memory and in the write-ahead log. They go to the
+/// segment's file in one larger write.
 struct WriteBuffer {
     /// A full buffer has so many bytes, or so many writes.
     private static let byteLimit: Int64 = 512 << 10

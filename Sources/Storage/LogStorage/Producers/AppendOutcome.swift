@@ -6,7 +6,8 @@ public enum AppendOrigin: Sendable {
     case coordinator
     /// A leader, and this is a follower: offsets and epochs stay as they are.
     case replication
-    /// Another cluster, of which this leader mirrors a partition: offsets stay as they are, the log gives the leader epoch.
+    /// Another cluster, of which this leader mirrors a partition: offsets stay as they are, the log gives the leader
+    /// epoch.
     case mirror
 
     var keepsOffsets: Bool { self == .replication || self == .mirror }
@@ -51,8 +52,8 @@ public enum AppendError: Error, Sendable, Equatable {
     case transactionCoordinatorFenced
     /// A follower got a batch whose offsets lie below its log's end.
     case outOfOrderOffset
-    /// A follower's log is empty, and begins inside this batch, since its leader has deleted the records before: the log
-    /// has to be restarted at the batch's base offset.
+    /// A follower's log is empty, and begins inside this batch, since its leader has deleted the records before: the
+    /// log has to be restarted at the batch's base offset.
     case beginsBeforeEmptyLog
     /// A follower got a batch of an older epoch than the one in front of it, or of a newer one than its leader's.
     case wrongLeaderEpoch

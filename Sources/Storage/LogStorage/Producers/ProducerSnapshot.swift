@@ -3,8 +3,9 @@ import Records
 
 /// The content of a `.snapshot` file: all producers as they were at the offset that names it.
 ///
-/// Kafka's format has only the newest batch of each producer. Its reader ignores what follows the entries, as long as the
-/// checksum covers it; there the older batches stand, so that what a client had in flight is recognised after a restart.
+/// Kafka's format has only the newest batch of each producer. Its reader ignores what follows the entries, as long as
+/// the checksum covers it; there the older batches stand, so that what a client had in flight is recognised after a
+/// restart.
 ///
 ///     version i16 = 1, crc u32 (CRC-32C of the rest), count i32, entries…, "MRTL", count i32, older batches…
 enum ProducerSnapshot {

@@ -15,7 +15,8 @@ struct ProducerState: Sendable {
     private(set) var openTransactions: [OpenTransaction] = []
     /// Transactions that have a marker which the high watermark has not passed: their records are not stable yet.
     private(set) var completedTransactions: [CompletedTransaction] = []
-    /// Producers that are unknown because a failed write has reverted their first batch, each as it was after that batch.
+    /// Producers that are unknown because a failed write has reverted their first batch, each as it was after that
+    /// batch.
     private var revertedEntries: [Int64: ProducerEntry] = [:]
 
     enum Verdict: Equatable {
@@ -52,7 +53,8 @@ struct ProducerState: Sendable {
         return .accepted
     }
 
-    /// An unknown producer may begin with any sequence, because its earlier batches may have expired. That must not hold after a revert:
+    /// An unknown producer may begin with any sequence, because its earlier batches may have expired. That must not
+    /// hold after a revert:
     ///
     /// 1. A new producer sends the sequences 0 and 1 without waiting. The write of 0 finds no space, and is reverted.
     /// 2. The producer is unknown again, so 1 is appended and acknowledged.

@@ -134,8 +134,8 @@ extension LogRecoverer {
         }
     }
 
-    /// A file that is right already keeps its inode and its block, which makes its sync far cheaper. It is written all the same, for
-    /// the reason that `makeDurable` gives.
+    /// A file that is right already keeps its inode and its block, which makes its sync far cheaper. It is written all
+    /// the same, for the reason that `makeDurable` gives.
     private func storeEpochs() throws(FileError) {
         let path = "\(place.directory)/\(LogFiles.leaderEpochCheckpoint)"
         let bytes = epochs.encode()
@@ -147,8 +147,8 @@ extension LogRecoverer {
         try file.sync()
     }
 
-    /// Syncs a segment, after writing the bytes again that may not be on the disk. After a failed sync the kernel counts
-    /// their pages as clean: they can be read from memory, but another sync would not write them.
+    /// Syncs a segment, after writing the bytes again that may not be on the disk. After a failed sync the kernel
+    /// counts their pages as clean: they can be read from memory, but another sync would not write them.
     mutating func makeDurable(_ index: Int) throws(ReadFailure) {
         let file = try segments[index].openLog(place)
         let start = segments[index].verified.end

@@ -34,8 +34,8 @@ struct LogRecoverer {
     /// The content of the leader epochs' file. Its first offset was the log's start when it was written.
     var storedEpochs = LeaderEpochCache()
     /// The highest offset at which a batch behind a gap can end. Only compaction makes gaps, and it stays below the
-    /// recovery point, unless a follower has replicated them; that is known exactly after a clean stop, and does not matter
-    /// for a topic that is not compacted.
+    /// recovery point, unless a follower has replicated them; that is known exactly after a clean stop, and does not
+    /// matter for a topic that is not compacted.
     var gapLimit: Int64 = .max
     /// The base offset of the first segment whose transaction index cannot be read. Batches are read again from there
     /// to rebuild it.
@@ -146,8 +146,8 @@ struct LogRecoverer {
         return start
     }
 
-    /// Whether no batch begins before `offset`. A follower that has replicated a compacted log has its first epoch where its first
-    /// batch was, however far before it the log starts.
+    /// Whether no batch begins before `offset`. A follower that has replicated a compacted log has its first epoch
+    /// where its first batch was, however far before it the log starts.
     private mutating func hasOnlyGap(before offset: Int64) throws(ReadFailure) -> Bool {
         guard let first = segments.firstIndex(where: { !$0.isEmpty }) else { return false }
         return try firstHeader(first)?.baseOffset ?? -1 >= offset

@@ -1,14 +1,15 @@
 import Files
 
-/// Opens the log of a partition, putting in order whatever the last process or a power loss left. For the blocking pool.
+/// Opens the log of a partition, putting in order whatever the last process or a power loss left. For the blocking
+/// pool.
 public enum LogRecovery {
     /// - Parameters:
     ///   - directory: the partition's directory, which must exist.
     ///   - wasCleanShutdown: whether the log directory had its clean-shutdown marker; then no record is read.
     ///   - recoveryPoint: the offset up to which the log is known to be durable, nil if no checkpoint has it.
     ///   - logStartOffset: what the log start checkpoint says, nil if it does not name this log.
-    ///   - isStartKnown: false if there is no log start checkpoint that can be read; then the leader epochs, which begin
-    ///     at the log's start when they are written, have to provide it.
+    ///   - isStartKnown: false if there is no log start checkpoint that can be read; then the leader epochs, which
+    ///     begin at the log's start when they are written, have to provide it.
     ///   - now: milliseconds since 1970.
     /// - Throws: if a file cannot be read, written or synced. Damaged batches are reported in the events of the result.
     public static func recover(

@@ -3,14 +3,16 @@ import Bytes
 import Files
 import WriteAheadLog
 
-/// Puts the writes of a log directory's write-ahead log into their segments, before any of its logs is recovered. Recovery then
-/// finds them behind the recovery point, and rebuilds indexes, producers and leader epochs as for any other batches. Blocks.
+/// Puts the writes of a log directory's write-ahead log into their segments, before any of its logs is recovered.
+/// Recovery then finds them behind the recovery point, and rebuilds indexes, producers and leader epochs as for any
+/// other batches. Blocks.
 ///
 ///     let replay = try WriteAheadReplay(in: path, partitions: found, recoveryPoints: points, fileSystem)
 ///     try replay?.perform()
 ///     try replay?.finish()
 public struct WriteAheadReplay {
-    /// The numbers of frames that were durable and cannot be read. Any partition of the directory may lack acknowledged records then.
+    /// The numbers of frames that were durable and cannot be read. Any partition of the directory may lack acknowledged
+    /// records then.
     public var damagedFrames: [Range<UInt64>] { contents.damagedFrames }
     /// Bytes of batches to write.
     public var byteCount: Int { patches.values.joined().reduce(0) { $0 + $1.bytes.count } }
@@ -49,8 +51,8 @@ public struct WriteAheadReplay {
         }
     }
 
-    /// A damaged frame may have released earlier writes, and the log may have been truncated or compacted since. Such writes count only
-    /// if they lie behind the recovery point, and only if none of them would overwrite other batches.
+    /// A damaged frame may have released earlier writes, and the log may have been truncated or compacted since. Such
+    /// writes count only if they lie behind the recovery point, and only if none of them would overwrite other batches.
     private func trusted(_ writes: [SegmentWrite], to path: String, recoveryPoint: Int64) throws(FileError)
         -> [SegmentWrite]
     {
@@ -84,7 +86,8 @@ public struct WriteAheadReplay {
         if isSynced { try volume?.sync() }
     }
 
-    /// Removes the write-ahead log after `perform`. A damaged one is kept under another name, and so are the bytes of a torn last frame.
+    /// Removes the write-ahead log after `perform`. A damaged one is kept under another name, and so are the bytes of a
+    /// torn last frame.
     ///
     /// - Returns: the path of what was kept.
     /// - Throws: if the write-ahead log cannot be renamed or removed.

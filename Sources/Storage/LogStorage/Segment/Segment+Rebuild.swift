@@ -2,8 +2,8 @@ import Files
 import Records
 
 extension Segment {
-    /// Calls `body` until it succeeds. When it meets damage, the damaged range is recorded, so that the next call skips it;
-    /// when an index does not fit the log, the indexes are rebuilt. Both need the disk.
+    /// Calls `body` until it succeeds. When it meets damage, the damaged range is recorded, so that the next call skips
+    /// it; when an index does not fit the log, the indexes are rebuilt. Both need the disk.
     mutating func repairingAsNeeded<Value>(
         _ place: LogLocation, _ mode: ReadMode, _ body: (inout Segment) throws(ReadFailure) -> Value
     ) throws(ReadFailure) -> Value {

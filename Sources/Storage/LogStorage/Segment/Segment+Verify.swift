@@ -5,8 +5,8 @@ import Records
 
 /// Compares the checksums of what is read from the disk, once for each block until `Log.forgetVerification`.
 extension Segment {
-    /// The most bytes whose checksums a shard compares on its own thread; more are left to the pool. One fetch may do that for
-    /// hundreds of partitions.
+    /// The most bytes whose checksums a shard compares on its own thread; more are left to the pool. One fetch may do
+    /// that for hundreds of partitions.
     private static var inlineBytes: Int64 { Threshold.verifiedBlock.isSmall ? 512 : 64 << 10 }
 
     /// Compares the checksums of all batches in the range that were not compared yet, and their leader epochs, which

@@ -34,8 +34,9 @@ struct Segment: Sendable {
     var verified = VerifiedBlocks()
     var damage: [DamagedRange] = []
 
-    /// Whether nothing is appended any more: another segment follows, and that roll cannot be reverted. While the first write to
-    /// the next segment is only staged this is false, because the segment becomes the active one again if that write fails.
+    /// Whether nothing is appended any more: another segment follows, and that roll cannot be reverted. While the first
+    /// write to the next segment is only staged this is false, because the segment becomes the active one again if that
+    /// write fails.
     var isSealed = false
     /// Whether the file exists under its name.
     var exists = false

@@ -3,7 +3,8 @@ import Files
 
 /// Cutting a log that stays open, for a follower whose leader has other records, or none as old as its own.
 extension Log {
-    /// Whether nothing is staged, no write, sync or compaction is under way, and all logged writes are released: a truncation may begin.
+    /// Whether nothing is staged, no write, sync or compaction is under way, and all logged writes are released: a
+    /// truncation may begin.
     public var isIdle: Bool {
         staged.isEmpty && !isWriteInFlight && !syncState.isSyncInFlight && !isCompacting && !isTruncating
             && (!hasLoggedWrites
@@ -49,8 +50,8 @@ extension Log {
             recoveryPoint: offset, logStartOffset: offset, now: now)
     }
 
-    /// Replaces the damaged segment with a repaired one; otherwise as `beginTruncation`. nil if records or files were removed
-    /// since the repair began.
+    /// Replaces the damaged segment with a repaired one; otherwise as `beginTruncation`. nil if records or files were
+    /// removed since the repair began.
     public func beginReplacement(by repair: SegmentRepair, now: Int64) -> LogTruncation? {
         precondition(isIdle, "the files of a log are replaced while nothing else uses them")
         precondition(repair.isComplete, "a segment is replaced by a whole one")
@@ -70,8 +71,8 @@ extension Log {
         if !isRetired { reset(to: recovered) }
     }
 
-    /// The files could not be changed, or are not needed any more: the log takes no more writes. What lies before the cut
-    /// can still be read.
+    /// The files could not be changed, or are not needed any more: the log takes no more writes. What lies before the
+    /// cut can still be read.
     public func abandonTruncation() {
         precondition(isTruncating, "no truncation is under way")
         isTruncating = false

@@ -2,9 +2,9 @@ import Files
 
 /// The disk's part of `Log.beginTruncation`, `Log.beginRestart` and `Log.beginReplacement`, for the blocking pool.
 ///
-/// After `prepare` the log directory's checkpoints have to be stored durably with what the log says then. Only after that may
-/// `perform` be called: it changes the files, and a checkpoint from before may have a recovery point that lies past the
-/// log's new end. Both can be repeated after an error that passes.
+/// After `prepare` the log directory's checkpoints have to be stored durably with what the log says then. Only after
+/// that may `perform` be called: it changes the files, and a checkpoint from before may have a recovery point that lies
+/// past the log's new end. Both can be repeated after an error that passes.
 ///
 /// A crash leaves the log as it was, as it was up to some later batch than the cut, or as it is to be.
 public struct LogTruncation: Sendable {

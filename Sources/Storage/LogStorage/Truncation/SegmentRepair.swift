@@ -4,8 +4,8 @@ import Records
 
 /// Rebuilds a segment, with the batches of another replica in place of one damaged range. For the blocking pool.
 ///
-/// The new file has a temporary name, which recovery removes, until `Log.beginReplacement` has it take the place of the old one.
-/// So the log never has less than before, wherever a crash interrupts this.
+/// The new file has a temporary name, which recovery removes, until `Log.beginReplacement` has it take the place of the
+/// old one. So the log never has less than before, wherever a crash interrupts this.
 public struct SegmentRepair: Sendable {
     private let place: LogLocation
     let baseOffset: Int64
@@ -49,7 +49,8 @@ public struct SegmentRepair: Sendable {
 
     /// Stores what another replica has returned for a fetch from `nextOffset`.
     ///
-    /// - Returns: false if there is no batch, or one is damaged too, or has offsets or a leader epoch that this log never had there.
+    /// - Returns: false if there is no batch, or one is damaged too, or has offsets or a leader epoch that this log
+    ///   never had there.
     /// - Throws: if the repaired file cannot be written.
     public mutating func store(_ records: UnsafeRawBufferPointer) throws(FileError) -> Bool {
         let isFirst = position == damage.positions.lowerBound
@@ -106,7 +107,8 @@ public struct SegmentRepair: Sendable {
         guard try old.copy(positions, to: file, shift: shift) == positions.upperBound else { throw place.unreadable }
     }
 
-    /// Gives the new file the segment's name. What was derived from the old file goes first, so that recovery rebuilds it.
+    /// Gives the new file the segment's name. What was derived from the old file goes first, so that recovery rebuilds
+    /// it.
     ///
     /// - Parameters:
     ///   - size: bytes of the old file now.

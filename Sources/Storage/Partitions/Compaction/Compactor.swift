@@ -10,8 +10,8 @@ import Runtime
 
 /// Compacts the logs of one shard: of each log directory the one with the largest dirty part, one after another.
 ///
-/// A partition is *clean*, *due*, *being compacted* or *uncleanable*: one in which compaction met damage is left as it is until
-/// the broker is restarted.
+/// A partition is *clean*, *due*, *being compacted* or *uncleanable*: one in which compaction met damage is left as it
+/// is until the broker is restarted.
 final class Compactor {
     private let resources: PartitionResources
     private let topics: TopicTable

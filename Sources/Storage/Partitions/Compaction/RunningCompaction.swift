@@ -46,7 +46,9 @@ final class RunningCompaction: CompactionHost, Sendable {
 
     func install(_ replacement: SegmentReplacement) -> Bool { performOnShard { $0.install(replacement) } }
 
-    func completeReplacement(_ replacement: SegmentReplacement) { _ = performOnShard { $0.completeReplacement(replacement) } }
+    func completeReplacement(_ replacement: SegmentReplacement) {
+        _ = performOnShard { $0.completeReplacement(replacement) }
+    }
 
     /// Waits until the shard has done it; false where the partition is gone.
     private func performOnShard(_ action: @escaping @Sendable (Log) -> Void) -> Bool {

@@ -43,7 +43,8 @@ public struct BrokerDirectory: Sendable {
             found.partitions.map { ($0.partition, $0.topicID) }, uniquingKeysWith: { first, _ in first })
     }
 
-    /// Whether the partition had a directory here at the start, with segments if it is known to have had records. Blocks.
+    /// Whether the partition had a directory here at the start, with segments if it is known to have had records.
+    /// Blocks.
     ///
     /// - Throws: if the partition's directory cannot be read.
     public func hasLog(of id: TopicPartition, _ fileSystem: any FileSystem) throws(FileError) -> Bool {
@@ -52,7 +53,8 @@ public struct BrokerDirectory: Sendable {
         return try fileSystem.list(directory.path(of: id)).contains { $0.hasSuffix(".log") }
     }
 
-    /// Puts what the last run has left in the write-ahead log into the segments. `finishReplay` must follow before a log is opened. Blocks.
+    /// Puts what the last run has left in the write-ahead log into the segments. `finishReplay` must follow before a
+    /// log is opened. Blocks.
     ///
     /// - Parameter topicID: that of a topic's name, for a partition's directory that does not say whose it is.
     /// - Throws: if a file cannot be read, written or synced.
@@ -104,8 +106,8 @@ public struct BrokerDirectory: Sendable {
         return nil
     }
 
-    /// Opens the log of a partition, whose directory is made if it is new. One that does not say whose it is belongs to the
-    /// topic of its name, and one that another topic of this name has left is put aside. For the blocking pool.
+    /// Opens the log of a partition, whose directory is made if it is new. One that does not say whose it is belongs to
+    /// the topic of its name, and one that another topic of this name has left is put aside. For the blocking pool.
     ///
     /// - Parameter isNew: whether the partition has nothing to do with what was in the directory at the start.
     func recover(
@@ -128,8 +130,8 @@ public struct BrokerDirectory: Sendable {
         return recovered
     }
 
-    /// Writes `partition.metadata` anew where the directory was found without one that can be read. False if there is no
-    /// such directory.
+    /// Writes `partition.metadata` anew where the directory was found without one that can be read. False if there is
+    /// no such directory.
     private func adopt(
         _ id: TopicPartition, topicID: UUID, _ fileSystem: any FileSystem
     ) throws(FileError) -> Bool {

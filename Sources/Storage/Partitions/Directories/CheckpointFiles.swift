@@ -3,8 +3,8 @@ import Files
 import LogStorage
 import MartletLogging
 
-/// The checkpoint files of one log directory: where each of its logs stands, so that the next start need not read what is below
-/// a recovery point.
+/// The checkpoint files of one log directory: where each of its logs stands, so that the next start need not read what
+/// is below a recovery point.
 struct CheckpointFiles {
     private var recoveryPoints: [TopicPartition: Int64]
     private var logStartOffsets: [TopicPartition: Int64]

@@ -3,8 +3,8 @@ import Runtime
 
 /// The partitions whose names are taken in one log directory.
 ///
-/// A new topic may have the name of a deleted one. Its partition gets the name when the directory of the old one has another name
-/// and no checkpoint file speaks of the old one any more: neither says of which topic it is.
+/// A new topic may have the name of a deleted one. Its partition gets the name when the directory of the old one has
+/// another name and no checkpoint file speaks of the old one any more: neither says of which topic it is.
 struct DirectoryNames {
     struct Claim {
         let name: NameClaim

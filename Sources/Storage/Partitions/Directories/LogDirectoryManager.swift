@@ -14,7 +14,8 @@ public struct NameClaim: Sendable {
 enum ClaimResult: Sendable {
     /// The names are free: directories can be made.
     case granted([NameClaim])
-    /// Another topic's partition still has the name, and the checkpoint files, which have to forget it, cannot be written now.
+    /// Another topic's partition still has the name, and the checkpoint files, which have to forget it, cannot be
+    /// written now.
     case delayed([NameClaim])
 }
 
@@ -34,9 +35,9 @@ enum LogDirectoryMessage: Sendable {
     case close(reply: @Sendable () -> Void)
 }
 
-/// The owner of what all shards share in one log directory: the names of partitions, the checkpoint files, and the deleted files.
-/// It has a thread of its own, which may wait for the disk; the syncs of logs have another one, so that no acknowledgement waits
-/// for a checkpoint.
+/// The owner of what all shards share in one log directory: the names of partitions, the checkpoint files, and the
+/// deleted files. It has a thread of its own, which may wait for the disk; the syncs of logs have another one, so that
+/// no acknowledgement waits for a checkpoint.
 public struct LogDirectoryManager: Sendable {
     let mailbox: Mailbox<LogDirectoryMessage>
     private let handle: EventLoopHandle

@@ -108,8 +108,8 @@ final class LogDirectoryWorker {
         if !waiting.isEmpty, checkpoints.failure != nil { claimant.post(.delayed(waiting)) }
     }
 
-    /// Writes the files once for all names that were released in a tick. Until then these names stay unused: a disk that is full or
-    /// broken is tried again.
+    /// Writes the files once for all names that were released in a tick. Until then these names stay unused: a disk
+    /// that is full or broken is tried again.
     private func forgetReleased() {
         guard names.isReleasing else { return }
         checkpoints.write()

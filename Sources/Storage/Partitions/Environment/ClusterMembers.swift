@@ -6,7 +6,8 @@ import Replication
 struct ClusterMembers {
     private let node: NodeID
     private let incarnationID: UUID
-    /// Whether the metadata has the registration of this run of the broker. Before that the broker leads and follows nothing.
+    /// Whether the metadata has the registration of this run of the broker. Before that the broker leads and follows
+    /// nothing.
     private(set) var isRegistered = false
     /// The registrations of brokers that are neither fenced nor stopping.
     private var active: [NodeID: BrokerEpoch] = [:]

@@ -40,8 +40,8 @@ public struct PartitionEnvironment: Sendable {
         self.progress = progress
     }
 
-    /// The log directory that had the partition of this topic at the start; else one that had a partition of its name and
-    /// does not say of which topic, which is taken for this topic's.
+    /// The log directory that had the partition of this topic at the start; else one that had a partition of its name
+    /// and does not say of which topic, which is taken for this topic's.
     func directory(of id: TopicPartition, topicID: UUID) -> DirectoryIndex? {
         let found = directories.map { $0.partitions[id] }
         let place = found.firstIndex { $0 == .some(topicID) } ?? found.firstIndex { $0 == .some(.none) }

@@ -10,7 +10,8 @@ public final class ReplicationPace: Sendable {
 
     /// - Parameters:
     ///   - credit: how much of the time without fetches allows for more of them later.
-    ///   - maximumPause: the longest pause, whatever was replicated. So a change of the limit takes effect after that time at the latest.
+    ///   - maximumPause: the longest pause, whatever was replicated. So a change of the limit takes effect after that
+    ///     time at the latest.
     init(credit: Interval = .zero, maximumPause: Interval = .forever) {
         self.credit = credit
         self.maximumPause = maximumPause
@@ -39,7 +40,8 @@ public final class ReplicationPace: Sendable {
     }
 }
 
-/// The paces of replicas under a throttle (KIP-73): `leader.replication.throttled.rate` and `follower.replication.throttled.rate`.
+/// The paces of replicas under a throttle (KIP-73): `leader.replication.throttled.rate` and
+/// `follower.replication.throttled.rate`.
 public struct ReplicationPaces: Sendable {
     /// Limits what this broker sends as a leader.
     let leader = ReplicationPace(credit: .seconds(1), maximumPause: .seconds(10))

@@ -4,9 +4,9 @@ import MartletLogging
 public import Metadata
 
 extension PartitionEnvironment {
-    /// Compares what the log directories have with the metadata. Directories of partitions that are not here any more, as
-    /// their topic was deleted or they were moved away while the broker was stopped, are put aside, and so is the second of two of one partition, which the end of
-    /// a move leaves alike when the process dies then.
+    /// Compares what the log directories have with the metadata. Directories of partitions that are not here any more,
+    /// as their topic was deleted or they were moved away while the broker was stopped, are put aside, and so is the
+    /// second of two of one partition, which the end of a move leaves alike when the process dies then.
     ///
     /// - Returns: for each log directory its partitions, by the topics that they belong to.
     public func putStraysAside(_ image: ClusterImage, of node: NodeID) -> [[TopicPartition: UUID]] {

@@ -5,8 +5,8 @@ public import Replication
 public protocol PartitionEvents: AnyObject {
     /// This broker leads the partition. Ends an earlier role.
     func becameLeader(_ partition: HostedPartition)
-    /// Another broker leads the partition, or none (`NodeID.none`). Ends an earlier role. Called again when the leader epoch
-    /// rises.
+    /// Another broker leads the partition, or none (`NodeID.none`). Ends an earlier role. Called again when the leader
+    /// epoch rises.
     func becameFollower(_ partition: HostedPartition, of leader: NodeID)
     /// Records at the beginning of the log were deleted.
     func logStartMoved(_ partition: HostedPartition)

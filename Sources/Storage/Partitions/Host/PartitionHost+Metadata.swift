@@ -61,7 +61,8 @@ extension PartitionHost {
         return assigned
     }
 
-    /// Opens partitions of this shard. One that was moved away a moment ago is opened when its old files are out of use.
+    /// Opens partitions of this shard. One that was moved away a moment ago is opened when its old files are out of
+    /// use.
     private func assign(_ partitions: [NameClaim], _ rest: Countdown) {
         opener.assign(partitions.filter { roster[$0.key] == nil })
         for partition in partitions {

@@ -7,8 +7,8 @@ import MartletConfiguration
 import Replication
 public import Runtime
 
-/// Everything between one shard and its logs: the partitions that the shard has, from their assignment to the end of their files,
-/// and the disk work of each tick.
+/// Everything between one shard and its logs: the partitions that the shard has, from their assignment to the end of
+/// their files, and the disk work of each tick.
 public final class PartitionHost {
     public let topics: TopicTable
     public let peers: Peers<PartitionHost>
@@ -89,7 +89,8 @@ public final class PartitionHost {
 
     /// Checks a client's batch and stages it.
     ///
-    /// - Parameter records: the batch in the request. It is stamped in place, and must stay valid until the end of the tick.
+    /// - Parameter records: the batch in the request. It is stamped in place, and must stay valid until the end of the
+    ///   tick.
     public func append(
         _ records: UnsafeMutableRawBufferPointer, to hosted: HostedPartition, _ options: ProduceOptions,
         index: Int32

@@ -40,8 +40,8 @@ extension ReplicaRoles {
             metadata: ["directory": "\(path)", "partitions-without-others": .init(alone)])
     }
 
-    /// The partitions that have this broker in sync, although their directories are unusable or their logs could not be opened, and
-    /// whether others are in sync as well.
+    /// The partitions that have this broker in sync, although their directories are unusable or their logs could not be
+    /// opened, and whether others are in sync as well.
     private func replicasInSync() -> [(key: PartitionKey, hasOthers: Bool)] {
         topics.entries.flatMap { entry in
             entry.partitions.enumerated().compactMap { index, route -> (key: PartitionKey, hasOthers: Bool)? in

@@ -7,8 +7,8 @@ import Metadata
 public import Replication
 import Runtime
 
-/// Gives the replicas of one shard their roles, and keeps the in-sync replicas of the partitions that it leads in line with what
-/// their followers do.
+/// Gives the replicas of one shard their roles, and keeps the in-sync replicas of the partitions that it leads in line
+/// with what their followers do.
 public final class ReplicaRoles {
     /// How often the leaders look for followers that lag.
     private static let lookInterval = Interval.seconds(1)
@@ -56,7 +56,8 @@ public final class ReplicaRoles {
     /// replica that is being added cannot trust what it replicated in an earlier leader epoch: it may have been
     /// unassigned in between, and another leader may have removed more than the one that it fetched from.
     ///
-    /// The response is true only before the first fetch of an epoch, when no leader can have proposed the replica as in sync.
+    /// The response is true only before the first fetch of an epoch, when no leader can have proposed the replica as in
+    /// sync.
     private func mayHaveMissedDeletions(_ hosted: HostedPartition) -> Bool {
         guard hosted.log.isCompacted, hosted.log.logEndOffset > 0, !PlantedBug.returningReplicaKeepsLog.isOn,
             let route = topics[hosted.topicID]?.route(hosted.id.partition)
@@ -79,7 +80,8 @@ public final class ReplicaRoles {
         }
     }
 
-    /// A log is recovered after its repair, which may take long: meanwhile others lead, and do not wait for this replica.
+    /// A log is recovered after its repair, which may take long: meanwhile others lead, and do not wait for this
+    /// replica.
     func repairChanged(_ hosted: HostedPartition) {
         if hosted.status.repair == .replacing { events?.leave([hosted.key]) }
         if !hosted.replica.isLeader { follow(hosted) }

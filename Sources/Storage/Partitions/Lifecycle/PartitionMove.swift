@@ -4,9 +4,9 @@ import LogStorage
 
 /// A partition on its way to another log directory.
 ///
-/// States: *copying*, while the partition serves requests as usual; *draining*, when it takes no more batches until all it has is
-/// durable; *exchanging*, when it is closed, the rest is copied, the copy gets the partition's name, the original is
-/// put out of use, and the copy is opened. From *draining* on producers get a retriable error.
+/// States: *copying*, while the partition serves requests as usual; *draining*, when it takes no more batches until all
+/// it has is durable; *exchanging*, when it is closed, the rest is copied, the copy gets the partition's name, the
+/// original is put out of use, and the copy is opened. From *draining* on producers get a retriable error.
 final class PartitionMove {
     enum State { case copying, draining, exchanging, cancelled }
 

@@ -120,8 +120,8 @@ final class PartitionMover {
         resources.loop.schedule(after: pause) { [weak self] in self?.copyMoreOrDrain(move, limit: limit) }
     }
 
-    /// Continues, or closes the partition to copy the remainder, which must be small: producers wait for it. Under a rate limit a move may
-    /// never finish when more is produced than the limit allows, as in Kafka.
+    /// Continues, or closes the partition to copy the remainder, which must be small: producers wait for it. Under a
+    /// rate limit a move may never finish when more is produced than the limit allows, as in Kafka.
     private func copyMoreOrDrain(_ move: PartitionMove, limit: Int64?) {
         guard isUnderWay(move) else { return abandon(move) }
         guard move.copy.isCaughtUp else { return copyMore(move) }
@@ -288,7 +288,8 @@ extension FutureLog {
         }
     }
 
-    /// The copy is not clean if the source had no space for its indexes and small files. Recovery makes them in the target then.
+    /// The copy is not clean if the source had no space for its indexes and small files. Recovery makes them in the
+    /// target then.
     fileprivate func finished(after sync: LogSync?) -> Result<(copy: FutureLog, isClean: Bool), FileError> {
         var copy = self
         do throws(FileError) {

@@ -133,8 +133,8 @@ final class PartitionOpener {
             knowledge: partition.isNew ? .nothing : .fromStart)
     }
 
-    /// The replica has come back, and a replay would put batches of its old log into the new one. The release takes longer than a
-    /// moment only on a disk that is full or has failed.
+    /// The replica has come back, and a replay would put batches of its old log into the new one. The release takes
+    /// longer than a moment only on a disk that is full or has failed.
     private func awaitRelease(_ partition: PartitionLifecycle) {
         partition.releaseWaits += 1
         guard partition.releaseWaits <= PartitionOpener.mostReleaseWaits else {
@@ -166,7 +166,8 @@ final class PartitionOpener {
         let environment = resources.environment
         let now = resources.loop.wallClockMs
         resources.runOnPool({ opening.run(environment, now: now) }) { [self] log in
-            // The recovery state from the broker's start no longer applies, so a further attempt does not go through the queue.
+            // The recovery state from the broker's start no longer applies, so a further attempt does not go through
+            // the queue.
             register(log) { [weak self] partition in
                 partition.enter(.exchanging)
                 self?.open(opening, then: then)

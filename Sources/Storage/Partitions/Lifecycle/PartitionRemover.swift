@@ -8,8 +8,8 @@ import Runtime
 
 /// Puts the files of partitions out of use whose topic is gone, or that another broker has now.
 ///
-/// First what is under way with a partition ends, then its directory gets another name, then the checkpoint files forget it, and a
-/// new topic may have the name.
+/// First what is under way with a partition ends, then its directory gets another name, then the checkpoint files
+/// forget it, and a new topic may have the name.
 final class PartitionRemover {
     private enum Step {
         /// The partition is being opened, or exchanged with a copy of it.
@@ -85,7 +85,8 @@ final class PartitionRemover {
 
     // MARK: Names
 
-    /// Renames the directories of many partitions together: they need one sync then, and leave threads of the pool to others.
+    /// Renames the directories of many partitions together: they need one sync then, and leave threads of the pool to
+    /// others.
     private func renameMore(in place: DirectoryIndex) {
         guard !isRenaming.contains(place), let waiting = renames[place], !waiting.isEmpty else { return }
         let removals = Array(waiting.prefix(PartitionRemover.largestRename))

@@ -3,8 +3,8 @@ import Bytes
 /// The partitions that one shard has, in whatever state, and how they are spread over the log directories.
 final class PartitionRoster {
     private(set) var all: [PartitionKey: PartitionLifecycle] = [:]
-    /// Partitions of present topics that had a directory at the start of the broker, and were moved away before or after it. They
-    /// may come back, without the files that they had at the start.
+    /// Partitions of present topics that had a directory at the start of the broker, and were moved away before or
+    /// after it. They may come back, without the files that they had at the start.
     var movedAway: Set<PartitionKey> = []
     /// Where partitions of present topics are to be created that this broker does not have yet.
     var preferredDirectories: [PartitionKey: DirectoryIndex] = [:]
@@ -34,7 +34,8 @@ final class PartitionRoster {
     /// Whether nothing is under way with any partition that ends by itself soon.
     var isSettled: Bool { all.values.allSatisfy { $0.isSettled || $0.state == .claiming } }
 
-    /// The log directory with the fewest partitions; those that take no new ones (`cordoned.log.dirs`) only when all are such.
+    /// The log directory with the fewest partitions; those that take no new ones (`cordoned.log.dirs`) only when all
+    /// are such.
     func leastUsed(where isOpen: (DirectoryIndex) -> Bool) -> DirectoryIndex {
         let all = counts.indices.map { DirectoryIndex($0) }
         let open = all.filter(isOpen)

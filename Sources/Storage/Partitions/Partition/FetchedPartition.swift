@@ -22,7 +22,8 @@ public struct FetchedPartition: Sendable {
         header = FetchResponsePartition(index: index, errorCode: error)
     }
 
-    /// The response for a partition that was not even looked at: Kafka gives these an empty list where others have null.
+    /// The response for a partition that was not even looked at: Kafka gives these an empty list where others have
+    /// null.
     public init(index: Int32, unread error: ErrorCode) {
         header = FetchResponsePartition(index: index, errorCode: error, abortedTransactions: [])
     }

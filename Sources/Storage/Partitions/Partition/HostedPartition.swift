@@ -109,7 +109,8 @@ public final class HostedPartition {
         return status.isDraining ? .notLeaderOrFollower : nil
     }
 
-    /// Begins to move the partition to the log directory of this path, or ends a move that is under way where it is to stay.
+    /// Begins to move the partition to the log directory of this path, or ends a move that is under way where it is to
+    /// stay.
     public func move(to path: String) -> ErrorCode { resources.host.move(self, path) }
 
     /// Syncs what is written now or after `flush.ms`, where the topic does not sync before it acknowledges.
@@ -127,8 +128,8 @@ public final class HostedPartition {
 }
 
 extension HostedPartition: DiskClient {
-    /// From this size on, records that are read go from the file to the socket by the kernel, without a copy; below it a read into
-    /// the response is cheaper than a call of its own.
+    /// From this size on, records that are read go from the file to the socket by the kernel, without a copy; below it
+    /// a read into the response is cheaper than a call of its own.
     public static var fileThreshold: Int { Threshold.sendFile.isSmall ? 256 : 32 << 10 }
 
     public var key: PartitionKey { PartitionKey(topicID: topicID, partition: id.partition) }

@@ -15,8 +15,8 @@ extension HostedPartition {
     public var isReadOnly: Bool { status.mirrorFence.map { log.logEndOffset < $0.firstOwnOffset } ?? false }
 }
 
-/// Brings the batches of another cluster into a leader's log, at their offsets. Like every append, its calls have to come before the
-/// writes of a tick.
+/// Brings the batches of another cluster into a leader's log, at their offsets. Like every append, its calls have to
+/// come before the writes of a tick.
 public struct MirrorAppender {
     /// The largest offset gap between two batches, about what a segment's indexes can express.
     private static let longestStep = Int64(Int32.max)
@@ -43,11 +43,13 @@ public struct MirrorAppender {
         return memory
     }
 
-    /// Appends the whole batches among `records` that lie behind the end of the log, as far as their checksums are right.
+    /// Appends the whole batches among `records` that lie behind the end of the log, as far as their checksums are
+    /// right.
     ///
     /// - Parameters:
     ///   - records: are stamped in place, and must stay valid until the end of the tick.
-    ///   - willStore: is called if there were any, with their size and the time of the last. The tokens that it returns are acknowledged for all of them.
+    ///   - willStore: is called if there were any, with their size and the time of the last. The tokens that it returns
+    ///     are acknowledged for all of them.
     /// - Throws: if the partition accepts no writes now, or a batch is damaged or does not fit the log.
     public func append(
         _ records: UnsafeMutableRawBufferPointer,
@@ -75,8 +77,8 @@ public struct MirrorAppender {
         }
     }
 
-    /// Advances the log's end to `offset`, as the source has deleted the records before it. Open transactions are aborted, because their
-    /// markers may be among those.
+    /// Advances the log's end to `offset`, as the source has deleted the records before it. Open transactions are
+    /// aborted, because their markers may be among those.
     ///
     /// - Throws: if the partition accepts no writes now, or the log rejects a marker.
     public func skip(to offset: Int64) throws(FollowRefusal) {
@@ -85,8 +87,8 @@ public struct MirrorAppender {
         }
     }
 
-    /// Aborts the open transactions and writes the `MirrorEndMarker`, as far as the log does not have these yet. From then on the
-    /// partition takes this cluster's records.
+    /// Aborts the open transactions and writes the `MirrorEndMarker`, as far as the log does not have these yet. From
+    /// then on the partition takes this cluster's records.
     ///
     /// - Throws: if the partition accepts no writes now, or the log rejects a marker.
     public func finish() throws(FollowRefusal) {

@@ -84,7 +84,8 @@ public struct PartitionAppender {
         return ProducedPartition(index: hosted.id.partition, error: error)
     }
 
-    /// Whether the batch would get into the log before a refused one. The log itself prevents that for the producers that it knows.
+    /// Whether the batch would get into the log before a refused one. The log itself prevents that for the producers
+    /// that it knows.
     @inline(never)
     private func wouldOvertake(_ records: UnsafeMutableRawBufferPointer, _ options: ProduceOptions) -> Bool {
         guard let header = try? RecordBatchHeader(UnsafeRawBufferPointer(records)),
@@ -200,7 +201,8 @@ public struct PartitionAppender {
     /// Stages a coordinator's records or marker; `token` is acknowledged when the batch is committed or has failed.
     /// False where the partition takes none.
     ///
-    /// It takes none between a failed write and the end of that tick, when the coordinator hears of the failure. Otherwise:
+    /// It takes none between a failed write and the end of that tick, when the coordinator hears of the failure.
+    /// Otherwise:
     ///
     /// 1. The batch with a group's new member finds no space, and is reverted.
     /// 2. The batch with that member's assignment is appended, and stored.

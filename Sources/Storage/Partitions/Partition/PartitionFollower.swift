@@ -55,11 +55,11 @@ public struct PartitionFollower {
     /// Appends batches as the leader has them.
     ///
     /// - Parameters:
-    ///   - records: whole batches, perhaps with the beginning of another one behind them. They must stay valid until the end of
-    ///     the tick. Without any, `then` runs when all that the log has is durable.
+    ///   - records: whole batches, perhaps with the beginning of another one behind them. They must stay valid until
+    ///     the end of the tick. Without any, `then` runs when all that the log has is durable.
     ///   - fetchOffset: the offset that the leader was asked for. It has no record between that and the first batch.
-    ///   - then: runs once if this succeeds: with true when all of it is durable, with false if it could not be stored. It may run
-    ///     before this returns.
+    ///   - then: runs once if this succeeds: with true when all of it is durable, with false if it could not be stored.
+    ///     It may run before this returns.
     /// - Throws: if this replica is not a follower or accepts no writes now, or a batch is damaged or does not fit the
     ///   log.
     public func follow(
@@ -80,7 +80,8 @@ public struct PartitionFollower {
         var batches = FetchedBatches(records, leaderEpoch: replica.leaderEpoch)
         var previousEndOffset = fetchOffset
         while let batch = try PartitionFollower.next(&batches) {
-            // The log accepts a gap, because compaction leaves gaps. The response proves one only from `previousEndOffset` on.
+            // The log accepts a gap, because compaction leaves gaps. The response proves one only from
+            // `previousEndOffset` on.
             guard log.logEndOffset >= previousEndOffset || PlantedBug.followerAppendsAfterRevert.isOn else {
                 throw .corrupt
             }
@@ -134,22 +135,23 @@ public struct PartitionFollower {
         hosted.retention.followLeaderStart()
     }
 
-    /// Cuts the log so that it ends at `offset`, while it stays open: waits until nothing is written, synced or compacted, does the
-    /// disk's work on the pool, then goes on. Nothing may be appended meanwhile.
+    /// Cuts the log so that it ends at `offset`, while it stays open: waits until nothing is written, synced or
+    /// compacted, does the disk's work on the pool, then goes on. Nothing may be appended meanwhile.
     ///
-    /// Batches stay whole: where `offset` lies inside one the log's end is lower afterwards. Where nothing is left of what can be read
-    /// the log begins anew there, as after `restart`.
+    /// Batches stay whole: where `offset` lies inside one the log's end is lower afterwards. Where nothing is left of
+    /// what can be read the log begins anew there, as after `restart`.
     ///
-    /// If a newer leader epoch begins before the log can be cut, the log stays as it is: it has to be compared with the new leader's.
+    /// If a newer leader epoch begins before the log can be cut, the log stays as it is: it has to be compared with the
+    /// new leader's.
     ///
-    /// - Parameter then: receives whether the log ends at or before `offset` now; false where the partition was closed, or its log
-    ///   directory has failed.
+    /// - Parameter then: receives whether the log ends at or before `offset` now; false where the partition was closed,
+    ///   or its log directory has failed.
     public func truncate(to offset: Int64, then: @escaping (Bool) -> Void) {
         PartitionTruncation(hosted, .end(offset), resources, then).begin()
     }
 
-    /// Drops everything; the log is empty then and begins at `offset`. For a follower whose leader has nothing older. Otherwise as
-    /// `truncate`.
+    /// Drops everything; the log is empty then and begins at `offset`. For a follower whose leader has nothing older.
+    /// Otherwise as `truncate`.
     public func restart(at offset: Int64, then: @escaping (Bool) -> Void) {
         PartitionTruncation(hosted, .beginning(offset), resources, then).begin()
     }

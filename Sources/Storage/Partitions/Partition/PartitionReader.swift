@@ -22,8 +22,8 @@ extension HostedPartition {
             atLeastOneBatch: atLeastOneBatch)
     }
 
-    /// The largest leader epoch not above `epoch` that has records here, and the offset at which it ended. The present epoch ends
-    /// at the log's end, even if it has no record yet.
+    /// The largest leader epoch not above `epoch` that has records here, and the offset at which it ended. The present
+    /// epoch ends at the log's end, even if it has no record yet.
     public func end(ofLeaderEpoch epoch: LeaderEpoch) -> (epoch: LeaderEpoch, endOffset: Int64)? {
         if let end = log.offset(forLeaderEpoch: epoch) { return end }
         // The log has no record of this epoch or a later one.
@@ -32,8 +32,8 @@ extension HostedPartition {
     }
 }
 
-/// One look at a partition for a fetch: the checks of Kafka's leader in their order, then whole batches up to the offset at which
-/// the client has to stop.
+/// One look at a partition for a fetch: the checks of Kafka's leader in their order, then whole batches up to the
+/// offset at which the client has to stop.
 public struct PartitionReader {
     fileprivate let hosted: HostedPartition
     fileprivate let wanted: FetchPartition
@@ -66,7 +66,8 @@ public struct PartitionReader {
 
     /// Fills in a result that is still empty. It is built in place, since copies would cost more than the read.
     ///
-    /// - Parameter rack: where a consumer is, if that is not this broker's rack. It is sent to a replica there (KIP-392).
+    /// - Parameter rack: where a consumer is, if that is not this broker's rack. It is sent to a replica there
+    ///   (KIP-392).
     /// - Returns: nil, unless the result has to come from the disk instead.
     public func read(into fetched: inout FetchedPartition, rack: Name?) -> PendingRead? {
         describe(in: &fetched)
@@ -196,8 +197,8 @@ public struct PartitionReader {
         options.replicaID < 0 ? replica.consumers : replica.followers
     }
 
-    /// A fetch that waits compares this with its feed to learn whether it has missed something. It would read again without end if it
-    /// were given any other offset.
+    /// A fetch that waits compares this with its feed to learn whether it has missed something. It would read again
+    /// without end if it were given any other offset.
     private var feedEnd: Int64 { PartitionReader.feed(of: hosted.replica, options).end }
 
     /// Fills in the partition's offsets.

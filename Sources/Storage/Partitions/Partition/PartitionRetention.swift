@@ -21,8 +21,8 @@ public struct PartitionRetention {
     private var log: Log { hosted.log }
     private var resources: PartitionResources { hosted.resources }
 
-    /// Drops segments that are too old or too many; their files are removed after `file.delete.delay.ms`. Waits for the end of a
-    /// sync, a compaction or a truncation: a busy log is hardly ever without a sync.
+    /// Drops segments that are too old or too many; their files are removed after `file.delete.delay.ms`. Waits for the
+    /// end of a sync, a compaction or a truncation: a busy log is hardly ever without a sync.
     func enforce(_ scope: RetentionScope = .all) {
         if log.postponesRetention { return hosted.beginning.postpone(scope) }
         guard scope == .all else { return deleteSegments(scope) }

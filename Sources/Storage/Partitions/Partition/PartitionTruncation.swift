@@ -8,9 +8,9 @@ import Runtime
 
 /// One truncation of an open partition's log.
 ///
-/// Its steps: *waiting* until nothing else uses the files, and a replay would not write to them; *preparing*, from when on the log has its new offsets;
-/// *storing* them in the checkpoints; *cutting* the files. A step that fails on a full disk is retried until there is
-/// space.
+/// Its steps: *waiting* until nothing else uses the files, and a replay would not write to them; *preparing*, from when
+/// on the log has its new offsets; *storing* them in the checkpoints; *cutting* the files. A step that fails on a full
+/// disk is retried until there is space.
 final class PartitionTruncation {
     enum Target {
         /// No record from this offset on stays.

@@ -4,8 +4,8 @@ import Runtime
 
 /// The batches of idempotent producers that one shard has lately refused with an error after which they are sent again.
 ///
-/// A log takes any sequence from a producer that it does not know, since that producer's earlier batches may have expired.
-/// Without this table that loses records:
+/// A log takes any sequence from a producer that it does not know, since that producer's earlier batches may have
+/// expired. Without this table that loses records:
 ///
 /// 1. A new producer sends the sequences 0 and 1 without waiting. The first gets NOT_ENOUGH_REPLICAS.
 /// 2. A follower joins the in-sync replicas, so the second is appended and acknowledged.
@@ -30,8 +30,9 @@ public final class RefusedBatches {
         var laterBatchCount = 0
     }
 
-    /// A producer has at most five batches in flight. One that sends far more has given the refused batch up, or has sent it to another leader.
-    /// A short timeout would not do, since a quota can keep the next batch in its socket for a long time.
+    /// A producer has at most five batches in flight. One that sends far more has given the refused batch up, or has
+    /// sent it to another leader. A short timeout would not do, since a quota can keep the next batch in its socket for
+    /// a long time.
     private static let maximumLaterBatches = 10
     /// A refusal is remembered for at least this long. That is beyond the request timeouts of clients.
     private static let generationLifetime = Interval.seconds(300)
@@ -47,7 +48,8 @@ public final class RefusedBatches {
 
     init(loop: EventLoop) { self.loop = loop }
 
-    /// Remembers a refused batch. Bytes that do not begin with the header of an idempotent producer's batch are ignored.
+    /// Remembers a refused batch. Bytes that do not begin with the header of an idempotent producer's batch are
+    /// ignored.
     public func add(_ records: UnsafeMutableRawBufferPointer, topic: Topic, partition: Int32) {
         guard let header = Self.header(of: records) else { return }
         let key = Self.key(of: header, topic: topic, partition: partition)
@@ -55,7 +57,8 @@ public final class RefusedBatches {
         insert(Refusal(lowestSequence: sequence), for: key)
     }
 
-    /// Returns whether an earlier batch of the same producer was refused for this partition, and counts this batch if so.
+    /// Returns whether an earlier batch of the same producer was refused for this partition, and counts this batch if
+    /// so.
     public func checkForBatch(before records: UnsafeMutableRawBufferPointer, topic: Topic, partition: Int32) -> Bool {
         guard let header = Self.header(of: records) else { return false }
         let key = Self.key(of: header, topic: topic, partition: partition)

@@ -4,7 +4,8 @@ import MartletCollections
 public import MartletConfiguration
 public import Metadata
 
-/// A topic as one shard knows it: where its partitions are served, and its configuration in the form that the produce path reads.
+/// A topic as one shard knows it: where its partitions are served, and its configuration in the form that the produce
+/// path reads.
 public final class TopicEntry {
     public let id: UUID
     public let name: String

@@ -17,7 +17,8 @@ public final class TopicTable {
         self.shard = shard
     }
 
-    /// A name that no topic can have is not hashed: a request may have it looked up for each of thousands of partitions.
+    /// A name that no topic can have is not hashed: a request may have it looked up for each of thousands of
+    /// partitions.
     public subscript(name: String) -> TopicEntry? {
         name.utf8.count <= TopicName.maximumLength ? byName[Name(name)] : nil
     }

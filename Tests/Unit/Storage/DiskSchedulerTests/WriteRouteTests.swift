@@ -12,7 +12,9 @@ import Testing
 struct WriteRouteTests {
     /// How the situation of each row in the README's table comes about. The routes and sizes stand only there.
     private let situations: [String: (Situation) throws -> Void] = [
-        "of a topic with `flush.messages` above 1": { $0.configure { configuration in configuration.flushMessages = 2 } },
+        "of a topic with `flush.messages` above 1": {
+            $0.configure { configuration in configuration.flushMessages = 2 }
+        },
         "that is the first in its segment": { $0.log = try Situation.makeLog() },
         "after a failed write": { $0.log.writeFailed(FileError("write", "/t-0", code: ENOSPC)) },
         "with the first gap in a follower's offsets": { $0.leavesGap = true },

@@ -27,7 +27,8 @@ enum OffsetFetchHandler {
         let response = { (rows: [Row]) in
             version >= 8 ? OffsetFetchResponse(groups: rows) : singleResponse(rows[0], of: requested[0], version)
         }
-        context.respond(toEach: requested, group: { $0.groupId }, needs: .describe, failed: failed, response: response) { group, completion in
+        context.respond(toEach: requested, group: { $0.groupId }, needs: .describe, failed: failed, response: response)
+        { group, completion in
             var group = group
             let refused = screen(&group, context)
             fetch(group, requiresStable: body.requireStable, manager) { row in
