@@ -157,9 +157,9 @@ import Testing
         for _ in 0..<20 { _ = try client.produce([UInt8](repeating: 1, count: 200), to: "t", partition: 1) }
         let source = try #require(try places(client).firstIndex { $0.contains(1) })
         let target = 1 - source
-        #expect(try move(client, to: "/no/such") == .logDirNotFound)
-        #expect(try move(client, to: paths[source]) == ErrorCode.none)
-        #expect(try move(client, to: paths[target]) == ErrorCode.none)
+        #expect(try client.move("t", partition: 1, to: "/no/such") == [.logDirNotFound])
+        #expect(try client.move("t", partition: 1, to: paths[source]) == [.none])
+        #expect(try client.move("t", partition: 1, to: paths[target]) == [.none])
         try awaitMove(client, to: target)
         #expect(try places(client)[source].contains(1) == false)
         #expect(try client.fetch("t", partition: 1, from: 0).highWatermark == 20)
@@ -183,7 +183,7 @@ import Testing
         let readers = try (0..<3).map { _ in try WireClient(port: server.port) }
         let target = 1 - (try #require(try places(client).firstIndex { $0.contains(1) }))
         for reader in readers { try reader.sendFetch("t", partition: 1, from: 0, maximumWait: 60_000) }
-        #expect(try move(client, to: paths[target]) == ErrorCode.none)
+        #expect(try client.move("t", partition: 1, to: paths[target]) == [.none])
         try awaitMove(client, to: target)
         for reader in readers { #expect(try reader.receiveFetched().records.isEmpty) }
         for reader in readers { try reader.sendFetch("t", partition: 1, from: 0, maximumWait: 60_000) }
@@ -207,7 +207,7 @@ import Testing
         let rate = 400_000
         #expect(try alter(client, broker, "", ["replica.alter.log.dirs.io.max.bytes.per.second": "\(rate)"]) == [.none])
         let start = MonotonicTime.current()
-        #expect(try move(client, to: paths[target]) == ErrorCode.none)
+        #expect(try client.move("t", partition: 1, to: paths[target]) == [.none])
         try awaitMove(client, to: target)
         // The throttle applies to the whole copy. It ends before the partition is closed for the last part, which is
         // empty here.
@@ -232,18 +232,6 @@ import Testing
         let end = MonotonicTime.current() + .seconds(60)
         func isServed() throws -> Bool { try client.fetch("t", partition: 1, from: 0).error == .none }
         while try !places(client)[target].contains(1) || !isServed(), MonotonicTime.current() < end {}
-    }
-
-    private func move(_ client: WireClient, to path: String) throws -> ErrorCode? {
-        var topic = AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic()
-        topic.name = "t"
-        topic.partitions = [1]
-        var directory = AlterReplicaLogDirsRequest.AlterReplicaLogDir()
-        directory.path = path
-        directory.topics = [topic]
-        var request = AlterReplicaLogDirsRequest()
-        request.dirs = [directory]
-        return try client.call(request, version: 2).results.first?.partitions.first?.errorCode
     }
 
     @Test func nobodyHasCredentials() throws {

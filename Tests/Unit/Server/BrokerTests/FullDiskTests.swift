@@ -176,13 +176,7 @@ import Testing
         let (source, target) = try disk.status("/data/t-0") != nil ? ("/data", "/more") : ("/more", "/data")
         fill(disk, on: fullFile(source))
         for value in UInt8(0)..<3 { #expect(try client.produce([value], to: "t").error == .none) }
-        var topic = AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic()
-        (topic.name, topic.partitions) = ("t", [0])
-        var directory = AlterReplicaLogDirsRequest.AlterReplicaLogDir()
-        (directory.path, directory.topics) = (target, [topic])
-        var request = AlterReplicaLogDirsRequest()
-        request.dirs = [directory]
-        #expect(try client.call(request, version: 2).results.flatMap(\.partitions).map(\.errorCode) == [.none])
+        #expect(try client.move("t", partition: 0, to: target) == [.none])
         try until { try disk.status("\(target)/t-0") != nil }
     }
 

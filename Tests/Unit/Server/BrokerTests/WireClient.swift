@@ -109,6 +109,14 @@ extension WireClient {
         #expect(try receiveCreatedTopic() == ErrorCode.none)
     }
 
+    /// Begins to move a partition to another log directory. Returns the error codes in the response.
+    func move(_ topic: String, partition: Int32, to path: String) throws -> [ErrorCode] {
+        let directory = AlterReplicaLogDirsRequest.AlterReplicaLogDir(
+            path: path, topics: [.init(name: topic, partitions: [partition])])
+        let response = try call(AlterReplicaLogDirsRequest(dirs: [directory]), version: 2)
+        return response.results.flatMap(\.partitions).map(\.errorCode)
+    }
+
     func sendCreateTopic(
         _ name: String, partitions: Int32, replicas: [Int32]? = nil, settings: [String: String] = [:],
         validateOnly: Bool = false
