@@ -202,3 +202,23 @@ struct EntryJournal: Sendable {
         try store.close(now: now)
     }
 }
+
+extension Snapshot {
+    init(of image: ClusterImage, time: Int64) {
+        self.init(
+            endOffset: image.position.offset + 1, controllerEpoch: image.position.controllerEpoch, time: time,
+            records: image.snapshotRecords().map(EncodedRecord.init))
+    }
+}
+
+extension ProposalID {
+    /// Makes the id of an entry from its position, since the files have no ids. A position is unique: each epoch
+    /// belongs to one controller, which stores each offset once.
+    fileprivate init(_ position: MetadataPosition) {
+        guard position.offset >= 0 else {
+            self = .none
+            return
+        }
+        self.init(UUID(high: UInt64(UInt32(bitPattern: position.controllerEpoch)) + 1, low: UInt64(position.offset)))
+    }
+}
