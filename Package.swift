@@ -185,6 +185,7 @@ let storageTargets: [Target] = [
             "BugInjection", "Bytes", "Files", "LogStorage", "MartletCollections", "MartletLogging", "MartletMetrics",
             "Runtime", "WriteAheadLog",
         ]),
+    tests("Storage/DiskScheduler", ["Bytes", "Files", "LogStorage", "Records", "Runtime", "SimulatedDisk"]),
     library("Storage/Replication", ["BugInjection", "Bytes", "LogStorage", "MartletCollections"]),
     tests("Storage/Replication", ["Bytes", "Records", "Simulator"]),
     library(
@@ -196,8 +197,8 @@ let storageTargets: [Target] = [
     tests(
         "Storage/Partitions",
         [
-            "BrokerCore", "Bytes", "DiskScheduler", "Files", "LogStorage", "MartletConfiguration", "Metadata",
-            "Records", "Replication", "Runtime", "SimulatedDisk",
+            "BrokerCore", "Bytes", "DiskScheduler", "Files", "KafkaProtocol", "LogStorage", "MartletConfiguration",
+            "Metadata", "Records", "Replication", "Runtime", "SimulatedDisk",
         ]),
 ]
 

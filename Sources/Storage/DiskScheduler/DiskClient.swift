@@ -12,12 +12,12 @@ public protocol DiskClient: AnyObject {
     var isStaged: Bool { get set }
     /// Whether `diskWritten` wants a copy of what was written.
     var keepsWrites: Bool { get }
-    /// Batches with these offsets are in the page cache or the log's buffer. `buffers` hold their bytes in order; nil if the client did not
-    /// ask for them and no copy was made anyway.
+    /// Batches with these offsets are in the page cache or the log's buffer. `buffers` hold their bytes in order; nil
+    /// if the client did not ask for them and no copy was made anyway.
     func diskWritten(_ offsets: Range<Int64>, in buffers: [Buffer]?)
     /// What was written is durable up to the log's `durableOffset`.
     func diskSynced()
-    /// A write failed for lack of disk space or of a file descriptor. The log was cut back to its last whole batch,
+    /// A write failed for lack of disk space or of a file descriptor. The log was truncated to its last whole batch,
     /// which ends at its `logEndOffset`.
     func diskFull(_ error: FileError)
     /// A write or a sync failed. The directory accepts no more writes until a restart has recovered it.

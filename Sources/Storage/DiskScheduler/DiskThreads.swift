@@ -2,7 +2,8 @@ public import Files
 public import LogStorage
 public import Runtime
 
-/// The threads that make the writes to one log directory durable. They are two, so that no frame waits for the sync of a segment.
+/// The threads that make the writes to one log directory durable. They are two, so that no frame waits for the sync of
+/// a segment.
 public struct DiskThreads: Sendable {
     let sync: SyncThread
     let writeAhead: WriteAheadThread?
@@ -18,10 +19,12 @@ public struct DiskThreads: Sendable {
     ) throws(SystemError) {
         let sync = try SyncThread(directory: index, on: volume)
         self.sync = sync
+        guard writeAheadBytes > 0 else {
+            writeAhead = nil
+            return
+        }
         do throws(SystemError) {
-            writeAhead =
-                writeAheadBytes > 0
-                ? try WriteAheadThread(directory: index, directory, limit: writeAheadBytes, pool: pool) : nil
+            writeAhead = try WriteAheadThread(index: index, directory: directory, limit: writeAheadBytes, pool: pool)
         } catch {
             sync.stop()
             throw error

@@ -1,7 +1,8 @@
 import KafkaClientCore
 import Records
 
-/// Records on their way from tasks to the event loop. Keys and values are copied, so that the thread which has allocated them frees them.
+/// Records on their way from tasks to the event loop. Keys and values are copied, so that the thread which has
+/// allocated them frees them.
 struct StagedRecords {
     typealias Delivery = @Sendable (Result<RecordMetadata, KafkaError>) -> Void
 
@@ -17,12 +18,11 @@ struct StagedRecords {
 
         @inline(__always)
         init(_ record: ProducerRecord, delivery: Delivery?) {
-            (topic, self.delivery) = (record.topic, delivery)
+            topic = record.topic
+            self.delivery = delivery
             headers = record.headers.isEmpty ? [] : record.headers.map { RecordHeader(key: $0.key, value: $0.value) }
-            (timestamp, partition) = (
-                record.seconds == nil ? nil : record.timestamp?.milliseconds,
-                record.partition.map { Int32(clamping: $0) }
-            )
+            timestamp = record.seconds == nil ? nil : record.timestamp?.milliseconds
+            partition = record.partition.map { Int32(clamping: $0) }
             size = BorrowedRecord.sizeEstimate(
                 keyAndValue: (record.key?.count ?? 0) + (record.value?.count ?? 0), headers: headers)
         }
@@ -32,10 +32,12 @@ struct StagedRecords {
 
     /// Whether they are to leave without waiting for more.
     var isUrgent = false
-    /// Consecutive records that differ only in their keys and values share an entry: less memory changes its core.
+    /// Consecutive records that differ only in their keys and values share an entry: less memory has to move between
+    /// processor cores.
     private var runs: [(entry: Entry, count: Int)] = []
     /// The topic of the last run, if more records can join it.
     private var plainTopic = ""
+    /// For each record, what it has in `bytes`; -1 for a key or a value that is nil.
     private var lengths: [(key: Int32, value: Int32)] = []
     private var bytes: [UInt8] = []
 
@@ -44,7 +46,7 @@ struct StagedRecords {
     var isLarge: Bool { bytes.count >= 256 << 10 }
 
     @inline(__always)
-    mutating func append(_ entry: Entry, _ record: ProducerRecord) {
+    mutating func append(_ record: ProducerRecord, entry: Entry) {
         if entry.isPlain, !runs.isEmpty, entry.topic == plainTopic {
             runs[runs.count - 1].count += 1
         } else {
@@ -57,7 +59,7 @@ struct StagedRecords {
     }
 
     /// Hands over the records in order, and removes them.
-    mutating func drain(into producer: Producer, at now: Int64, _ handler: (@escaping Delivery) -> DeliveryHandler) {
+    mutating func drain(into producer: Producer, at now: Int64, handler: (@escaping Delivery) -> DeliveryHandler) {
         bytes.withUnsafeBytes { bytes in
             var position = 0
             func take(_ count: Int) -> UnsafeRawBufferPointer? {
@@ -67,12 +69,15 @@ struct StagedRecords {
             }
             var rest = lengths[...]
             for (entry, count) in runs {
-                let (timestamp, delivery) = (entry.timestamp ?? now, entry.delivery.map(handler))
+                let timestamp = entry.timestamp ?? now
+                let delivery = entry.delivery.map(handler)
                 for length in rest.prefix(count) {
+                    let key = take(Int(length.key))
+                    let value = take(Int(length.value))
                     let record = BorrowedRecord(
-                        partition: entry.partition, timestamp: timestamp, key: take(Int(length.key)),
-                        value: take(Int(length.value)), headers: entry.headers)
-                    producer.send(record, to: entry.topic, delivery: delivery)
+                        partition: entry.partition, timestamp: timestamp, key: key, value: value, headers: entry.headers
+                    )
+                    producer.sendAdmitted(record, to: entry.topic, delivery: delivery)
                 }
                 rest.removeFirst(count)
             }

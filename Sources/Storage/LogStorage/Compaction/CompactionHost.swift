@@ -8,8 +8,8 @@ public protocol CompactionHost {
     /// Calls `Log.install` on the log's own thread, and returns when that is done; false if the log does not exist any
     /// more.
     func install(_ replacement: SegmentReplacement) -> Bool
-    /// Calls `Log.settle` on the log's own thread.
-    func settle(_ replacement: SegmentReplacement)
+    /// Calls `Log.completeReplacement` on the log's own thread.
+    func completeReplacement(_ replacement: SegmentReplacement)
 }
 
 public struct CompactionOptions: Sendable {
@@ -21,8 +21,8 @@ public struct CompactionOptions: Sendable {
     public var bufferBytes = 512 << 10
     /// The bytes that a compressed batch may unpack to.
     public var maximumDecompressedSize = 64 << 20
-    /// Whether tombstones and markers are removed when they expire. A replica that never gets one keeps the deleted key,
-    /// or takes aborted records for those of a later transaction.
+    /// Whether tombstones and markers are removed when they expire. A replica that never gets one keeps the deleted
+    /// key, or takes aborted records for those of a later transaction.
     public var expiresDeletions = true
     /// Random bits that are known nowhere else.
     public var secret: (UInt64, UInt64)

@@ -14,7 +14,8 @@ public struct LogRead: Sendable {
 }
 
 extension LogRead {
-    /// The segment's own file. Unlike `segment.file`, it lacks the batches that were in the log's buffer at the time of the read.
+    /// The segment's own file. Unlike `segment.file`, it lacks the batches that were in the log's buffer at the time of
+    /// the read.
     public var storedFile: any File { patched?.base ?? segment.file }
     /// How many of the bytes are in `storedFile`. They come first.
     public var storedCount: Int { patched.map { min(max(Int($0.patchedFrom - position), 0), count) } ?? count }
@@ -51,7 +52,8 @@ extension LogRead {
     /// - Throws: if the file cannot be read.
     public func readBack() throws(FileError) -> Int64? {
         try segment.file.withStoredBytes(at: position, count: count) { bytes in
-            var (batches, whole) = (RecordBatches(bytes), 0)
+            var batches = RecordBatches(bytes)
+            var whole = 0
             while let batch = try? batches.next(), batch.isChecksumValid { whole += batch.bytes.count }
             return whole == count ? nil : position + Int64(whole)
         }

@@ -34,8 +34,8 @@ struct LogRecoverer {
     /// The content of the leader epochs' file. Its first offset was the log's start when it was written.
     var storedEpochs = LeaderEpochCache()
     /// The highest offset at which a batch behind a gap can end. Only compaction makes gaps, and it stays below the
-    /// recovery point, unless a follower has replicated them; that is known exactly after a clean stop, and does not matter
-    /// for a topic that is not compacted.
+    /// recovery point, unless a follower has replicated them; that is known exactly after a clean stop, and does not
+    /// matter for a topic that is not compacted.
     var gapLimit: Int64 = .max
     /// The base offset of the first segment whose transaction index cannot be read. Batches are read again from there
     /// to rebuild it.
@@ -99,7 +99,7 @@ struct LogRecoverer {
 
     /// Returns false if it removed segments that were leftovers: everything has to be read again without them.
     private mutating func readAll(recoveryPoint known: Int64?, start: Int64?) throws(ReadFailure) -> Bool {
-        let inventory = try settleRestarts(try cleanUp(), recoveryPoint: known)
+        let inventory = try recoverRestarts(try cleanUp(), recoveryPoint: known)
         hasGaps = inventory.hasGaps
         try openSegments(inventory, start: start, recoveryPoint: known)
         let firstOffset = segments[0].baseOffset
@@ -146,8 +146,8 @@ struct LogRecoverer {
         return start
     }
 
-    /// Whether no batch begins before `offset`. A follower that has replicated a compacted log has its first epoch where its first
-    /// batch was, however far before it the log starts.
+    /// Whether no batch begins before `offset`. A follower that has replicated a compacted log has its first epoch
+    /// where its first batch was, however far before it the log starts.
     private mutating func hasOnlyGap(before offset: Int64) throws(ReadFailure) -> Bool {
         guard let first = segments.firstIndex(where: { !$0.isEmpty }) else { return false }
         return try firstHeader(first)?.baseOffset ?? -1 >= offset
@@ -158,7 +158,7 @@ struct LogRecoverer {
 
 extension LogRecoverer {
     private mutating func cleanUp() throws(ReadFailure) -> LogInventory {
-        let inventory = try settleReplacements()
+        let inventory = try recoverReplacements()
         if inventory.leftovers.isEmpty { return inventory }
         for name in inventory.leftovers {
             try disk { () throws(FileError) in try place.fileSystem.removeIfPresent("\(place.directory)/\(name)") }

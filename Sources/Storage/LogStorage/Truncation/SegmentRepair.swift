@@ -4,8 +4,8 @@ import Records
 
 /// Rebuilds a segment, with the batches of another replica in place of one damaged range. For the blocking pool.
 ///
-/// The new file has a temporary name, which recovery removes, until `Log.beginReplacement` has it take the place of the old one.
-/// So the log never has less than before, wherever a crash interrupts this.
+/// The new file has a temporary name, which recovery removes, until `Log.beginReplacement` has it take the place of the
+/// old one. So the log never has less than before, wherever a crash interrupts this.
 public struct SegmentRepair: Sendable {
     private let place: LogLocation
     let baseOffset: Int64
@@ -30,10 +30,14 @@ public struct SegmentRepair: Sendable {
         // The file does not have the damaged batches' neighbours yet.
         guard damage.positions.upperBound <= log.storedSize(of: segment) else { return nil }
         self.damage = damage
-        (place, epochs, generation) = (log.place, log.epochs, log.generation)
+        place = log.place
+        epochs = log.epochs
+        generation = log.generation
         mayHaveGaps = log.isCompacted
-        (baseOffset, knownSize) = (segment.baseOffset, log.storedSize(of: segment))
-        (position, nextOffset) = (damage.positions.lowerBound, offsets.lowerBound)
+        baseOffset = segment.baseOffset
+        knownSize = log.storedSize(of: segment)
+        position = damage.positions.lowerBound
+        nextOffset = offsets.lowerBound
     }
 
     /// The offsets that cannot be read.
@@ -45,7 +49,8 @@ public struct SegmentRepair: Sendable {
 
     /// Stores what another replica has returned for a fetch from `nextOffset`.
     ///
-    /// - Returns: false if there is no batch, or one is damaged too, or has offsets or a leader epoch that this log never had there.
+    /// - Returns: false if there is no batch, or one is damaged too, or has offsets or a leader epoch that this log
+    ///   never had there.
     /// - Throws: if the repaired file cannot be written.
     public mutating func store(_ records: UnsafeRawBufferPointer) throws(FileError) -> Bool {
         let isFirst = position == damage.positions.lowerBound
@@ -102,7 +107,8 @@ public struct SegmentRepair: Sendable {
         guard try old.copy(positions, to: file, shift: shift) == positions.upperBound else { throw place.unreadable }
     }
 
-    /// Gives the new file the segment's name. What was derived from the old file goes first, so that recovery rebuilds it.
+    /// Gives the new file the segment's name. What was derived from the old file goes first, so that recovery rebuilds
+    /// it.
     ///
     /// - Parameters:
     ///   - size: bytes of the old file now.

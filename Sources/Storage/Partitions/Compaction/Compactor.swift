@@ -10,8 +10,8 @@ import Runtime
 
 /// Compacts the logs of one shard: of each log directory the one with the largest dirty part, one after another.
 ///
-/// A partition is *clean*, *due*, *being compacted* or *uncleanable*: one in which compaction met damage is left as it is until
-/// the broker is restarted.
+/// A partition is *clean*, *due*, *being compacted* or *uncleanable*: one in which compaction met damage is left as it
+/// is until the broker is restarted.
 final class Compactor {
     private let resources: PartitionResources
     private let topics: TopicTable
@@ -154,9 +154,9 @@ final class Compactor {
         resources.environment.compaction.slots.giveBack(directory.rawValue)
         if let hosted = topics.hosted(compaction.key.topicID, compaction.key.partition) {
             hosted.log.endCompaction(try? outcome.get())
-            resources.outcomes.noteMoved(hosted)
+            resources.outcomes.markMoved(hosted)
             report(hosted, outcome, compaction.duration)
-            note(outcome, directory, compaction.duration)
+            updateStatistics(with: outcome, directory: directory, duration: compaction.duration)
             hosted.retention.logIsFree()
         }
         for action in waiting.removeValue(forKey: compaction.key) ?? [] { action() }
@@ -165,8 +165,8 @@ final class Compactor {
 
     // MARK: Reporting
 
-    private func note(
-        _ outcome: Result<CompactionResult, CompactionError>, _ directory: DirectoryIndex, _ duration: Interval
+    private func updateStatistics(
+        with outcome: Result<CompactionResult, CompactionError>, directory: DirectoryIndex, duration: Interval
     ) {
         guard case .success(let result) = outcome else { return }
         statistics.finished += 1

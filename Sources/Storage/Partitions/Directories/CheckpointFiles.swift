@@ -3,8 +3,8 @@ import Files
 import LogStorage
 import MartletLogging
 
-/// The checkpoint files of one log directory: where each of its logs stands, so that the next start need not read what is below
-/// a recovery point.
+/// The checkpoint files of one log directory: where each of its logs stands, so that the next start need not read what
+/// is below a recovery point.
 struct CheckpointFiles {
     private var recoveryPoints: [TopicPartition: Int64]
     private var logStartOffsets: [TopicPartition: Int64]
@@ -33,7 +33,7 @@ struct CheckpointFiles {
         Set(recoveryPoints.keys).union(logStartOffsets.keys).union(highWatermarks.keys).union(cleanedOffsets.keys)
     }
 
-    mutating func note(_ checkpoint: LogCheckpoint) {
+    mutating func update(_ checkpoint: LogCheckpoint) {
         let id = checkpoint.id
         recoveryPoints[id] = checkpoint.recoveryPoint
         highWatermarks[id] = checkpoint.highWatermark
@@ -63,7 +63,8 @@ struct CheckpointFiles {
             try write(.logStartOffset, logStartOffsets)
             try write(.highWatermark, highWatermarks)
             try write(.cleaner, cleanedOffsets)
-            (isDirty, failure) = (false, nil)
+            isDirty = false
+            failure = nil
         } catch {
             if failure == nil {
                 Logger(label: "log").warning(

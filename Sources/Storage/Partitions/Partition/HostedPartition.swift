@@ -63,8 +63,8 @@ public final class HostedPartition {
         case .failed(let error): then(.failure(error))
         case .needsDisk(let job):
             resources.runOnPool({ job.run() }) { [self] result in
-                let goOn = { [self] in consult(log.finish(result), then: then) }
-                if log.isTruncating { status.postponedQueries.append(goOn) } else { goOn() }
+                let resume = { [self] in consult(log.finish(result), then: then) }
+                if log.isTruncating { status.postponedQueries.append(resume) } else { resume() }
             }
         }
     }
@@ -109,7 +109,8 @@ public final class HostedPartition {
         return status.isDraining ? .notLeaderOrFollower : nil
     }
 
-    /// Begins to move the partition to the log directory of this path, or ends a move that is under way where it is to stay.
+    /// Begins to move the partition to the log directory of this path, or ends a move that is under way where it is to
+    /// stay.
     public func move(to path: String) -> ErrorCode { resources.host.move(self, path) }
 
     /// Syncs what is written now or after `flush.ms`, where the topic does not sync before it acknowledges.
@@ -127,8 +128,8 @@ public final class HostedPartition {
 }
 
 extension HostedPartition: DiskClient {
-    /// From this size on, records that are read go from the file to the socket by the kernel, without a copy; below it a read into
-    /// the response is cheaper than a call of its own.
+    /// From this size on, records that are read go from the file to the socket by the kernel, without a copy; below it
+    /// a read into the response is cheaper than a call of its own.
     public static var fileThreshold: Int { Threshold.sendFile.isSmall ? 256 : 32 << 10 }
 
     public var key: PartitionKey { PartitionKey(topicID: topicID, partition: id.partition) }
@@ -152,7 +153,7 @@ extension HostedPartition: DiskClient {
         replica.advance(into: &resources.outcomes.acknowledgements)
         retention.followLeaderStart()
         following.stored(upTo: log.followedOffset)
-        resources.outcomes.noteMoved(self)
+        resources.outcomes.markMoved(self)
     }
 
     public func diskFull(_ error: FileError) {

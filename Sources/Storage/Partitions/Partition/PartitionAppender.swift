@@ -154,7 +154,7 @@ public struct PartitionAppender {
                 produced.isWaiting = true
             }
         case .rejected(let error):
-            produced.error = ErrorCode(rawValue: error.code)
+            produced.error = error.code
             hosted.metrics.rejected(produced.error, bytes: batch.bytes.count)
             if error == .recordListTooLarge { produced.logStartOffset = -1 }
         }
@@ -209,7 +209,8 @@ public struct PartitionAppender {
     /// Stages a coordinator's records or marker; `token` is acknowledged when the batch is committed or has failed.
     /// False where the partition takes none.
     ///
-    /// It takes none between a failed write and the end of that tick, when the coordinator hears of the failure. Otherwise:
+    /// It takes none between a failed write and the end of that tick, when the coordinator hears of the failure.
+    /// Otherwise:
     ///
     /// 1. The batch with a group's new member finds no space, and is reverted.
     /// 2. The batch with that member's assignment is appended, and stored.
@@ -224,5 +225,21 @@ public struct PartitionAppender {
         guard case .appended(let appended) = outcome else { return false }
         staged(appended, bytes: batch.count, token, .allInSync)
         return true
+    }
+}
+
+extension AppendError {
+    /// The error that the producer gets.
+    var code: ErrorCode {
+        switch self {
+        case .corruptMessage, .outOfOrderOffset, .beginsBeforeEmptyLog, .wrongLeaderEpoch: .corruptMessage
+        case .messageTooLarge: .messageTooLarge
+        case .recordListTooLarge: .recordListTooLarge
+        case .outOfOrderSequence: .outOfOrderSequenceNumber
+        case .invalidProducerEpoch: .invalidProducerEpoch
+        case .invalidTransactionState: .invalidTxnState
+        case .transactionCoordinatorFenced: .transactionCoordinatorFenced
+        case .storage: .kafkaStorageError
+        }
     }
 }

@@ -22,8 +22,8 @@ extension HostedPartition {
             atLeastOneBatch: atLeastOneBatch)
     }
 
-    /// The largest leader epoch not above `epoch` that has records here, and the offset at which it ended. The present epoch ends
-    /// at the log's end, even if it has no record yet.
+    /// The largest leader epoch not above `epoch` that has records here, and the offset at which it ended. The present
+    /// epoch ends at the log's end, even if it has no record yet.
     public func end(ofLeaderEpoch epoch: LeaderEpoch) -> (epoch: LeaderEpoch, endOffset: Int64)? {
         if let end = log.offset(forLeaderEpoch: epoch) { return end }
         // The log has no record of this epoch or a later one.
@@ -32,8 +32,8 @@ extension HostedPartition {
     }
 }
 
-/// One look at a partition for a fetch: the checks of Kafka's leader in their order, then whole batches up to the offset at which
-/// the client has to stop.
+/// One look at a partition for a fetch: the checks of Kafka's leader in their order, then whole batches up to the
+/// offset at which the client has to stop.
 public struct PartitionReader {
     fileprivate let hosted: HostedPartition
     fileprivate let wanted: FetchPartition
@@ -66,7 +66,8 @@ public struct PartitionReader {
 
     /// Fills in a result that is still empty. It is built in place, since copies would cost more than the read.
     ///
-    /// - Parameter rack: where a consumer is, if that is not this broker's rack. It is sent to a replica there (KIP-392).
+    /// - Parameter rack: where a consumer is, if that is not this broker's rack. It is sent to a replica there
+    ///   (KIP-392).
     /// - Returns: nil, unless the result has to come from the disk instead.
     public func read(into fetched: inout FetchedPartition, rack: Name?) -> PendingRead? {
         describe(in: &fetched)
@@ -77,7 +78,7 @@ public struct PartitionReader {
         }
         guard fetched.header.divergingEpoch == nil else { return nil }
         if let follower {
-            noteProgress(of: follower, wanted.fetchOffset)
+            recordProgress(of: follower, offset: wanted.fetchOffset)
             fetched.readableEnd = feedEnd
         }
         let bound = bound(of: &fetched)
@@ -114,7 +115,7 @@ public struct PartitionReader {
         // A new replica may learn of its assignment before the leader does.
         if isUnknownFollower { return epoch < 0 ? .notLeaderOrFollower : .unknownLeaderEpoch }
         if PlantedBug.offsetCountedBeforeComparison.isOn, let follower {
-            noteProgress(of: follower, min(wanted.fetchOffset, log.logEndOffset))
+            recordProgress(of: follower, offset: min(wanted.fetchOffset, log.logEndOffset))
         }
         let lastFetchedEpoch = LeaderEpoch(wanted.lastFetchedEpoch)
         if lastFetchedEpoch >= 0 {
@@ -134,7 +135,7 @@ public struct PartitionReader {
             read.byteCount < HostedPartition.fileThreshold
         {
             fetched.add(read)
-            noteRecords(in: &fetched, upTo: bound)
+            accountForRecords(in: &fetched, upTo: bound)
             return nil
         }
         hosted.resources.descriptors.touch(log)
@@ -158,7 +159,7 @@ public struct PartitionReader {
     }
 
     /// A follower's fetch offset shows which records it has.
-    private func noteProgress(of follower: NodeID, _ offset: Int64) {
+    private func recordProgress(of follower: NodeID, offset: Int64) {
         let resources = hosted.resources
         hosted.replica.followerFetched(
             follower, options.replicaEpoch, from: offset, logStartOffset: wanted.logStartOffset, now: resources.nowMs,
@@ -196,8 +197,8 @@ public struct PartitionReader {
         options.replicaID < 0 ? replica.consumers : replica.followers
     }
 
-    /// A fetch that waits compares this with its feed to learn whether it has missed something. It would read again without end if it
-    /// were given any other offset.
+    /// A fetch that waits compares this with its feed to learn whether it has missed something. It would read again
+    /// without end if it were given any other offset.
     private var feedEnd: Int64 { PartitionReader.feed(of: hosted.replica, options).end }
 
     /// Fills in the partition's offsets.
@@ -247,11 +248,11 @@ public struct PartitionReader {
         // The reader has caught up, and comes back for what is written next.
         if read.nextOffset >= bound(of: &fetched) { hosted.tail.visited() }
         fetched.add(read)
-        noteRecords(in: &fetched, upTo: read.nextOffset)
+        accountForRecords(in: &fetched, upTo: read.nextOffset)
     }
 
     /// Counts the records for a throttle, and lists the aborted transactions among them.
-    private func noteRecords(in fetched: inout FetchedPartition, upTo end: Int64) {
+    private func accountForRecords(in fetched: inout FetchedPartition, upTo end: Int64) {
         if follower != nil { ReplicationThrottle(hosted: hosted).sent(fetched.byteCount) }
         guard options.readsCommitted else { return }
         fetched.header.abortedTransactions = log.abortedTransactions(from: wanted.fetchOffset, to: end)
@@ -265,7 +266,8 @@ public final class PendingRead {
     private let query: LogQueryResult<LogReadOutcome>
 
     fileprivate init(_ reader: PartitionReader, _ query: LogQueryResult<LogReadOutcome>) {
-        (self.reader, self.query) = (reader, query)
+        self.reader = reader
+        self.query = query
     }
 
     /// Reads on the blocking pool. `then` is never called at once.

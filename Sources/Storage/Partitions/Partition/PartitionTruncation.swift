@@ -8,9 +8,9 @@ import Runtime
 
 /// One truncation of an open partition's log.
 ///
-/// Its steps: *waiting* until nothing else uses the files, and a replay would not write to them; *preparing*, from when on the log has its new offsets;
-/// *storing* them in the checkpoints; *cutting* the files. A step that fails on a full disk is retried until there is
-/// space.
+/// Its steps: *waiting* until nothing else uses the files, and a replay would not write to them; *preparing*, from when
+/// on the log has its new offsets; *storing* them in the checkpoints; *cutting* the files. A step that fails on a full
+/// disk is retried until there is space.
 final class PartitionTruncation {
     enum Target {
         /// No record from this offset on stays.
@@ -74,7 +74,7 @@ final class PartitionTruncation {
         hosted.consult(log.cut(before: offset)) { [self] found in
             switch found {
             case .failure(let error):
-                resources.disk.fail(hosted, error)
+                resources.disk.fail(hosted, with: error)
                 then(false)
             case .success(let cut):
                 // The response may have taken a while.
@@ -139,7 +139,7 @@ final class PartitionTruncation {
             case .success(let value): next(value)
             case .failure(let error) where error.isTransient: retry { [self] in run(step, then: next) }
             case .failure(let error):
-                if isPossible { resources.disk.fail(hosted, error) }
+                if isPossible { resources.disk.fail(hosted, with: error) }
                 abandon()
             }
         }
@@ -161,7 +161,7 @@ final class PartitionTruncation {
         log.endTruncation(recovered)
         resources.disk.release(hosted)
         guard isPossible else { return finish(false) }
-        resources.outcomes.noteMoved(hosted)
+        resources.outcomes.markMoved(hosted)
         guard dropsRecords else {
             hosted.diskSynced()
             return finish(true)
