@@ -77,7 +77,7 @@ enum Journals {
 
 /// Runs jobs at once.
 private struct DirectJobs: StoreJobs {
-    func run<Result: Sendable>(_ job: @escaping @Sendable () -> Result, then completion: @escaping (Result) -> Void) {
+    func run<Result: Sendable>(_ job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void) {
         completion(job())
     }
 }

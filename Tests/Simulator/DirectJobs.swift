@@ -5,7 +5,7 @@ package struct DirectJobs: StoreJobs {
     package init() {}
 
     package func run<Result: Sendable>(
-        _ job: @escaping @Sendable () -> Result, then completion: @escaping (Result) -> Void
+        _ job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void
     ) {
         completion(job())
     }

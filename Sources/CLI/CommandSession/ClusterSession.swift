@@ -109,8 +109,8 @@ package final class ClusterSession {
     }
 
     /// Makes a call, and continues with its result. An error ends the command.
-    package func call<Value>(_ call: (@escaping AdminCompletion<Value>) -> Void, _ then: @escaping (Value) -> Void) {
-        call(orFail(then))
+    package func call<Value>(_ call: (@escaping AdminCompletion<Value>) -> Void, _ completion: @escaping (Value) -> Void) {
+        call(orFail(completion))
     }
 
     /// Returns a completion that continues with `body`, or fails the command.

@@ -96,14 +96,14 @@ package final class CredentialSource {
         (self.method, self.eventLoop, self.pool) = (method, eventLoop, pool)
     }
 
-    /// `then` may run before this returns.
-    package func get(then: @escaping (Outcome) -> Void) {
+    /// `completion` may run before this returns.
+    package func get(completion: @escaping (Outcome) -> Void) {
         switch method {
-        case .password(let credentials): then(.success(credentials))
-        case .tokenFile(let path): eventLoop.run(patientlyOn: pool, job: { CredentialSource.read(path) }, then: then)
+        case .password(let credentials): completion(.success(credentials))
+        case .tokenFile(let path): eventLoop.run(patientlyOn: pool, job: { CredentialSource.read(path) }, completion: completion)
         case .tokenEndpoint(let request):
-            if let token, eventLoop.now < token.renewal { return then(.success(.bearer(token: token.text))) }
-            waiting.append(then)
+            if let token, eventLoop.now < token.renewal { return completion(.success(.bearer(token: token.text))) }
+            waiting.append(completion)
             if waiting.count == 1 { requestToken(request) }
         }
     }
@@ -145,6 +145,6 @@ package final class CredentialSource {
     private func finish(_ outcome: Outcome) {
         let all = waiting
         waiting = []
-        for then in all { then(outcome) }
+        for completion in all { completion(outcome) }
     }
 }

@@ -36,7 +36,7 @@ package final class AttendedMirror {
     package func start() {
         session.send(MirrorCommand(.describe, "")) { [self] mirrors in
             guard let known = mirrors.first(where: { $0.name == mirror.name }) else {
-                return session.create(mirror, then: begin)
+                return session.create(mirror, completion: begin)
             }
             guard known[.isAttended] != nil || known.mirrorState == .paused else {
                 return session.refuse(
@@ -49,7 +49,7 @@ package final class AttendedMirror {
                 settings.updateValue(nil, forKey: setting.name)
             }
             session.send(MirrorCommand(.alter, mirror.name, settings: settings)) { [self] _ in
-                session.synchronize(mirror: mirror.name, then: begin)
+                session.synchronize(mirror: mirror.name, completion: begin)
             }
         }
     }

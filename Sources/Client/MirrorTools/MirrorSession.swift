@@ -80,10 +80,10 @@ package final class MirrorSession {
     }
 
     /// Sends a command, and goes on with the mirrors that the response describes.
-    package func send(_ command: MirrorCommand, then: @escaping ([MirrorStatus]) -> Void) {
+    package func send(_ command: MirrorCommand, completion: @escaping ([MirrorStatus]) -> Void) {
         client.admin.mirrors.send(
             command, doing: command.name.isEmpty ? "requesting mirrors" : "mirror \(command.name)",
-            completion: orFail(then))
+            completion: orFail(completion))
     }
 
     /// Requests a mirror's status again and again, until `isDone` says so.
@@ -95,18 +95,18 @@ package final class MirrorSession {
     }
 
     /// Has the mirror compare topics, rules, schemas and groups, and goes on with what it has found.
-    func synchronize(mirror name: String, then: @escaping (MirrorStatus) -> Void) {
+    func synchronize(mirror name: String, completion: @escaping (MirrorStatus) -> Void) {
         send(MirrorCommand(.synchronize, name)) { [self] _ in
             watch(mirror: name) { status in
                 guard status.roundAgeMs >= 0 || status.mirrorState != .running else { return false }
-                then(status)
+                completion(status)
                 return true
             }
         }
     }
 
     /// Creates a mirror, and waits for its first round. If that finds no source, the mirror is deleted again, and the session fails.
-    package func create(_ mirror: NewMirror, then: @escaping (MirrorStatus) -> Void) {
+    package func create(_ mirror: NewMirror, completion: @escaping (MirrorStatus) -> Void) {
         let command = MirrorCommand(.create, mirror.name, settings: mirror.settings.texts)
         client.admin.mirrors.send(command, doing: "creating a mirror") { [self] result in
             if case .failure(let error) = result, error.code == .broker(.duplicateResource) {
@@ -117,7 +117,7 @@ package final class MirrorSession {
             orFail { [self] _ in
                 synchronize(mirror: mirror.name) { [self] status in
                     guard let problem = status.problem, status.topics.allSatisfy(\.isPromoted) else {
-                        return then(status)
+                        return completion(status)
                     }
                     send(MirrorCommand(.delete, mirror.name)) { [self] _ in
                         refuse(

@@ -30,12 +30,12 @@ package final class ControlThread {
 
     /// Opens the metadata, and stores the first records of a new cluster.
     package static func start(
-        on loop: EventLoop, _ context: BrokerContext, then: @escaping (Result<ControlThread, StartupError>) -> Void
+        on loop: EventLoop, _ context: BrokerContext, completion: @escaping (Result<ControlThread, StartupError>) -> Void
     ) {
         MetadataOpening.run(context, on: loop) { opened in
             switch opened {
-            case .success(let metadata): ControlThread(loop, context, metadata).bootstrap(then)
-            case .failure(let error): then(.failure(error))
+            case .success(let metadata): ControlThread(loop, context, metadata).bootstrap(completion)
+            case .failure(let error): completion(.failure(error))
             }
         }
     }
@@ -80,15 +80,15 @@ package final class ControlThread {
     }
 
     /// Stores the first records of a new cluster. A broker of a cluster goes on trying until etcd responds.
-    private func bootstrap(_ then: @escaping (Result<ControlThread, StartupError>) -> Void) {
+    private func bootstrap(_ completion: @escaping (Result<ControlThread, StartupError>) -> Void) {
         controllerEvents.bootstrap(isShared: cluster != nil) { [self] isStored in
             if isStored {
                 followChanges()
-                then(.success(self))
+                completion(.success(self))
             } else if cluster != nil {
-                loop.schedule(after: .seconds(1)) { [self] in bootstrap(then) }
+                loop.schedule(after: .seconds(1)) { [self] in bootstrap(completion) }
             } else {
-                then(.failure(StartupError(.environment, "the metadata cannot be written")))
+                completion(.failure(StartupError(.environment, "the metadata cannot be written")))
             }
         }
     }
@@ -150,9 +150,9 @@ package final class ControlThread {
         case .beginLeaving(let done):
             migrationToEtcd?.stop()
             migrationFromEtcd?.stop()
-            if let cluster { cluster.beginLeaving(then: done) } else { done() }
-        case .leave(let done): if let cluster { cluster.leave(then: done) } else { done() }
-        case .close(let done): proposals.close(then: done)
+            if let cluster { cluster.beginLeaving(completion: done) } else { done() }
+        case .leave(let done): if let cluster { cluster.leave(completion: done) } else { done() }
+        case .close(let done): proposals.close(completion: done)
         case .decide(let body): body(controllerEvents)
         case .autoCreate(let names, let reply): controllerEvents.autoCreate(names, reply)
         case .changeInSyncReplicas(let changes, let reply): controllerEvents.changeInSyncReplicas(changes, reply)
@@ -169,7 +169,7 @@ package final class ControlThread {
     }
 
     private func register(_ endpoints: [BrokerEndpoint], _ done: @escaping @Sendable (StartupError?) -> Void) {
-        if let cluster { return cluster.join(endpoints, then: done) }
+        if let cluster { return cluster.join(endpoints, completion: done) }
         controllerEvents.registerAlone(endpoints, context) { isStored in
             done(isStored ? nil : StartupError(.environment, "the broker could not be registered"))
         }
@@ -177,12 +177,12 @@ package final class ControlThread {
 
     private func collectMetrics(_ reply: @escaping MetricsGatherer.Reply) {
         metrics.gather(
-            { [unowned self] in
+            describe: { [unowned self] in
                 let report = ClusterReport(
                     nodeID: context.nodeID, image: image, hasStoreFailed: proposals.hasFailed,
                     minimumInSyncReplicas: minimumInSyncReplicas, events: replicaEvents)
                 return MetricsSection(report.write)
-            }, reply)
+            }, completion: reply)
     }
 
     /// `min.insync.replicas` for topics without a value of their own.

@@ -6,20 +6,20 @@ import Replication
 
 /// The decisions that brokers of a cluster make about themselves and each other.
 extension ControllerEventManager {
-    /// - Parameter then: gets the broker's epoch; nil if the registration could not be stored.
+    /// - Parameter completion: gets the broker's epoch; nil if the registration could not be stored.
     func register(
-        _ registration: BrokerRegistration, then: @escaping (Result<BrokerEpoch, ControllerError>?) -> Void
+        _ registration: BrokerRegistration, completion: @escaping (Result<BrokerEpoch, ControllerError>?) -> Void
     ) {
-        decide { [self] controller, _ in decision(controller.registerBroker(registration), then) }
+        decide { [self] controller, _ in decision(controller.registerBroker(registration), completion) }
     }
 
-    /// - Parameter then: gets false if the broker has another epoch; nil if the change could not be stored.
-    func unfence(_ id: NodeID, _ epoch: BrokerEpoch, then: @escaping (Bool?) -> Void) {
-        decide { [self] controller, _ in decision(controller.unfenceBroker(id, epoch: epoch), then) }
+    /// - Parameter completion: gets false if the broker has another epoch; nil if the change could not be stored.
+    func unfence(_ id: NodeID, _ epoch: BrokerEpoch, completion: @escaping (Bool?) -> Void) {
+        decide { [self] controller, _ in decision(controller.unfenceBroker(id, epoch: epoch), completion) }
     }
 
-    func beginStop(of id: NodeID, _ epoch: BrokerEpoch, then: @escaping (Bool?) -> Void) {
-        decide { [self] controller, _ in decision(controller.beginStop(of: id, epoch: epoch), then) }
+    func beginStop(of id: NodeID, _ epoch: BrokerEpoch, completion: @escaping (Bool?) -> Void) {
+        decide { [self] controller, _ in decision(controller.beginStop(of: id, epoch: epoch), completion) }
     }
 
     /// Changes the in-sync replicas of partitions that this broker leads.
@@ -54,11 +54,11 @@ extension ControllerEventManager {
     ///
     /// - Parameters:
     ///   - brokers: is asked when the decision is made, so that it includes brokers that have died in the meantime.
-    ///   - then: runs when the log has the decision, before all shards know it. Receives whether that succeeded.
-    func fence(_ brokers: @escaping () -> [NodeID: BrokerEpoch], then: @escaping (Bool) -> Void) {
+    ///   - completion: runs when the log has the decision, before all shards know it. Receives whether that succeeded.
+    func fence(_ brokers: @escaping () -> [NodeID: BrokerEpoch], completion: @escaping (Bool) -> Void) {
         decide { controller, _ in
             let found = brokers().sorted { $0.key < $1.key }.map { (id: $0.key, epoch: $0.value) }
-            return Decision(records: controller.fenceBrokers(found).records, conclude: then)
+            return Decision(records: controller.fenceBrokers(found).records, conclude: completion)
         }
     }
 

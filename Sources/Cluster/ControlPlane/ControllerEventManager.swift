@@ -34,11 +34,11 @@ final class ControllerEventManager {
     ///
     /// - Parameters:
     ///   - isShared: whether other brokers decide over the same metadata.
-    ///   - then: receives whether that succeeded.
-    func bootstrap(isShared: Bool, then: @escaping (Bool) -> Void) {
+    ///   - completion: receives whether that succeeded.
+    func bootstrap(isShared: Bool, completion: @escaping (Bool) -> Void) {
         decide { controller, random in
             let records = controller.bootstrap(isShared: isShared).records + controller.initialUsers(using: &random)
-            return Decision(records: records, conclude: then)
+            return Decision(records: records, conclude: completion)
         }
     }
 
@@ -55,14 +55,14 @@ final class ControllerEventManager {
         }
     }
 
-    /// Registers a broker that is alone. `then` is called with true when all shards know the registration, or with false
+    /// Registers a broker that is alone. `completion` is called with true when all shards know the registration, or with false
     /// if it could not be stored.
-    func registerAlone(_ endpoints: [BrokerEndpoint], _ context: BrokerContext, then: @escaping (Bool) -> Void) {
+    func registerAlone(_ endpoints: [BrokerEndpoint], _ context: BrokerContext, completion: @escaping (Bool) -> Void) {
         decide { [self] controller, _ in
             let registration = BrokerRegistration(
                 brokerId: context.nodeID, incarnationId: context.incarnationID, endpoints: endpoints,
                 rack: context.configuration.rack, logDirectories: context.directories.map(\.id))
-            return decision(controller.registerBroker(registration)) { epoch in then(epoch != nil) }
+            return decision(controller.registerBroker(registration)) { epoch in completion(epoch != nil) }
         }
     }
 

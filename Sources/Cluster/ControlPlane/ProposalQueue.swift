@@ -21,7 +21,7 @@ final class ProposalQueue {
 
     private enum Step {
         case decide((ClusterImage) -> Decision, since: Int64)
-        case close(then: (Bool) -> Void)
+        case close(completion: (Bool) -> Void)
     }
 
     let follower: MetadataFollower
@@ -55,9 +55,9 @@ final class ProposalQueue {
 
     /// Closes the log after all decisions that were added before.
     ///
-    /// - Parameter then: receives whether the log was closed cleanly.
-    func close(then: @escaping (Bool) -> Void) {
-        waiting.append(.close(then: then))
+    /// - Parameter completion: receives whether the log was closed cleanly.
+    func close(completion: @escaping (Bool) -> Void) {
+        waiting.append(.close(completion: completion))
         proceed()
     }
 
@@ -100,17 +100,17 @@ final class ProposalQueue {
                 } else {
                     propose(decide)
                 }
-            case .close(let then): close(then)
+            case .close(let completion): close(completion)
             }
         }
     }
 
-    private func close(_ then: @escaping (Bool) -> Void) {
+    private func close(_ completion: @escaping (Bool) -> Void) {
         metadataLog.close(now: wallClock()) { [log] problem in
             if let problem {
                 log.warning("the metadata log could not be closed cleanly", metadata: ["error": "\(problem)"])
             }
-            then(problem == nil)
+            completion(problem == nil)
         }
     }
 

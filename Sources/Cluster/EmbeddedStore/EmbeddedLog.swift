@@ -25,18 +25,18 @@ public final class EmbeddedLog: MetadataLog {
     ///   - mayBeNew: whether a directory without files is accepted as a new, empty log.
     ///   - wasClosed: whether the last run is known to have ended with `close`. A journal without the end that `close`
     ///     writes is damaged then.
-    ///   - then: gets the log, or `missing`, `corrupt` or `missingRecords` if acknowledged records can no longer be
+    ///   - completion: gets the log, or `missing`, `corrupt` or `missingRecords` if acknowledged records can no longer be
     ///     read. The files are not changed then.
     public static func open(
         _ directory: String, on fileSystem: any FileSystem, mayBeNew: Bool = true, wasClosed: Bool = false, now: Int64,
-        jobs: any StoreJobs, then: @escaping (Result<EmbeddedLog, StoreError>) -> Void
+        jobs: any StoreJobs, completion: @escaping (Result<EmbeddedLog, StoreError>) -> Void
     ) {
         jobs.run({
             Result { () throws(StoreError) in
                 try EntryJournal.open(directory, on: fileSystem, mayBeNew: mayBeNew, wasClosed: wasClosed, now: now)
             }
         }) { opened in
-            then(opened.map { EmbeddedLog($0, jobs) })
+            completion(opened.map { EmbeddedLog($0, jobs) })
         }
     }
 
@@ -65,33 +65,33 @@ public final class EmbeddedLog: MetadataLog {
 
     public func propose(
         _ records: [MetadataRecord], behind predecessor: ProposalID, now: Int64,
-        then: @escaping (ProposalOutcome) -> Void
+        completion: @escaping (ProposalOutcome) -> Void
     ) {
         run({ $0.append(records, behind: predecessor, now: now) }) { [self] appended in
             if !appended.entries.isEmpty { deliver(.entries(appended.entries)) }
-            then(appended.outcome)
+            completion(appended.outcome)
         }
     }
 
     public func wantsSnapshot(now: Int64) -> Bool { !isRunning && journal.wantsSnapshot(now: now) }
 
-    public func writeSnapshot(of image: ClusterImage, now: Int64, then: @escaping (_ problem: String?) -> Void) {
-        attempt({ try $0.writeSnapshot(of: image, now: now) }, completion: then)
+    public func writeSnapshot(of image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void) {
+        attempt({ try $0.writeSnapshot(of: image, now: now) }, completion: completion)
     }
 
     public func eraseHistory(
-        before offset: Int64, keeping image: ClusterImage, now: Int64, then: @escaping (_ problem: String?) -> Void
+        before offset: Int64, keeping image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void
     ) {
-        attempt({ try $0.eraseHistory(keeping: image, now: now) }, completion: then)
+        attempt({ try $0.eraseHistory(keeping: image, now: now) }, completion: completion)
     }
 
     /// Ends the log after all earlier proposals. It goes on elsewhere from then on.
-    public func move(to successor: LogSuccessor, now: Int64, then: @escaping (MoveOutcome) -> Void) {
-        run({ $0.move(to: successor, now: now) }, then: then)
+    public func move(to successor: LogSuccessor, now: Int64, completion: @escaping (MoveOutcome) -> Void) {
+        run({ $0.move(to: successor, now: now) }, completion: completion)
     }
 
-    public func close(now: Int64, then: @escaping (_ problem: String?) -> Void) {
-        attempt({ try $0.close(now: now) }, completion: then)
+    public func close(now: Int64, completion: @escaping (_ problem: String?) -> Void) {
+        attempt({ try $0.close(now: now) }, completion: completion)
     }
 
     // MARK: Jobs
@@ -108,11 +108,11 @@ public final class EmbeddedLog: MetadataLog {
                 return "\(error)"
             }
         }
-        run(job, then: completion)
+        run(job, completion: completion)
     }
 
     private func run<Outcome: Sendable>(
-        _ work: @escaping @Sendable (inout EntryJournal) -> Outcome, then: @escaping (Outcome) -> Void
+        _ work: @escaping @Sendable (inout EntryJournal) -> Outcome, completion: @escaping (Outcome) -> Void
     ) {
         waiting.append { [self] in
             let before = journal
@@ -123,7 +123,7 @@ public final class EmbeddedLog: MetadataLog {
             }) { [self] (result: (EntryJournal, Outcome)) in
                 journal = result.0
                 isRunning = false
-                then(result.1)
+                completion(result.1)
                 runNext()
             }
         }

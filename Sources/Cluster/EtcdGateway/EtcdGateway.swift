@@ -33,20 +33,20 @@ public final class EtcdGateway: EtcdClient {
 
     // MARK: Requests
 
-    public func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
-        send(GatewayRequest(transaction), GatewayResponse.response, then)
+    public func run(_ transaction: EtcdTransaction, completion: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
+        send(GatewayRequest(transaction), GatewayResponse.response, completion)
     }
 
-    public func readUsage(then: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {
-        send(.status, GatewayResponse.usage, then)
+    public func readUsage(completion: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {
+        send(.status, GatewayResponse.usage, completion)
     }
 
-    public func makeLease(seconds: Int, then: @escaping (Result<Int64, EtcdError>) -> Void) {
-        send(.lease(seconds: seconds), GatewayResponse.lease, then)
+    public func makeLease(seconds: Int, completion: @escaping (Result<Int64, EtcdError>) -> Void) {
+        send(.lease(seconds: seconds), GatewayResponse.lease, completion)
     }
 
-    public func renewLease(_ lease: Int64, then: @escaping (Result<Int, EtcdError>) -> Void) {
-        send(.renewal(of: lease), GatewayResponse.leaseTime, then)
+    public func renewLease(_ lease: Int64, completion: @escaping (Result<Int, EtcdError>) -> Void) {
+        send(.renewal(of: lease), GatewayResponse.leaseTime, completion)
     }
 
     public func endLease(_ lease: Int64) {
@@ -71,20 +71,20 @@ public final class EtcdGateway: EtcdClient {
 
     private func send<Response>(
         _ request: GatewayRequest, _ read: @escaping (JSON) throws(GatewayError) -> Response,
-        _ then: @escaping (Result<Response, EtcdError>) -> Void
+        _ completion: @escaping (Result<Response, EtcdError>) -> Void
     ) {
         withToken { [self] error in
-            if let error { return then(.failure(error.etcdError)) }
+            if let error { return completion(.failure(error.etcdError)) }
             let used = token
             attempt(request, read) { [self] result in
                 guard case .failure(.token) = result, settings.user != nil else {
-                    return then(result.mapError(\.etcdError))
+                    return completion(result.mapError(\.etcdError))
                 }
                 // The request was not carried out. It is sent once more, with a new token.
                 if token == used { token = nil }
                 withToken { [self] error in
-                    if let error { return then(.failure(error.etcdError)) }
-                    attempt(request, read) { then($0.mapError(\.etcdError)) }
+                    if let error { return completion(.failure(error.etcdError)) }
+                    attempt(request, read) { completion($0.mapError(\.etcdError)) }
                 }
             }
         }
@@ -92,7 +92,7 @@ public final class EtcdGateway: EtcdClient {
 
     private func attempt<Response>(
         _ request: GatewayRequest, _ read: @escaping (JSON) throws(GatewayError) -> Response,
-        _ then: @escaping (Result<Response, GatewayError>) -> Void
+        _ completion: @escaping (Result<Response, GatewayError>) -> Void
     ) {
         let usedEndpoint = endpoint
         client.send(self.request(request, timeout: settings.timeout)) { [self] result in
@@ -103,10 +103,10 @@ public final class EtcdGateway: EtcdClient {
                 } catch {
                     throw .other(.noResponse("\(error)"))
                 }
-                then(.success(try read(try GatewayResponse.json(httpResponse))))
+                completion(.success(try read(try GatewayResponse.json(httpResponse))))
             } catch {
                 if case .other(.noResponse) = error { leave(usedEndpoint) }
-                then(.failure(error))
+                completion(.failure(error))
             }
         }
     }
@@ -130,10 +130,10 @@ public final class EtcdGateway: EtcdClient {
 
     // MARK: Users
 
-    /// Runs `then` when there is a token, or when none is needed.
-    private func withToken(_ then: @escaping (GatewayError?) -> Void) {
-        guard let user = settings.user, token == nil else { return then(nil) }
-        waitingForToken.append(then)
+    /// Runs `completion` when there is a token, or when none is needed.
+    private func withToken(_ completion: @escaping (GatewayError?) -> Void) {
+        guard let user = settings.user, token == nil else { return completion(nil) }
+        waitingForToken.append(completion)
         guard waitingForToken.count == 1 else { return }
         attempt(.authentication(user), { $0["token"]?.stringValue }) { [self] result in
             var problem: GatewayError?
@@ -143,7 +143,7 @@ public final class EtcdGateway: EtcdClient {
             }
             let waiting = waitingForToken
             waitingForToken = []
-            for then in waiting { then(problem) }
+            for completion in waiting { completion(problem) }
         }
     }
 }

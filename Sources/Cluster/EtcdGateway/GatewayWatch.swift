@@ -18,7 +18,7 @@ final class GatewayWatch: EtcdWatch {
         guard receive != nil else { return }
         exchange = client.send(
             request, stream: { [weak self] part in self?.handle(part) },
-            then: { [weak self] result in
+            completion: { [weak self] result in
                 failed()
                 switch result {
                 case .success(let httpResponse):

@@ -2,7 +2,7 @@
 /// thread.
 public protocol EtcdClient: AnyObject {
     /// Carries out a transaction. One that only reads gets the newest state of the whole cluster.
-    func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void)
+    func run(_ transaction: EtcdTransaction, completion: @escaping (Result<EtcdResponse, EtcdError>) -> Void)
 
     /// Reports what is stored under a prefix from a revision on.
     ///
@@ -13,13 +13,13 @@ public protocol EtcdClient: AnyObject {
 
     /// Makes a lease. Keys that are put with it are deleted when its time is over.
     ///
-    /// - Parameter then: gets the id of the lease.
-    func makeLease(seconds: Int, then: @escaping (Result<Int64, EtcdError>) -> Void)
+    /// - Parameter completion: gets the id of the lease.
+    func makeLease(seconds: Int, completion: @escaping (Result<Int64, EtcdError>) -> Void)
 
     /// Lets the time of a lease begin anew.
     ///
-    /// - Parameter then: gets that time in seconds; 0 if the lease is over.
-    func renewLease(_ lease: Int64, then: @escaping (Result<Int, EtcdError>) -> Void)
+    /// - Parameter completion: gets that time in seconds; 0 if the lease is over.
+    func renewLease(_ lease: Int64, completion: @escaping (Result<Int, EtcdError>) -> Void)
 
     /// Ends a lease, and deletes its keys. Nothing depends on the outcome.
     func endLease(_ lease: Int64)
@@ -27,7 +27,7 @@ public protocol EtcdClient: AnyObject {
     /// Lets etcd forget all values that were replaced or deleted before a revision. Nothing depends on the outcome.
     func compact(before revision: Int64)
 
-    func readUsage(then: @escaping (Result<EtcdUsage, EtcdError>) -> Void)
+    func readUsage(completion: @escaping (Result<EtcdUsage, EtcdError>) -> Void)
 }
 
 /// A watch that is open, or being opened.

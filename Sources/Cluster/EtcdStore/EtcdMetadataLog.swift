@@ -65,15 +65,15 @@ public final class EtcdMetadataLog: MetadataLog {
     /// - Parameters:
     ///   - candidate: is the response if there is no id yet.
     ///   - mayStore: whether the candidate is stored then.
-    ///   - then: runs when etcd has responded, however long that takes.
-    public func resolveClusterID(_ candidate: String, mayStore: Bool, then: @escaping (String) -> Void) {
+    ///   - completion: runs when etcd has responded, however long that takes.
+    public func resolveClusterID(_ candidate: String, mayStore: Bool, completion: @escaping (String) -> Void) {
         let key = reader.keys.clusterID
         let transaction = EtcdTransaction(
             if: [.absent(key: key)], mayStore ? [.put(key: key, value: Array(candidate.utf8))] : [],
             otherwise: [.read(EtcdKeys(key))])
         client.run(transaction) { result in
             let stored = (try? result.get())?.reads.first?.first?.value
-            then(stored.map { String(decoding: $0, as: UTF8.self) } ?? candidate)
+            completion(stored.map { String(decoding: $0, as: UTF8.self) } ?? candidate)
         }
     }
 
@@ -85,14 +85,14 @@ public final class EtcdMetadataLog: MetadataLog {
 
     public func propose(
         _ records: [MetadataRecord], behind predecessor: ProposalID, now: Int64,
-        then: @escaping (ProposalOutcome) -> Void
+        completion: @escaping (ProposalOutcome) -> Void
     ) {
-        if closing != nil || isClosed { return then(.refused("the metadata log is closed")) }
-        if let problem { return then(.failed("\(problem)")) }
-        guard predecessor == reader.newest.id else { return then(.overtaken) }
-        if let reason = space.refusal(of: records) { return then(.refused(reason)) }
+        if closing != nil || isClosed { return completion(.refused("the metadata log is closed")) }
+        if let problem { return completion(.failed("\(problem)")) }
+        guard predecessor == reader.newest.id else { return completion(.overtaken) }
+        if let reason = space.refusal(of: records) { return completion(.refused(reason)) }
         proposer.propose(records, now: now) { [self] outcome in
-            then(outcome)
+            completion(outcome)
             closeIfIdle()
         }
         failIfHurried()
@@ -104,12 +104,12 @@ public final class EtcdMetadataLog: MetadataLog {
     /// - Parameters:
     ///   - image: the metadata up to the newest entry that was delivered.
     ///   - isTrial: whether it is only found out if that would be done.
-    ///   - then: gets the reason if the log is not recovered. It is not called after the log was closed.
+    ///   - completion: gets the reason if the log is not recovered. It is not called after the log was closed.
     public func recover(
-        from image: ClusterImage, clusterID: String, isTrial: Bool, then: @escaping (RecoveryProblem?) -> Void
+        from image: ClusterImage, clusterID: String, isTrial: Bool, completion: @escaping (RecoveryProblem?) -> Void
     ) {
-        guard let source = copy(of: image, clusterID: clusterID, time: 0) else { return then(.unreadable) }
-        MetadataRecovery(client, reader.keys, LogReplacement(source), if: .lacks(source.newest), then: then)
+        guard let source = copy(of: image, clusterID: clusterID, time: 0) else { return completion(.unreadable) }
+        MetadataRecovery(client, reader.keys, LogReplacement(source), if: .lacks(source.newest), completion: completion)
             .run(isTrial: isTrial) { [reader] in
                 guard reader.newest == source.newest else { return .outdated }
                 // A response from before the loss may still be on its way, and would put this broker ahead of its own recovery.
@@ -139,38 +139,38 @@ public final class EtcdMetadataLog: MetadataLog {
         closing == nil && !isClosed && problem == nil && snapshots.wantsSnapshot(now: now)
     }
 
-    public func writeSnapshot(of image: ClusterImage, now: Int64, then: @escaping (_ problem: String?) -> Void) {
-        writeSnapshot(of: image, erasingBefore: nil, then: then)
+    public func writeSnapshot(of image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void) {
+        writeSnapshot(of: image, erasingBefore: nil, completion: completion)
     }
 
     public func eraseHistory(
-        before offset: Int64, keeping image: ClusterImage, now: Int64, then: @escaping (_ problem: String?) -> Void
+        before offset: Int64, keeping image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void
     ) {
-        writeSnapshot(of: image, erasingBefore: offset, then: then)
+        writeSnapshot(of: image, erasingBefore: offset, completion: completion)
     }
 
-    private func writeSnapshot(of image: ClusterImage, erasingBefore offset: Int64?, then: @escaping (String?) -> Void)
+    private func writeSnapshot(of image: ClusterImage, erasingBefore offset: Int64?, completion: @escaping (String?) -> Void)
     {
-        if closing != nil || isClosed { return then("the metadata log is closed") }
-        if let problem { return then("\(problem)") }
+        if closing != nil || isClosed { return completion("the metadata log is closed") }
+        if let problem { return completion("\(problem)") }
         snapshots.write(image, erasingBefore: offset) { [self] problem in
-            then(problem)
+            completion(problem)
             closeIfIdle()
         }
     }
 
-    public func close(now: Int64, then: @escaping (_ problem: String?) -> Void) {
-        closing = then
+    public func close(now: Int64, completion: @escaping (_ problem: String?) -> Void) {
+        closing = completion
         snapshots.end("the metadata log is being closed")
         closeIfIdle()
     }
 
     private func closeIfIdle() {
-        guard let then = closing, !proposer.isBusy, !snapshots.isBusy else { return }
+        guard let completion = closing, !proposer.isBusy, !snapshots.isBusy else { return }
         closing = nil
         isClosed = true
         reader.close()
         client.isClosed = true
-        then(nil)
+        completion(nil)
     }
 }

@@ -47,13 +47,13 @@ final class FairnessLease {
     /// The lease may be over.
     func expire() { isOurs = false }
 
-    /// Acquires the lease if that is due, and then calls `then`.
-    func acquire(now: Int64, then: @escaping () -> Void) {
+    /// Acquires the lease if that is due, and then calls `completion`.
+    func acquire(now: Int64, completion: @escaping () -> Void) {
         guard lost >= FairnessLease.losses, now - waitingSince >= FairnessLease.minimumWait, !isOurs else {
-            return then()
+            return completion()
         }
         client.etcd.makeLease(seconds: FairnessLease.seconds) { [self] result in
-            guard case .success(let lease) = result else { return then() }
+            guard case .success(let lease) = result else { return completion() }
             let transaction = EtcdTransaction(
                 if: [.absent(key: keys.turn)], [.put(key: keys.turn, value: name, lease: lease)],
                 otherwise: [.read(EtcdKeys(keys.turn))])
@@ -61,7 +61,7 @@ final class FairnessLease {
                 if case .success(let response) = result {
                     isOurs = response.conditionsHeld || response.reads.first?.first?.value == name
                 }
-                then()
+                completion()
             }
         }
     }

@@ -47,43 +47,43 @@ public final class LogFounder {
     }
 
     /// Finds out whether the prefix could be reserved.
-    public func check(then: @escaping (Problem?) -> Void) {
+    public func check(completion: @escaping (Problem?) -> Void) {
         look(attempts: LogFounder.attempts) { found in
             switch found {
-            case .failure(let problem): then(problem)
-            case .success(let found): then(found.head == nil ? nil : .otherLog)
+            case .failure(let problem): completion(problem)
+            case .success(let found): completion(found.head == nil ? nil : .otherLog)
             }
         }
     }
 
     /// Reserves the prefix for the move.
-    public func reserve(then: @escaping (Problem?) -> Void) {
+    public func reserve(completion: @escaping (Problem?) -> Void) {
         look(attempts: LogFounder.attempts) { [self] found in
             switch found {
-            case .failure(let problem): then(problem)
+            case .failure(let problem): completion(problem)
             case .success(let found):
-                if found.head != nil { return then(.otherLog) }
-                claim(found, attempts: LogFounder.attempts, then: then)
+                if found.head != nil { return completion(.otherLog) }
+                claim(found, attempts: LogFounder.attempts, completion: completion)
             }
         }
     }
 
     /// Stores the image as the beginning of the log, unless that has happened already. Repeats everything until etcd responds.
     ///
-    /// - Parameter then: gets the entry that the log begins with, or has now.
-    public func found(with image: ClusterImage, then: @escaping (Result<AppliedEntry, Problem>) -> Void) {
+    /// - Parameter completion: gets the entry that the log begins with, or has now.
+    public func found(with image: ClusterImage, completion: @escaping (Result<AppliedEntry, Problem>) -> Void) {
         look(attempts: .max) { [self] found in
             switch found {
-            case .failure(let problem): then(.failure(problem))
+            case .failure(let problem): completion(.failure(problem))
             case .success(let found):
                 if let head = found.head {
                     guard found.origin == origin, let entry = try? AppliedEntry(head) else {
-                        return then(.failure(.otherLog))
+                        return completion(.failure(.otherLog))
                     }
-                    return then(.success(entry))
+                    return completion(.success(entry))
                 }
                 claim(found, attempts: .max) { [self] problem in
-                    if let problem { then(.failure(problem)) } else { store(image, then) }
+                    if let problem { completion(.failure(problem)) } else { store(image, completion) }
                 }
             }
         }
@@ -91,49 +91,49 @@ public final class LogFounder {
 
     // MARK: Steps
 
-    private func look(attempts: Int, _ then: @escaping (Result<Found, Problem>) -> Void) {
+    private func look(attempts: Int, _ completion: @escaping (Result<Found, Problem>) -> Void) {
         let reads = [keys.head, keys.clusterID, keys.origin].map { EtcdTransaction.Operation.read(EtcdKeys($0)) }
         client.run(EtcdTransaction(reads), attempts: attempts) { [clusterID] result in
             switch result {
-            case .failure(let error): then(.failure(.unavailable(error)))
+            case .failure(let error): completion(.failure(.unavailable(error)))
             case .success(let response):
                 let values = response.reads.map(\.first?.value)
-                guard values.count == reads.count else { return then(.failure(.otherLog)) }
+                guard values.count == reads.count else { return completion(.failure(.otherLog)) }
                 if let other = values[1], other != clusterID {
-                    return then(.failure(.taken(clusterID: String(decoding: other, as: UTF8.self))))
+                    return completion(.failure(.taken(clusterID: String(decoding: other, as: UTF8.self))))
                 }
-                then(.success(Found(head: values[0], clusterID: values[1], origin: values[2])))
+                completion(.success(Found(head: values[0], clusterID: values[1], origin: values[2])))
             }
         }
     }
 
     /// Puts `origin`. An earlier move of the same cluster that has left its own there has not begun, or it would have gone on.
-    private func claim(_ found: Found, attempts: Int, then: @escaping (Problem?) -> Void) {
-        if found.origin == origin { return then(nil) }
+    private func claim(_ found: Found, attempts: Int, completion: @escaping (Problem?) -> Void) {
+        if found.origin == origin { return completion(nil) }
         let hasID = EtcdTransaction.Condition.equals(key: keys.clusterID, value: clusterID)
         let transaction = EtcdTransaction(
             if: [.absent(key: keys.head), found.clusterID == nil ? .absent(key: keys.clusterID) : hasID],
             [.put(key: keys.clusterID, value: clusterID), .put(key: keys.origin, value: origin)])
         client.run(transaction, attempts: attempts) { [self] result in
-            if case .failure(let error) = result { return then(.unavailable(error)) }
+            if case .failure(let error) = result { return completion(.unavailable(error)) }
             // An earlier attempt may have succeeded without a response, or another broker was faster.
             look(attempts: attempts) { [origin] found in
                 switch found {
-                case .failure(let problem): then(problem)
-                case .success(let found): then(found.origin == origin ? nil : .otherLog)
+                case .failure(let problem): completion(problem)
+                case .success(let found): completion(found.origin == origin ? nil : .otherLog)
                 }
             }
         }
     }
 
-    private func store(_ image: ClusterImage, _ then: @escaping (Result<AppliedEntry, Problem>) -> Void) {
+    private func store(_ image: ClusterImage, _ completion: @escaping (Result<AppliedEntry, Problem>) -> Void) {
         let newest = AppliedEntry(id: id, position: image.position)
         let bytes = RecordList.encode(image.snapshotRecords())
         let parts = StoredParts(of: bytes, partSize: client.partSize)
         let snapshot = StoredSnapshot(newest: newest, writer: client.makeID(), parts: parts)
         let prefix = keys.snapshotParts(endingAt: newest.endOffset, writer: snapshot.writer)
         client.store(bytes, as: parts, under: prefix) { [self] error in
-            let again = { [self] in found(with: image, then: then) }
+            let again = { [self] in found(with: image, completion: completion) }
             if error != nil { return again() }
             let transaction = EtcdTransaction(
                 if: [.absent(key: keys.head), .equals(key: keys.origin, value: origin)],

@@ -87,10 +87,10 @@ final class LogReader {
 
     // MARK: Looking
 
-    /// Has `then` called when everything is delivered that etcd holds now. It is not called if the log stops or closes.
-    func catchUp(then: @escaping () -> Void = {}) {
+    /// Has `completion` called when everything is delivered that etcd holds now. It is not called if the log stops or closes.
+    func catchUp(completion: @escaping () -> Void = {}) {
         guard isActive else { return }
-        waiting.append(then)
+        waiting.append(completion)
         if state == .resting { look() }
     }
 
@@ -156,7 +156,7 @@ final class LogReader {
         served = []
         state = .resting
         watch.open()
-        for then in ended { then() }
+        for completion in ended { completion() }
         if !waiting.isEmpty, state == .resting { look() }
     }
 
@@ -196,7 +196,7 @@ final class LogReader {
             guard isRecovered || view.contains(newest) else { return }
             history = LogHistory(remembered: nil)
             state = .resting
-            catchUp(then: onResume)
+            catchUp(completion: onResume)
         }
     }
 

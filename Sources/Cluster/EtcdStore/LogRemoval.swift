@@ -23,22 +23,22 @@ public final class LogRemoval {
     ///
     /// - Parameters:
     ///   - newest: the newest entry of the log. If there is a newer one, nothing is removed.
-    ///   - then: receives whether the log is gone. That takes as long as etcd does not respond.
-    public func remove(upTo newest: AppliedEntry, then: @escaping (Bool) -> Void) {
+    ///   - completion: receives whether the log is gone. That takes as long as etcd does not respond.
+    public func remove(upTo newest: AppliedEntry, completion: @escaping (Bool) -> Void) {
         let transaction = EtcdTransaction(if: [keys.headIs(newest)], [.delete(.under(keys.prefix))])
         client.run(transaction) { [self] result in
             // An earlier attempt may have succeeded without a response.
-            if (try? result.get())?.conditionsHeld == true { then(true) } else { hasLog { then(!$0) } }
+            if (try? result.get())?.conditionsHeld == true { completion(true) } else { hasLog { completion(!$0) } }
         }
     }
 
     /// Finds out whether the cluster still has its log in etcd, however long that takes.
-    public func hasLog(then: @escaping (Bool) -> Void) {
+    public func hasLog(completion: @escaping (Bool) -> Void) {
         let reads = [keys.head, keys.clusterID].map { EtcdTransaction.Operation.read(EtcdKeys($0)) }
         client.run(EtcdTransaction(reads)) { [clusterID] result in
             let values = (try? result.get())?.reads.map(\.first?.value) ?? []
             // Another cluster may have taken the name since.
-            then(values.count == 2 && values[0] != nil && values[1] == clusterID)
+            completion(values.count == 2 && values[0] != nil && values[1] == clusterID)
         }
     }
 }

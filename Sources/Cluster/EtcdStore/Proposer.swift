@@ -23,7 +23,7 @@ final class Proposer {
         var bodyIsPresent: [EtcdTransaction.Condition] = []
         /// Whether etcd has left the transaction without a response, so that it may have been carried out, or may still be.
         var isUncertain = false
-        let then: (ProposalOutcome) -> Void
+        let completion: (ProposalOutcome) -> Void
     }
 
     private let reader: LogReader
@@ -40,7 +40,7 @@ final class Proposer {
     }
 
     /// Proposes records behind the newest entry that the reader has delivered.
-    func propose(_ records: [MetadataRecord], now: Int64, then: @escaping (ProposalOutcome) -> Void) {
+    func propose(_ records: [MetadataRecord], now: Int64, completion: @escaping (ProposalOutcome) -> Void) {
         precondition(current == nil, "one proposal at a time")
         let predecessor = reader.newest
         let id = client.makeID()
@@ -50,7 +50,7 @@ final class Proposer {
             controllerEpoch: max(predecessor.position.controllerEpoch, 1), time: now,
             recordCount: UInt32(records.count), content: .records(bytes))
         current = Proposal(
-            predecessor: predecessor, entry: entry, isUrgent: records.allSatisfy(\.isUrgent), then: then)
+            predecessor: predecessor, entry: entry, isUrgent: records.allSatisfy(\.isUrgent), completion: completion)
         client.timers.schedule(afterMilliseconds: Proposer.timeout) { [self] in
             let reason = client.problem.map { "\($0)" } ?? "etcd has not responded for \(Proposer.timeout / 1_000) s"
             end(id, .failed(reason))
@@ -174,7 +174,7 @@ final class Proposer {
         if outcome == .overtaken, let body = proposal.body {
             client.run(EtcdTransaction([.delete(body)]), attempts: 1) { _ in }
         }
-        proposal.then(outcome)
+        proposal.completion(outcome)
     }
 
     private static func outcome(of error: EtcdError) -> ProposalOutcome {

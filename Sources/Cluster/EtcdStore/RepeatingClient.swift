@@ -28,12 +28,12 @@ final class RepeatingClient {
 
     /// - Parameters:
     ///   - attempts: how often the transaction is sent at most.
-    ///   - then: gets the last error if no attempt has succeeded, and `tooLarge` at once.
+    ///   - completion: gets the last error if no attempt has succeeded, and `tooLarge` at once.
     func run(
         _ transaction: EtcdTransaction, attempts: Int = .max,
-        then: @escaping (Result<EtcdResponse, EtcdError>) -> Void
+        completion: @escaping (Result<EtcdResponse, EtcdError>) -> Void
     ) {
-        send(transaction, attemptsLeft: attempts, wait: RepeatingClient.firstWait, then)
+        send(transaction, attemptsLeft: attempts, wait: RepeatingClient.firstWait, completion)
     }
 
     /// A random time of at most `longest` milliseconds, and at least half of it, so that brokers do not repeat their
@@ -42,21 +42,21 @@ final class RepeatingClient {
 
     private func send(
         _ transaction: EtcdTransaction, attemptsLeft: Int, wait: Int64,
-        _ then: @escaping (Result<EtcdResponse, EtcdError>) -> Void
+        _ completion: @escaping (Result<EtcdResponse, EtcdError>) -> Void
     ) {
         etcd.run(transaction) { [self] result in
             guard !isClosed else { return }
             guard case .failure(let error) = result else {
                 report(nil)
-                return then(result)
+                return completion(result)
             }
-            if case .tooLarge = error { return then(result) }
+            if case .tooLarge = error { return completion(result) }
             report(error)
-            guard attemptsLeft > 1 else { return then(result) }
+            guard attemptsLeft > 1 else { return completion(result) }
             timers.schedule(afterMilliseconds: spread(wait)) { [self] in
                 guard !isClosed else { return }
                 send(
-                    transaction, attemptsLeft: attemptsLeft - 1, wait: min(wait * 2, RepeatingClient.longestWait), then)
+                    transaction, attemptsLeft: attemptsLeft - 1, wait: min(wait * 2, RepeatingClient.longestWait), completion)
             }
         }
     }
@@ -69,30 +69,30 @@ final class RepeatingClient {
 }
 
 extension RepeatingClient {
-    /// Stores bytes in parts. `then` gets the error if not all of them could be stored.
+    /// Stores bytes in parts. `completion` gets the error if not all of them could be stored.
     func store(
         _ bytes: [UInt8], as parts: StoredParts, under prefix: String, from index: Int = 0,
-        then: @escaping (EtcdError?) -> Void
+        completion: @escaping (EtcdError?) -> Void
     ) {
-        guard index < parts.count else { return then(nil) }
+        guard index < parts.count else { return completion(nil) }
         let part = Array(bytes.dropFirst(index * partSize).prefix(partSize))
         run(EtcdTransaction([.put(key: parts.key(index, under: prefix), value: part)]), attempts: 8) { [self] result in
-            if case .failure(let error) = result { return then(error) }
-            store(bytes, as: parts, under: prefix, from: index + 1, then: then)
+            if case .failure(let error) = result { return completion(error) }
+            store(bytes, as: parts, under: prefix, from: index + 1, completion: completion)
         }
     }
 
-    /// Reads what `store` has stored. `then` gets nil if a part is missing or damaged.
+    /// Reads what `store` has stored. `completion` gets nil if a part is missing or damaged.
     func read(
-        _ parts: StoredParts, under prefix: String, after found: [[UInt8]] = [], then: @escaping ([UInt8]?) -> Void
+        _ parts: StoredParts, under prefix: String, after found: [[UInt8]] = [], completion: @escaping ([UInt8]?) -> Void
     ) {
         guard found.count < parts.count else {
             let bytes = found.reduce(into: []) { $0 += $1 }
-            return then(parts.matches(bytes) ? bytes : nil)
+            return completion(parts.matches(bytes) ? bytes : nil)
         }
         run(EtcdTransaction([.read(EtcdKeys(parts.key(found.count, under: prefix)))])) { [self] result in
-            guard case .success(let response) = result, let part = response.reads.first?.first else { return then(nil) }
-            read(parts, under: prefix, after: found + [part.value], then: then)
+            guard case .success(let response) = result, let part = response.reads.first?.first else { return completion(nil) }
+            read(parts, under: prefix, after: found + [part.value], completion: completion)
         }
     }
 }

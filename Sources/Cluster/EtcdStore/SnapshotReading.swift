@@ -54,11 +54,11 @@ final class SnapshotReading {
         reader.client.timers.schedule(afterMilliseconds: SnapshotReading.pause) { [self] in start() }
     }
 
-    /// - Parameter then: gets the values that each of the reads has found.
-    private func run(_ reads: [EtcdTransaction.Operation], then: @escaping ([[EtcdValue]]) -> Void) {
+    /// - Parameter completion: gets the values that each of the reads has found.
+    private func run(_ reads: [EtcdTransaction.Operation], completion: @escaping ([[EtcdValue]]) -> Void) {
         reader.client.run(EtcdTransaction(reads)) { [self] result in
             guard case .success(let response) = result, response.reads.count == reads.count else { return restart() }
-            then(response.reads)
+            completion(response.reads)
         }
     }
 }

@@ -53,12 +53,12 @@ final class SnapshotWriter {
     // MARK: Writing
 
     /// - Parameter offset: if it is given, no entry or snapshot before it is left.
-    func write(_ image: ClusterImage, erasingBefore offset: Int64?, then: @escaping (_ problem: String?) -> Void) {
+    func write(_ image: ClusterImage, erasingBefore offset: Int64?, completion: @escaping (_ problem: String?) -> Void) {
         let newest = reader.newest
         guard !isBusy, image.position == newest.position, newest != .none else {
-            return then("the snapshot is not one of the newest entry")
+            return completion("the snapshot is not one of the newest entry")
         }
-        completion = then
+        self.completion = completion
         let names = EtcdTransaction.Operation.read(reader.keys.snapshots, namesOnly: true)
         run(EtcdTransaction([names])) { [self] response in
             let ends = (response.reads.first ?? []).compactMap { reader.keys.snapshotEnd($0.key) }
@@ -81,7 +81,7 @@ final class SnapshotWriter {
         }
     }
 
-    private func store(_ image: ClusterImage, _ newest: AppliedEntry, erases: Bool, then: @escaping () -> Void) {
+    private func store(_ image: ClusterImage, _ newest: AppliedEntry, erases: Bool, completion: @escaping () -> Void) {
         let bytes = RecordList.encode(image.snapshotRecords())
         let parts = StoredParts(of: bytes, partSize: client.partSize)
         let snapshot = StoredSnapshot(newest: newest, writer: client.makeID(), parts: parts)
@@ -90,7 +90,7 @@ final class SnapshotWriter {
             if let error { return end("\(error)") }
             complete(snapshot, erases: erases, attemptsLeft: SnapshotWriter.attempts) { [self] in
                 uncovered = nil
-                then()
+                completion()
             }
         }
     }
@@ -99,7 +99,7 @@ final class SnapshotWriter {
     ///
     /// - Parameter erases: whether all before it is deleted in the same step. A broker that starts from the snapshot cannot tell
     ///   that this is still to be done.
-    private func complete(_ snapshot: StoredSnapshot, erases: Bool, attemptsLeft: Int, then: @escaping () -> Void) {
+    private func complete(_ snapshot: StoredSnapshot, erases: Bool, attemptsLeft: Int, completion: @escaping () -> Void) {
         guard attemptsLeft > 0 else { return end("the metadata changes too fast") }
         reader.catchUp { [self] in
             let key = reader.keys.snapshot(endingAt: snapshot.newest.endOffset)
@@ -112,9 +112,9 @@ final class SnapshotWriter {
                 // If it exists, another broker was faster, or an earlier attempt has succeeded without a response.
                 let exists = response.conditionsHeld || response.reads.first?.isEmpty == false
                 if exists {
-                    then()
+                    completion()
                 } else {
-                    complete(snapshot, erases: erases, attemptsLeft: attemptsLeft - 1, then: then)
+                    complete(snapshot, erases: erases, attemptsLeft: attemptsLeft - 1, completion: completion)
                 }
             }
         }
@@ -135,11 +135,11 @@ final class SnapshotWriter {
     }
 
     /// Sends a transaction. If etcd does not carry it out, the writing ends.
-    private func run(_ transaction: EtcdTransaction, then: @escaping (EtcdResponse) -> Void) {
+    private func run(_ transaction: EtcdTransaction, completion: @escaping (EtcdResponse) -> Void) {
         client.run(transaction, attempts: SnapshotWriter.attempts) { [self] result in
             guard isBusy else { return }
             switch result {
-            case .success(let response): then(response)
+            case .success(let response): completion(response)
             case .failure(let error): end("\(error)")
             }
         }
@@ -147,8 +147,7 @@ final class SnapshotWriter {
 
     /// Ends the writing, if there is any.
     func end(_ problem: String?) {
-        let then = completion
-        completion = nil
-        then?(problem)
+        let completion = self.completion.take()
+        completion?(problem)
     }
 }

@@ -17,7 +17,7 @@ public final class BrokerServer: Sendable {
     public var httpEndpoints: [HostPort] { broker.threads.http?.endpoints ?? [] }
     /// The same for the schema registry.
     public var registryEndpoints: [HostPort] {
-        broker.threads.services.first { $0.type == SchemaManager.self }?.http?.endpoints ?? []
+        broker.threads.services.first { $0.type == SchemaRegistryService.self }?.http?.endpoints ?? []
     }
 
     /// The broker's fatal error; nil if there is none.
@@ -51,7 +51,7 @@ public final class BrokerServer: Sendable {
         interruption.begin { started.put(.failure(StartupError(.interrupted, "the start was interrupted"))) }
         let broker = try StartedBroker.begin(
             configuration, fileSystem: fileSystem, build: build, interruption: interruption, failed: failed,
-            then: { started.put($0) })
+            completion: { started.put($0) })
         switch started.wait() {
         case .success(let endpoints): return BrokerServer(broker, endpoints: endpoints, outcome: stopped)
         case .failure(let error):

@@ -40,7 +40,7 @@ extension BrokerShard {
     private func startTLS(of listener: MartletConfiguration.Listener) throws(StartupError) {
         do {
             try TLSRenewal(listener, view: view, loop: loop) { [unowned self] renewed in
-                connections.renew(listener.name, renewed)
+                connections.renew(listener.name, with: renewed)
                 guard listener.name == view.configurationAtStart.interBrokerListener else { return }
                 view.context.interBroker.tls?.renew(renewed.settings, from: loop, on: view.pool)
             }
@@ -60,7 +60,7 @@ extension BrokerShard {
         let info = ListenerInfo(name: listener.name, securityProtocol: listener.securityProtocol)
         do {
             let outcome = try loop.listen(onAll: addresses) { (address) throws(SystemError) in
-                try connections.listen(on: address, info)
+                try connections.listen(on: address, as: info)
             }
             for failure in outcome.failures {
                 environment.log.warning(

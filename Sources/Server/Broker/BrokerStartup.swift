@@ -24,7 +24,7 @@ struct BrokerStartup {
     private let failed: @Sendable (StartupError) -> Void
     private let https: HTTPSecurity
     private let descriptorLimit = ProcessSetup.raiseDescriptorLimit()
-    private var descriptors: DescriptorShares { DescriptorShares(limit: descriptorLimit, configuration) }
+    private var descriptors: DescriptorShares { DescriptorShares(limit: descriptorLimit, configuration: configuration) }
     private let log = Logger(label: "broker")
 
     /// Reads the certificates and the files for etcd. Nothing is started yet.

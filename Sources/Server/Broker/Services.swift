@@ -10,12 +10,12 @@ import TransactionService
 /// The services of a broker. Each comes after those that it uses: shares and transactions store state in groups, and
 /// mirrors write to groups and to the registry. They are stopped in the reverse order.
 let brokerServices: [any ShardService.Type] = [
-    ControlApis.self,
-    GroupManager.self,
-    ShareManager.self,
-    TransactionManager.self,
-    SchemaManager.self,
-    MirrorManager.self,
-    UsageMonitor.self,
-    ConsoleManager.self,
+    ControllerService.self,
+    GroupCoordinatorService.self,
+    ShareGroupService.self,
+    TransactionCoordinatorService.self,
+    SchemaRegistryService.self,
+    MirroringService.self,
+    UsageService.self,
+    ConsoleAPIService.self,
 ]

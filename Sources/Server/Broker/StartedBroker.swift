@@ -39,7 +39,7 @@ package struct StartedBroker: Sendable {
         etcd: (@Sendable (_ loop: EventLoop) throws -> any EtcdClient)? = nil,
         interruption: StartInterruption = StartInterruption(),
         failed: @escaping @Sendable (StartupError) -> Void = { _ in },
-        then completion: @escaping @Sendable (Outcome) -> Void
+        completion: @escaping @Sendable (Outcome) -> Void
     ) throws(StartupError) -> StartedBroker {
         let startup = try BrokerStartup(
             configuration, fileSystem: fileSystem, build: build, etcd: etcd, interruption: interruption, failed: failed)
@@ -48,12 +48,12 @@ package struct StartedBroker: Sendable {
 
     /// Serves a registry request without authorization. For the simulation, which has no HTTP.
     package func serveRegistry(
-        _ operation: RegistryOperation, then completion: @escaping @Sendable (RegistryResponse) -> Void
+        _ operation: RegistryOperation, completion: @escaping @Sendable (RegistryResponse) -> Void
     ) {
         shards[0].post(
             .call { shard in
-                let registry = shard.context.service(SchemaManager.self).registry
-                registry.serve(operation, changed: { _, _ in }, then: completion)
+                let registry = shard.context.service(SchemaRegistryService.self).registry
+                registry.serve(operation, changed: { _, _ in }, completion: completion)
             })
     }
 
@@ -86,7 +86,7 @@ package struct StartedBroker: Sendable {
     /// - Parameters:
     ///   - timeout: how long connections may take to finish.
     ///   - completion: receives whether everything is durable, on one of the broker's threads.
-    package func end(within timeout: Interval, then completion: @escaping @Sendable (_ isClean: Bool) -> Void) {
+    package func end(within timeout: Interval, completion: @escaping @Sendable (_ isClean: Bool) -> Void) {
         Logger(label: "broker").info("stopping")
         context.status.enter(.stopping)
         // In a cluster clients still get responses, and learn from them which broker leads now.

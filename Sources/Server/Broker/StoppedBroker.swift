@@ -14,7 +14,7 @@ package struct StoppedBroker {
     private let configuration: BrokerConfiguration
     private let fileSystem: any FileSystem
 
-    package init(_ configuration: BrokerConfiguration, _ fileSystem: any FileSystem) {
+    package init(_ configuration: BrokerConfiguration, fileSystem: any FileSystem) {
         self.configuration = configuration
         self.fileSystem = fileSystem
     }

@@ -2,7 +2,7 @@
 /// shard.
 public protocol PartitionSubscriber: AnyObject {
     /// The subscriber's index in the one list that holds it. Only that list changes it.
-    var subscriberPlace: Int { get set }
+    var subscriberIndex: Int { get set }
     /// There are `bytes` more to read, `Int.max` if their number is not known, or (with 0) the log start moved.
     func partitionMoved(bytes: Int)
     /// The partition was closed, or its replica here has another role. No further call comes.
@@ -18,19 +18,19 @@ public struct PartitionSubscribers {
 
     /// - Parameter subscriber: must not be in any list.
     public mutating func add(_ subscriber: any PartitionSubscriber) {
-        subscriber.subscriberPlace = members.count
+        subscriber.subscriberIndex = members.count
         members.append(subscriber)
     }
 
     /// Does nothing if the subscriber is not in this list.
     public mutating func remove(_ subscriber: any PartitionSubscriber) {
-        let place = subscriber.subscriberPlace
+        let place = subscriber.subscriberIndex
         guard members.indices.contains(place), members[place] === subscriber, let last = members.popLast() else {
             return
         }
         guard last !== subscriber else { return }
         members[place] = last
-        last.subscriberPlace = place
+        last.subscriberIndex = place
     }
 
     public mutating func removeAll() { members.removeAll() }

@@ -4,8 +4,8 @@ import Records
 /// The beginning of a frame. A frame is what one round writes and syncs; it begins on a block of its own, and zeros
 /// fill its last one.
 ///
-///     salt 8 | number 8 | first needed 8 | file 4 | position 4 | length 4 | CRC-32C of the payload 4 | CRC-32C of all
-///     this 4
+///     salt 8 | number 8 | first needed 8 | file 4 | position 4 | length 4 |
+///     CRC-32C of the payload 4 | CRC-32C of all this 4
 struct FrameHeader: Equatable {
     static let size = 44
     static let blockSize = 4096

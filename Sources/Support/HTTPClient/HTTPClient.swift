@@ -47,13 +47,13 @@ public final class HTTPClient {
     ///
     /// - Parameters:
     ///   - stream: gets the parts of the body as they arrive. Without it the response has the whole body.
-    ///   - then: runs once, in a later call of the event loop's loop, unless the exchange is cancelled.
+    ///   - completion: runs once, in a later call of the event loop's loop, unless the exchange is cancelled.
     @discardableResult
     public func send(
         _ request: HTTPClientRequest, stream: (([UInt8]) -> Void)? = nil,
-        then: @escaping (Result<HTTPClientResponse, HTTPClientError>) -> Void
+        completion: @escaping (Result<HTTPClientResponse, HTTPClientError>) -> Void
     ) -> HTTPExchange {
-        let exchange = HTTPExchange(self, number: nextNumber, request, stream: stream, then: then)
+        let exchange = HTTPExchange(self, number: nextNumber, request, stream: stream, completion: completion)
         nextNumber += 1
         if let library, exchange.begin(library) {
             exchanges[exchange.number] = exchange

@@ -77,19 +77,19 @@ public final class HTTPExchange {
     private let body: UnsafeMutableRawBufferPointer
     private var handle: OpaquePointer?
     private var stream: (([UInt8]) -> Void)?
-    private var then: ((Result<HTTPClientResponse, HTTPClientError>) -> Void)?
+    private var completion: ((Result<HTTPClientResponse, HTTPClientError>) -> Void)?
 
     var isStreamed: Bool { stream != nil }
 
     init(
         _ client: HTTPClient, number: UInt64, _ request: HTTPClientRequest, stream: (([UInt8]) -> Void)?,
-        then: @escaping (Result<HTTPClientResponse, HTTPClientError>) -> Void
+        completion: @escaping (Result<HTTPClientResponse, HTTPClientError>) -> Void
     ) {
         self.client = client
         self.number = number
         self.request = request
         self.stream = stream
-        self.then = then
+        self.completion = completion
         body = .allocate(byteCount: request.body?.count ?? 0, alignment: 1)
         body.copyBytes(from: request.body ?? [])
     }
@@ -98,8 +98,8 @@ public final class HTTPExchange {
 
     /// Ends the exchange. Nothing is reported after this call.
     public func cancel() {
-        guard then != nil else { return }
-        (stream, then) = (nil, nil)
+        guard completion != nil else { return }
+        (stream, completion) = (nil, nil)
         client.cancel(self)
     }
 
@@ -162,9 +162,9 @@ public final class HTTPExchange {
     }
 
     func end(_ outcome: Result<HTTPClientResponse, HTTPClientError>) {
-        let then = self.then
-        (self.stream, self.then) = (nil, nil)
-        then?(outcome)
+        let completion = self.completion
+        (self.stream, self.completion) = (nil, nil)
+        completion?(outcome)
     }
 
     /// Calls `body` with the texts as C strings, which are valid until it returns.

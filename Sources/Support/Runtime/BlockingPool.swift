@@ -56,7 +56,7 @@ extension EventLoop {
     ///
     /// - Throws: if the queue is full, or the pool has been shut down. Neither closure runs then.
     public func run<Result: Sendable>(
-        on pool: BlockingPool, job: @escaping @Sendable () -> Result, then completion: @escaping (Result) -> Void
+        on pool: BlockingPool, job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void
     ) throws(BlockingPool.Refused) {
         let result = JobResult<Result>()
         let token = nextJob

@@ -64,7 +64,7 @@ extension EventLoop {
     /// Shuts all connections down gracefully: listeners are closed, no further frame is read, and each handler gets
     /// `inputEnded` and closes its connection when it has responded. Connections that are still open at the deadline
     /// are closed at once. Then `completion` runs, in the input phase of a tick. New connections are ended likewise.
-    public func drain(deadline: MonotonicTime, then completion: @escaping () -> Void) {
+    public func drain(deadline: MonotonicTime, completion: @escaping () -> Void) {
         precondition(draining == nil, "an event loop drains once")
         let timer = schedule(at: deadline) { [unowned self] in
             for connection in connections.values { connection.shut(.drained) }

@@ -10,25 +10,25 @@ extension EventLoop {
     /// Runs `job` on the pool, and `completion` here with its result. If the pool's queue is full, it retries soon.
     public func run<Result: Sendable>(
         patientlyOn pool: BlockingPool, job: @escaping @Sendable () -> Result,
-        then completion: @escaping (Result) -> Void
+        completion: @escaping (Result) -> Void
     ) {
         do {
-            try run(on: pool, job: job, then: completion)
+            try run(on: pool, job: job, completion: completion)
         } catch {
             schedule(after: .milliseconds(5)) { [unowned self] in
-                run(patientlyOn: pool, job: job, then: completion)
+                run(patientlyOn: pool, job: job, completion: completion)
             }
         }
     }
 
-    /// Returns a callback that another thread may call once with a result. `then` gets the result on this event loop,
+    /// Returns a callback that another thread may call once with a result. `completion` gets the result on this event loop,
     /// in the input phase of a tick. If the event loop has ended by then, the result is dropped.
-    public func expect<Value: Sendable>(_ then: @escaping (Value) -> Void) -> @Sendable (Value) -> Void {
+    public func expect<Value: Sendable>(_ completion: @escaping (Value) -> Void) -> @Sendable (Value) -> Void {
         let result = JobResult<Value>()
         let token = nextJob
         let completions = jobCompletions
         nextJob += 1
-        waitingJobs[token] = { if let value = result.take() { then(value) } }
+        waitingJobs[token] = { if let value = result.take() { completion(value) } }
         return { value in
             result.put(value)
             completions.post(token)

@@ -8,15 +8,15 @@ public final class JointOutcome: Sendable {
     }
 
     private let state: Mutex<State>
-    private let then: @Sendable (Bool) -> Void
+    private let completion: @Sendable (Bool) -> Void
 
     /// - Parameters:
     ///   - count: how many reports there will be, at least one.
-    ///   - then: gets whether all of them are true.
-    public init(of count: Int, then: @escaping @Sendable (Bool) -> Void) {
+    ///   - completion: gets whether all of them are true.
+    public init(of count: Int, completion: @escaping @Sendable (Bool) -> Void) {
         precondition(count > 0, "without a response nothing goes on")
         state = Mutex(State(missing: count))
-        self.then = then
+        self.completion = completion
     }
 
     public func put(_ isGood: Bool) {
@@ -26,6 +26,6 @@ public final class JointOutcome: Sendable {
             state.isGood = state.isGood && isGood
             return state.missing == 0 ? state.isGood : nil
         }
-        if let outcome { then(outcome) }
+        if let outcome { completion(outcome) }
     }
 }

@@ -71,25 +71,25 @@ public struct Peers<Part> {
         for other in 0..<count() where other != index.rawValue { send(ShardIndex(other), message) }
     }
 
-    /// Runs `work` on a shard, and `then` here with its reply, at once or later. For this shard it is a direct
+    /// Runs `work` on a shard, and `completion` here with its reply, at once or later. For this shard it is a direct
     /// call.
     public func call<Value: Sendable>(
         _ shard: ShardIndex, _ work: @escaping @Sendable (Part, @escaping (Value) -> Void) -> Void,
-        then: @escaping (Value) -> Void
+        completion: @escaping (Value) -> Void
     ) {
-        if shard == index { return work(own(), then) }
-        let complete = loop.expect(then)
+        if shard == index { return work(own(), completion) }
+        let complete = loop.expect(completion)
         send(shard) { work($0, complete) }
     }
 
     /// Runs the question on every shard, this one included, and continues here with the replies in the order of the
     /// shards.
     public func callAll<Value: Sendable>(
-        _ work: @escaping @Sendable (Part) -> Value, then: @escaping ([Value]) -> Void
+        _ work: @escaping @Sendable (Part) -> Value, completion: @escaping ([Value]) -> Void
     ) {
-        let gathered = ResultCollector<Value>(count: count(), then: then)
+        let gathered = ResultCollector<Value>(count: count(), completion: completion)
         for shard in 0..<count() {
-            call(ShardIndex(shard), { part, reply in reply(work(part)) }, then: { gathered.put($0, at: shard) })
+            call(ShardIndex(shard), { part, reply in reply(work(part)) }, completion: { gathered.put($0, at: shard) })
         }
     }
 }
@@ -98,18 +98,18 @@ public struct Peers<Part> {
 public final class ResultCollector<Value> {
     private var values: [Value?]
     private var outstanding: Int
-    private let then: ([Value]) -> Void
+    private let completion: ([Value]) -> Void
 
-    public init(count: Int, then: @escaping ([Value]) -> Void) {
+    public init(count: Int, completion: @escaping ([Value]) -> Void) {
         values = Array(repeating: nil, count: count)
         outstanding = count
-        self.then = then
-        if count == 0 { then([]) }
+        self.completion = completion
+        if count == 0 { completion([]) }
     }
 
     public func put(_ value: Value, at place: Int) {
         values[place] = value
         outstanding -= 1
-        if outstanding == 0 { then(values.compactMap { $0 }) }
+        if outstanding == 0 { completion(values.compactMap { $0 }) }
     }
 }

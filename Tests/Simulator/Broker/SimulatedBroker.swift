@@ -45,7 +45,7 @@ package struct SimulatedBroker {
                 try StartedBroker.begin(
                     configuration, fileSystem: disk,
                     etcd: etcd.map { etcd in { @Sendable loop in etcd.makeClient(on: loop, of: address) } },
-                    failed: { failure.put($0) }, then: { outcome.put($0) })
+                    failed: { failure.put($0) }, completion: { outcome.put($0) })
             }
         } catch {
             simulation.kill(process)
@@ -74,8 +74,8 @@ package struct SimulatedBroker {
         simulation.run(in: process) { broker.observeReplicas(observer) }
     }
 
-    func serveRegistry(_ operation: RegistryOperation, then: @escaping @Sendable (RegistryResponse) -> Void) {
-        simulation.run(in: process) { broker.serveRegistry(operation, then: then) }
+    func serveRegistry(_ operation: RegistryOperation, completion: @escaping @Sendable (RegistryResponse) -> Void) {
+        simulation.run(in: process) { broker.serveRegistry(operation, completion: completion) }
     }
 
     /// Begins a clean stop.

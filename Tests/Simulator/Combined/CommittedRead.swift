@@ -25,7 +25,7 @@ struct CommittedRead: Sendable {
         logStartOffset = next
         repeat {
             let page: Page = try client.call { [next] links, done in
-                Page.fetch(partition, from: next, links.connection(to: broker), now: links.loop.now, then: done)
+                Page.fetch(partition, from: next, links.connection(to: broker), now: links.loop.now, completion: done)
             }
             let place = "\(partition) on broker \(broker)"
             guard page.error == .none else { throw NotYet("\(place), from \(next) on: \(page.error)") }
@@ -97,7 +97,7 @@ private struct Page: Sendable {
 
     static func fetch(
         _ partition: TopicPartition, from offset: Int64, _ connection: BrokerConnection, now: MonotonicTime,
-        then: @escaping (Result<Page, ClientError>) -> Void
+        completion: @escaping (Result<Page, ClientError>) -> Void
     ) {
         let request = OutgoingRequest(apiKey: .fetch, versions: 12...12, deadline: now + .seconds(3)) {
             (writer, version) throws(EncodeError) in
@@ -111,7 +111,7 @@ private struct Page: Sendable {
             try request.beginForgottenTopics(count: 0, into: &writer)
             try request.end(rackId: "", into: &writer)
         } complete: { received in
-            then(received.mapError { ClientError(.disconnected, "\($0)") }.map(Page.init))
+            completion(received.mapError { ClientError(.disconnected, "\($0)") }.map(Page.init))
         }
         connection.send(request)
     }

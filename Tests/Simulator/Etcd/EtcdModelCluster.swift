@@ -62,24 +62,24 @@ final class EtcdModelClient: EtcdClient, EtcdTimers {
         }
     }
 
-    func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
-        guard hasFaults else { return then(cluster.run(transaction)) }
+    func run(_ transaction: EtcdTransaction, completion: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
+        guard hasFaults else { return completion(cluster.run(transaction)) }
         let end = cluster.clock.now + EtcdModelClient.requestTimeout
         // What is on its way arrives even if the broker is paused or killed meanwhile.
         cluster.clock.schedule(at: cluster.clock.now + delay()) { [self] in
             let kind = isReliable ? 3 : Int.random(in: 0..<60, using: &cluster.generator)
-            if cluster.awayUntil > cluster.clock.now || kind == 0 { return fail("the request was lost", then) }
+            if cluster.awayUntil > cluster.clock.now || kind == 0 { return fail("the request was lost", completion) }
             if kind == 1 {
                 // It is on its way for longer than the client waits.
                 let late = cluster.clock.now + Int64.random(in: 1...5_000, using: &cluster.generator)
                 cluster.clock.schedule(at: late) { [cluster] in _ = cluster.run(transaction) }
-                return fail("the request is late", then)
+                return fail("the request is late", completion)
             }
             let result = cluster.run(transaction)
-            if kind == 2 { return fail("the response was lost", then) }
+            if kind == 2 { return fail("the response was lost", completion) }
             schedule(afterMilliseconds: delay()) { [self] in
                 // A broker that was paused finds that the time is over.
-                then(cluster.clock.now > end ? .failure(.noResponse("the response is late")) : result)
+                completion(cluster.clock.now > end ? .failure(.noResponse("the response is late")) : result)
             }
         }
     }
@@ -92,15 +92,15 @@ final class EtcdModelClient: EtcdClient, EtcdTimers {
         return watch
     }
 
-    func makeLease(seconds: Int, then: @escaping (Result<Int64, EtcdError>) -> Void) {
+    func makeLease(seconds: Int, completion: @escaping (Result<Int64, EtcdError>) -> Void) {
         schedule(afterMilliseconds: delay()) { [self] in
-            then(.success(cluster.etcd.makeLease(seconds: seconds, now: cluster.clock.now)))
+            completion(.success(cluster.etcd.makeLease(seconds: seconds, now: cluster.clock.now)))
         }
     }
 
-    func renewLease(_ lease: Int64, then: @escaping (Result<Int, EtcdError>) -> Void) {
+    func renewLease(_ lease: Int64, completion: @escaping (Result<Int, EtcdError>) -> Void) {
         schedule(afterMilliseconds: delay()) { [self] in
-            then(.success(cluster.etcd.renewLease(lease, now: cluster.clock.now)))
+            completion(.success(cluster.etcd.renewLease(lease, now: cluster.clock.now)))
         }
     }
 
@@ -108,8 +108,8 @@ final class EtcdModelClient: EtcdClient, EtcdTimers {
 
     func compact(before revision: Int64) { cluster.etcd.compact(before: revision) }
 
-    func readUsage(then: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {
-        schedule(afterMilliseconds: 1) { then(.success(EtcdUsage(size: 1, quota: 100))) }
+    func readUsage(completion: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {
+        schedule(afterMilliseconds: 1) { completion(.success(EtcdUsage(size: 1, quota: 100))) }
     }
 
     /// At least 1 ms, sometimes much longer.
@@ -118,9 +118,9 @@ final class EtcdModelClient: EtcdClient, EtcdTimers {
         return distance + Int64.random(in: 1...longest, using: &cluster.generator)
     }
 
-    private func fail(_ reason: String, _ then: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
+    private func fail(_ reason: String, _ completion: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
         let wait = cluster.generator.chance(0.5) ? 1 : EtcdModelClient.requestTimeout
-        schedule(afterMilliseconds: wait) { then(.failure(.noResponse(reason))) }
+        schedule(afterMilliseconds: wait) { completion(.failure(.noResponse(reason))) }
     }
 }
 

@@ -197,7 +197,7 @@ private final class RecoveringBroker {
 
     func writeSnapshot() { log.writeSnapshot(of: image, now: 0) { _ in } }
 
-    func recover(then: @escaping (RecoveryProblem?) -> Void) {
-        log.recover(from: image, clusterID: "model", isTrial: false, then: then)
+    func recover(completion: @escaping (RecoveryProblem?) -> Void) {
+        log.recover(from: image, clusterID: "model", isTrial: false, completion: completion)
     }
 }

@@ -104,42 +104,42 @@ private final class SimulatedEtcdClient: EtcdClient {
 
     private func call<Response>(
         _ body: @escaping (_ model: inout EtcdModel, _ now: Int64) -> Result<Response, EtcdError>,
-        then: @escaping (Result<Response, EtcdError>) -> Void
+        completion: @escaping (Result<Response, EtcdError>) -> Void
     ) {
         arriveLater { [self] in
             let now = loop.now.nanoseconds / 1_000_000
-            guard etcd.isReached(from: machine), let response = etcd.run({ body(&$0, now) }) else { return fail(then) }
+            guard etcd.isReached(from: machine), let response = etcd.run({ body(&$0, now) }) else { return fail(completion) }
             // What etcd has done is not known where only the response is lost.
-            later { [self] in if etcd.isReached(from: machine) { then(response) } else { fail(then) } }
+            later { [self] in if etcd.isReached(from: machine) { completion(response) } else { fail(completion) } }
         }
     }
 
-    private func fail<Response>(_ then: @escaping (Result<Response, EtcdError>) -> Void) {
-        loop.schedule(after: SimulatedEtcdClient.timeout) { then(.failure(.noResponse("etcd is away"))) }
+    private func fail<Response>(_ completion: @escaping (Result<Response, EtcdError>) -> Void) {
+        loop.schedule(after: SimulatedEtcdClient.timeout) { completion(.failure(.noResponse("etcd is away"))) }
     }
 
-    func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
-        call({ $0.run(transaction, now: $1) }, then: then)
+    func run(_ transaction: EtcdTransaction, completion: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
+        call({ $0.run(transaction, now: $1) }, completion: completion)
     }
 
-    func makeLease(seconds: Int, then: @escaping (Result<Int64, EtcdError>) -> Void) {
-        call({ .success($0.makeLease(seconds: seconds, now: $1)) }, then: then)
+    func makeLease(seconds: Int, completion: @escaping (Result<Int64, EtcdError>) -> Void) {
+        call({ .success($0.makeLease(seconds: seconds, now: $1)) }, completion: completion)
     }
 
-    func renewLease(_ lease: Int64, then: @escaping (Result<Int, EtcdError>) -> Void) {
-        call({ .success($0.renewLease(lease, now: $1)) }, then: then)
+    func renewLease(_ lease: Int64, completion: @escaping (Result<Int, EtcdError>) -> Void) {
+        call({ .success($0.renewLease(lease, now: $1)) }, completion: completion)
     }
 
     func endLease(_ lease: Int64) {
-        call({ model, _ in .success(model.endLease(lease)) }, then: { _ in })
+        call({ model, _ in .success(model.endLease(lease)) }, completion: { _ in })
     }
 
     func compact(before revision: Int64) {
-        call({ model, _ in .success(model.compact(before: revision)) }, then: { _ in })
+        call({ model, _ in .success(model.compact(before: revision)) }, completion: { _ in })
     }
 
-    func readUsage(then: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {
-        call({ _, _ in .success(EtcdUsage(size: 1, quota: 100)) }, then: then)
+    func readUsage(completion: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {
+        call({ _, _ in .success(EtcdUsage(size: 1, quota: 100)) }, completion: completion)
     }
 
     // MARK: Watches
@@ -221,20 +221,20 @@ private final class ImmediateEtcdClient: EtcdClient, EtcdTimers {
 
     init(_ etcd: SimulatedEtcd) { self.etcd = etcd }
 
-    func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
+    func run(_ transaction: EtcdTransaction, completion: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
         // Nothing is written, so that no lease ends before its time.
-        then(etcd.run { $0.run(transaction, now: 0) } ?? .failure(.noResponse("etcd is away")))
+        completion(etcd.run { $0.run(transaction, now: 0) } ?? .failure(.noResponse("etcd is away")))
     }
 
     func watch(
         _ prefix: String, from revision: Int64, receive: @escaping (EtcdWatchReport) -> Void
     ) -> any EtcdWatch { SimulatedEtcdWatch(prefix, from: revision, receive) }
 
-    func makeLease(seconds: Int, then: @escaping (Result<Int64, EtcdError>) -> Void) {}
-    func renewLease(_ lease: Int64, then: @escaping (Result<Int, EtcdError>) -> Void) {}
+    func makeLease(seconds: Int, completion: @escaping (Result<Int64, EtcdError>) -> Void) {}
+    func renewLease(_ lease: Int64, completion: @escaping (Result<Int, EtcdError>) -> Void) {}
     func endLease(_ lease: Int64) {}
     func compact(before revision: Int64) {}
-    func readUsage(then: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {}
+    func readUsage(completion: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {}
     func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void) { scheduled.append(action) }
 }
 

@@ -36,7 +36,7 @@ package final class ImportExamination {
     }
 
     /// Fails the session if a cluster cannot be reached.
-    package func run(then: @escaping (ImportFacts) -> Void) {
+    package func run(completion: @escaping (ImportFacts) -> Void) {
         let ofBoth = [\ImportFacts.source, \ImportFacts.target].flatMap { (side: Side) -> [Step] in
             [
                 { self.queryDirectories(side, $0) }, { self.querySettings(side, $0) },
@@ -49,13 +49,13 @@ package final class ImportExamination {
         ]
         perform((first + ofBoth + [queryTokens, queryDryRun, measure])[...]) { [self] in
             source.close()
-            then(facts)
+            completion(facts)
         }
     }
 
-    private func perform(_ steps: ArraySlice<Step>, then: @escaping () -> Void) {
-        guard let step = steps.first else { return then() }
-        step { self.perform(steps.dropFirst(), then: then) }
+    private func perform(_ steps: ArraySlice<Step>, completion: @escaping () -> Void) {
+        guard let step = steps.first else { return completion() }
+        step { self.perform(steps.dropFirst(), completion: completion) }
     }
 
     private func client(_ side: Side) -> Client { side == \.source ? source : session.client }
@@ -175,7 +175,7 @@ package final class ImportExamination {
                     completion: note(.sizes, of: side, next) { self.facts[keyPath: side].directories[broker] = $0 })
             }
         }
-        perform(steps[...], then: next)
+        perform(steps[...], completion: next)
     }
 
     private func querySettings(_ side: Side, _ next: @escaping () -> Void) {

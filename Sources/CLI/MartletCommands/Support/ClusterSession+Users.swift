@@ -8,7 +8,7 @@ import ServerAdmin
 extension ClusterSession {
     /// Prints a note if the cluster has no password for a user, whose name may be misspelt. Certificates and tokens name users
     /// that the cluster does not keep, so this is no error.
-    func noteIfUnknown(_ principal: Principal, then: @escaping () -> Void) {
+    func noteIfUnknown(_ principal: Principal, completion: @escaping () -> Void) {
         let name = principal.name.text
         admin.users.lacksPassword(principal) { [self] isUnknown in
             if isUnknown {
@@ -19,7 +19,7 @@ extension ClusterSession {
 
                     """)
             }
-            then()
+            completion()
         }
     }
 }

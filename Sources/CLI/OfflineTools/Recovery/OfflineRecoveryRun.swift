@@ -31,7 +31,7 @@ package struct OfflineRecoveryRun {
     }
 
     package func run(_ exports: [BrokerExport], isDryRun: Bool) throws -> Outcome {
-        let etcd: EtcdContents = try wait(stopped) { recovery, done in recovery.read(then: done) }
+        let etcd: EtcdContents = try wait(stopped) { recovery, done in recovery.read(completion: done) }
         guard let plan = try plan(exports, etcd) else {
             try report("there is nothing to recover: etcd has all that the brokers have. Start them\n")
             return .unchanged

@@ -14,7 +14,7 @@ extension ClusterSession {
     /// - Parameters:
     ///   - patterns: names, and prefixes with `*` at their end.
     ///   - numbers: the partitions of each topic; empty for all.
-    package func findPartitions(of patterns: [String], numbers: [Int32], then: @escaping ([TopicPartition]) -> Void) {
+    package func findPartitions(of patterns: [String], numbers: [Int32], completion: @escaping ([TopicPartition]) -> Void) {
         let names = patterns.contains { $0.hasSuffix("*") } ? nil : Array(Set(patterns))
         call({ client.describeCluster(topics: names, completion: $0) }) { [self] cluster in
             var found: Set<TopicPartition> = []
@@ -38,16 +38,16 @@ extension ClusterSession {
                         (numbers.isEmpty ? existing : numbers).map { TopicPartition(topic: topic.name, partition: $0) })
                 }
             }
-            then(found.sorted())
+            completion(found.sorted())
         }
     }
 
     /// Says so if reading committed records up to these offsets ends at an open transaction.
-    func noteHeldRecords(at ends: [TopicPartition: Int64], then: @escaping () -> Void) {
+    func noteHeldRecords(at ends: [TopicPartition: Int64], completion: @escaping () -> Void) {
         admin.transactions.openTransactions(in: Set(ends.keys)) { [self] result in
             let open = (try? result.get().transactions) ?? []
             reportHeldRecords(behind: open.filter { $0.startOffset == ends[$0.partition] })
-            then()
+            completion()
         }
     }
 

@@ -17,14 +17,14 @@ package struct ReadingBounds {
     /// Asks the brokers. An error ends the command.
     package static func lookUp(
         _ partitions: [TopicPartition], from start: StartArgument, until end: StartPosition?,
-        isolationLevel: IsolationLevel, _ session: ClusterSession, then: @escaping (ReadingBounds) -> Void
+        isolationLevel: IsolationLevel, _ session: ClusterSession, completion: @escaping (ReadingBounds) -> Void
     ) {
         func offsets(at position: StartPosition, _ found: @escaping ([TopicPartition: Int64]) -> Void) {
             session.admin.topics.offsets(
                 of: partitions, at: position, isolationLevel: isolationLevel, completion: session.orFail(found))
         }
         func addEnds(to starts: [TopicPartition: Int64]) {
-            guard let end else { return then(ReadingBounds(starts: starts, ends: [:])) }
+            guard let end else { return completion(ReadingBounds(starts: starts, ends: [:])) }
             offsets(at: end) { ends in
                 if case .offset(let offset) = start, end == .latest, let last = ends.max(by: { $0.value < $1.value }),
                     offset > last.value
@@ -33,8 +33,8 @@ package struct ReadingBounds {
                         "offset \(offset) is beyond the end of \(last.key.topic), which is \(last.value)\n")
                 }
                 let bounds = ReadingBounds(starts: starts, ends: ends)
-                guard isolationLevel == .readCommitted else { return then(bounds) }
-                session.noteHeldRecords(at: ends) { then(bounds) }
+                guard isolationLevel == .readCommitted else { return completion(bounds) }
+                session.noteHeldRecords(at: ends) { completion(bounds) }
             }
         }
         offsets(at: start.position(nowMs: session.eventLoop.wallClockMs)) { starts in

@@ -79,9 +79,9 @@ package struct OnlineRecovery {
 
     private func store(
         from broker: Int32, isTrial: Bool, else completion: @escaping AdminCompletion<Outcome>,
-        then: @escaping () -> Void
+        onSuccess: @escaping () -> Void
     ) {
-        client.admin.settings.recoverMetadata(from: broker, isTrial: isTrial, completion: orFail(completion) { then() })
+        client.admin.settings.recoverMetadata(from: broker, isTrial: isTrial, completion: orFail(completion) { onSuccess() })
     }
 
     private func wait(

@@ -124,10 +124,10 @@ extension GroupAdmin {
             for (index, positions) in exchange(&waiting, with: [:]) { add(positions, at: index) }
             problems.put(topics.problems, at: 1)
         }
-        func fetchPositions(then: @escaping () -> Void) {
+        func fetchPositions(onSuccess: @escaping () -> Void) {
             let failures = ResultCollector<[ClientError]>(count: 3) { failures in
                 problems.put(Array(failures.joined().prefix(1)), at: 0)
-                then()
+                onSuccess()
             }
             fetchAssignedTopics(of: groups) { index, topics in
                 assignedTopics[index] = topics

@@ -193,8 +193,8 @@ extension GroupAdmin {
         completion: @escaping AdminCompletion<OffsetPlan>
     ) {
         typealias Offsets = [TopicPartition: Int64]
-        func look(up position: StartPosition, then: @escaping (Offsets) -> Void) {
-            client.admin.topics.offsets(of: partitions, at: position, completion: orFail(completion, then))
+        func look(up position: StartPosition, onSuccess: @escaping (Offsets) -> Void) {
+            client.admin.topics.offsets(of: partitions, at: position, completion: orFail(completion, onSuccess))
         }
         func finish(_ earliest: Offsets, _ latest: Offsets, _ atTime: Offsets) {
             var bounds: [TopicPartition: OffsetBounds] = [:]

@@ -73,8 +73,8 @@ package final class Reassignment {
     }
 
     /// Limits how fast the brokers replicate, if that is wanted.
-    private func limit(then: @escaping () -> Void) {
-        guard let bytesPerSecond, !transfers.isEmpty else { return then() }
+    private func limit(onSuccess: @escaping () -> Void) {
+        guard let bytesPerSecond, !transfers.isEmpty else { return onSuccess() }
         let transferred = Set(transfers.values.flatMap(\.keys)).compactMap { partition in
             plan.before.partitions[partition].map { state in
                 let targets = transfers.filter { $0.value[partition] != nil }.keys.sorted()
@@ -86,17 +86,17 @@ package final class Reassignment {
             running: Set(plan.before.active.map(\.id)))
         unlimiting = ReassignmentThrottle.undo(limiting)
         client.admin.settings.apply(limiting[...]) { errors in
-            guard let error = errors.first else { return then() }
+            guard let error = errors.first else { return onSuccess() }
             self.unlimit { self.completion(.failure(error)) }
         }
     }
 
-    private func unlimit(then: @escaping () -> Void) {
+    private func unlimit(completion: @escaping () -> Void) {
         let changes = unlimiting
         unlimiting = []
         client.admin.settings.apply(changes[...]) { errors in
             for error in errors { self.fail(error) }
-            then()
+            completion()
         }
     }
 
@@ -136,14 +136,14 @@ package final class Reassignment {
 
     private func pollAgain() { _ = client.loop.schedule(after: Reassignment.pollInterval) { self.poll() } }
 
-    private func reportObstacles(_ moving: [TopicPartition: OngoingReassignment], then: @escaping () -> Void) {
+    private func reportObstacles(_ moving: [TopicPartition: OngoingReassignment], completion: @escaping () -> Void) {
         let waiting = followed.filter { moving[$0.key] != nil }
         client.describeCluster(topics: Set(waiting.keys.map(\.topic)).sorted()) { result in
-            guard case .success(let cluster) = result else { return then() }
+            guard case .success(let cluster) = result else { return completion() }
             let dead = Set(waiting.values.joined()).filter { cluster.brokers[$0] == nil }
             let offline = waiting.keys.filter { cluster.partition($0)?.leader == nil }
             self.report(.waiting(deadBrokers: dead.sorted(), leaderless: offline.sorted()))
-            then()
+            completion()
         }
     }
 

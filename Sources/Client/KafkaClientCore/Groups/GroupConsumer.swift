@@ -201,17 +201,17 @@ public final class GroupConsumer {
         }
     }
 
-    private func commitProcessed(then: @escaping () -> Void) {
+    private func commitProcessed(completion: @escaping () -> Void) {
         let offsets = delegate?.processedOffsets(of: self).filter { partition, offset in
             commits.needsCommit(offset, of: partition) && client.metadata.topics[partition.topic] != nil
         }
-        commitOrWarn(offsets ?? [:], then: then)
+        commitOrWarn(offsets ?? [:], completion: completion)
     }
 
-    private func commitOrWarn(_ offsets: [TopicPartition: Int64], then: @escaping () -> Void) {
+    private func commitOrWarn(_ offsets: [TopicPartition: Int64], completion: @escaping () -> Void) {
         commits.commit(offsets, within: .seconds(10)) { [weak self] result in
             if let self, case .failure(let error) = result { delegate?.groupConsumer(self, couldNotCommit: error) }
-            then()
+            completion()
         }
     }
 }

@@ -113,10 +113,10 @@ package final class SessionlessTake {
         return min(max(deadline - client.loop.now, Self.shortestWait), Self.longestWait)
     }
 
-    private func fetch(from leader: Leader, then: @escaping (Result<Int32, ClientError>) -> Void) {
+    private func fetch(from leader: Leader, completion: @escaping (Result<Int32, ClientError>) -> Void) {
         // A throttled connection is not read. The fetch would time out here, and acquire records for nobody later.
         if let end = client.shareFetchesThrottledUntil[leader.node], end - client.loop.now > Self.longestWait {
-            return then(.failure(ClientError(.broker(.throttlingQuotaExceeded), "the quota for reading is used up")))
+            return completion(.failure(ClientError(.broker(.throttlingQuotaExceeded), "the quota for reading is used up")))
         }
         let wait = nextWait
         var request = ShareFetchRequest(group: member.group, member: member.id, adding: leader.partitions)
@@ -128,19 +128,19 @@ package final class SessionlessTake {
         client.attempt(request, to: .node(leader.node), timeout: wait + Self.responseTimeout, purpose: .fetch) {
             [self] result in
             switch result {
-            case .failure(let error): then(.failure(error))
-            case .success(let response): handle(response, from: leader, then: then)
+            case .failure(let error): completion(.failure(error))
+            case .success(let response): handle(response, from: leader, completion: completion)
             }
         }
     }
 
     /// The result is a success if anything was acquired.
     private func handle(
-        _ response: ShareFetchResponse, from leader: Leader, then: @escaping (Result<Int32, ClientError>) -> Void
+        _ response: ShareFetchResponse, from leader: Leader, completion: @escaping (Result<Int32, ClientError>) -> Void
     ) {
         client.shareFetchesThrottledUntil[leader.node] = client.loop.now + .milliseconds(Int64(response.throttleTimeMs))
         guard response.errorCode == .none else {
-            return then(.failure(ClientError(response.errorCode, doing: "reading in share group \(member.group)")))
+            return completion(.failure(ClientError(response.errorCode, doing: "reading in share group \(member.group)")))
         }
         let scratch = CodecScratch()
         var acknowledgements = Acknowledgements()
@@ -154,13 +154,13 @@ package final class SessionlessTake {
                 failure = error
             }
         }
-        if let failure, response.rows.allSatisfy({ $0.row.acquiredRecords.isEmpty }) { return then(.failure(failure)) }
+        if let failure, response.rows.allSatisfy({ $0.row.acquiredRecords.isEmpty }) { return completion(.failure(failure)) }
         if added.isEmpty, !acknowledgements.isEmpty {
             requestedOffsets = Self.maximumRequestedOffsets
         }
         // The next fetch waits for this. Fetches need no write, so they would acquire gaps faster than those are
         // acknowledged, until their locks expire and they get dead letters.
-        send(acknowledgements, to: leader) { [lockMs = response.acquisitionLockTimeoutMs] in then(.success(lockMs)) }
+        send(acknowledgements, to: leader) { [lockMs = response.acquisitionLockTimeoutMs] in completion(.success(lockMs)) }
     }
 
     private func add(_ record: ConsumedRecord, of partition: PartitionKey, deliveryCount: Int16) -> Bool {
@@ -183,14 +183,14 @@ package final class SessionlessTake {
     private func withdrawAdded(at leader: Leader) {
         var withdrawals = Acknowledgements()
         for record in added { withdrawals.withdraw(record.offset...record.offset, in: record.partition) }
-        send(withdrawals, to: leader, then: finish)
+        send(withdrawals, to: leader, completion: finish)
     }
 
-    private func send(_ acknowledgements: Acknowledgements, to leader: Leader, then: @escaping () -> Void) {
-        guard !acknowledgements.isEmpty else { return then() }
+    private func send(_ acknowledgements: Acknowledgements, to leader: Leader, completion: @escaping () -> Void) {
+        guard !acknowledgements.isEmpty else { return completion() }
         member.send(acknowledgements, to: .node(leader.node)) { [self] error in
             acknowledgementError = acknowledgementError ?? error
-            then()
+            completion()
         }
     }
 

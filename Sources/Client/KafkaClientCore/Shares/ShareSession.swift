@@ -38,17 +38,17 @@ final class ShareSession {
         unsent.withdraw(receipt.offset...receipt.offset, in: key)
     }
 
-    func whenFlushed(_ then: @escaping () -> Void) {
+    func whenFlushed(_ completion: @escaping () -> Void) {
         if !unsent.isEmpty {
-            waiters.unsent.append(then)
+            waiters.unsent.append(completion)
         } else if !sent.isEmpty {
-            waiters.sent.append(then)
+            waiters.sent.append(completion)
         } else {
-            then()
+            completion()
         }
     }
 
-    func close(then: @escaping () -> Void) { onClose = then }
+    func close(completion: @escaping () -> Void) { onClose = completion }
 
     func step(fetching wanted: Set<PartitionKey>, _ consumer: ShareConsumer) {
         guard !isBusy else { return }

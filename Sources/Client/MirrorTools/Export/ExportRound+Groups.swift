@@ -48,9 +48,9 @@ extension ExportRound {
         return translated
     }
 
-    private func commit(_ rest: ArraySlice<(group: String, offsets: Offsets)>, then: @escaping () -> Void) {
-        guard let (group, offsets) = rest.first else { return then() }
-        let next = step(ExportTrouble.target) { [self] in commit(rest.dropFirst(), then: then) }
+    private func commit(_ rest: ArraySlice<(group: String, offsets: Offsets)>, completion: @escaping () -> Void) {
+        guard let (group, offsets) = rest.first else { return completion() }
+        let next = step(ExportTrouble.target) { [self] in commit(rest.dropFirst(), completion: completion) }
         let refused = { [self] (error: ClientError) in
             if error.isRetriable { return next(.failure(error)) }
             noteRefusal(of: group, error)

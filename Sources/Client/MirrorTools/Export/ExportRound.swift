@@ -92,7 +92,7 @@ final class ExportRound {
     }
 
     /// Fences the mirror's previous run, which ends its transaction, and only then reads the journal.
-    private func takeOver(then: @escaping () -> Void) {
+    private func takeOver(completion: @escaping () -> Void) {
         let settings = [
             (TopicKey.cleanupPolicy.name, "compact"), (TopicKey.segmentBytes.name, "\(16 << 20)"),
         ]
@@ -106,7 +106,7 @@ final class ExportRound {
                         journal.name, client: export.target,
                         completion: step(ExportRound.doubting) { [self] tables in
                             stored = tables
-                            then()
+                            completion()
                         })
                 })
         }
@@ -121,14 +121,14 @@ final class ExportRound {
         min(max(count, ExportRound.replicationFactor), Int16(clamping: max(export.target.metadata.brokers.count, 1)))
     }
 
-    private func create(_ new: [NewTopic], then: @escaping () -> Void) {
-        guard !new.isEmpty else { return then() }
+    private func create(_ new: [NewTopic], completion: @escaping () -> Void) {
+        guard !new.isEmpty else { return completion() }
         export.target.admin.topics.create(new) { [self] results in
             var outcome = Result<Void, ClientError>.success(())
             for case .failure(let error) in results.map(\.result) where error.code != .broker(.topicAlreadyExists) {
                 outcome = .failure(error)
             }
-            step(ExportTrouble.target, then)(outcome)
+            step(ExportTrouble.target, completion)(outcome)
         }
     }
 
@@ -157,7 +157,7 @@ final class ExportRound {
                     }
                 }
                 isComplete = missing.isEmpty
-                create(missing, then: findBounds)
+                create(missing, completion: findBounds)
             })
     }
 
@@ -184,11 +184,11 @@ final class ExportRound {
     }
 
     /// Gives the mirrored topics the settings and the number of partitions that their sources have.
-    func align(_ rest: ArraySlice<(source: SourceTopic, exported: SourceTopic)>, then: @escaping () -> Void) {
+    func align(_ rest: ArraySlice<(source: SourceTopic, exported: SourceTopic)>, completion: @escaping () -> Void) {
         for (index, (source, exported)) in zip(rest.indices, rest) {
             let (changes, remarks) = source.changes(ofExported: exported, overrides: export.settings.topicOverrides)
             for remark in remarks { export.note(remark) }
-            let next = step(ExportRound.refusingSettings) { [self] in align(rest[(index + 1)...], then: then) }
+            let next = step(ExportRound.refusingSettings) { [self] in align(rest[(index + 1)...], completion: completion) }
             let widen = { [self] in
                 guard source.partitionCount > exported.partitionCount else { return next(.success(())) }
                 isComplete = false
@@ -204,7 +204,7 @@ final class ExportRound {
             }
             if source.partitionCount > exported.partitionCount { return widen() }
         }
-        then()
+        completion()
     }
 
     private static func refusingSettings(_ error: ClientError) -> ExportTrouble {

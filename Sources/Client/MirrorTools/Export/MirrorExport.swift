@@ -177,11 +177,11 @@ package final class MirrorExport {
         eventLoop.schedule(after: .seconds(1), showProgress)
     }
 
-    private func end(then: @escaping () -> Void) {
+    private func end(completion: @escaping () -> Void) {
         isEnding = true
         session.report(.progressEnded)
         if let timer = timer.take() { eventLoop.cancel(timer) }
-        var next: (() -> Void)? = then
+        var next: (() -> Void)? = completion
         eventLoop.schedule(after: .seconds(5)) { next.take()?() }
         if let exporter { exporter.end { next.take()?() } } else { next.take()?() }
     }

@@ -94,9 +94,9 @@ final class RecordExporter: ConsumerDelegate {
     }
 
     /// Lets the transaction that is under way end, so that no reader of the mirrored topics has to wait for its timeout.
-    func end(then: @escaping () -> Void) {
+    func end(completion: @escaping () -> Void) {
         stopReading()
-        if transaction == nil { producer.abortTransaction { _ in then() } } else { onIdle = then }
+        if transaction == nil { producer.abortTransaction { _ in completion() } } else { onIdle = completion }
     }
 
     func close() {
@@ -192,7 +192,7 @@ final class RecordExporter: ConsumerDelegate {
                 exports[partition]?.isStored = true
             }
         }
-        if let onIdle = onIdle.take() { return end(then: onIdle) }
+        if let onIdle = onIdle.take() { return end(completion: onIdle) }
         if let trouble { return export.handle(trouble) }
         export.committed(bytes: bytes)
         schedule()

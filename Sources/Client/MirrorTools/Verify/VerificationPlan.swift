@@ -165,7 +165,7 @@ package final class VerificationPlan {
     /// The last stable offsets are taken last, so that only a transaction that is still open keeps one below its log's end.
     private func measure(
         _ partitions: [TopicPartition], _ topics: [String: SourceTopic], by client: Client,
-        failed: @escaping (ClientError) -> Void, then: @escaping ([TopicPartition: PartitionCheck.Log]) -> Void
+        failed: @escaping (ClientError) -> Void, completion: @escaping ([TopicPartition: PartitionCheck.Log]) -> Void
     ) {
         func listOffsets(_ level: IsolationLevel, next: @escaping ([TopicPartition: Range<Int64>]) -> Void) {
             client.bounds(of: partitions, isolationLevel: level) { result in
@@ -184,7 +184,7 @@ package final class VerificationPlan {
                         bounds: bounds, isCompacted: topics[partition.topic]?.isCompacted == true,
                         openFrom: stableEnd < bounds.upperBound ? stableEnd : nil)
                 }
-                then(logs)
+                completion(logs)
             }
         }
     }

@@ -21,9 +21,9 @@ package struct KeyLookup {
         completion: @escaping AdminCompletion<Copy?>
     ) {
         typealias Match = (time: Int64, copy: Copy)
-        func newest(in ranges: OffsetRanges, then: @escaping (Match?) -> Void) {
+        func newest(in ranges: OffsetRanges, onSuccess: @escaping (Match?) -> Void) {
             let read = orFail(completion) { (page: (records: [Match], rest: OffsetRanges)) in
-                guard let failure = filter.decoder?.failure else { return then(page.records.first) }
+                guard let failure = filter.decoder?.failure else { return onSuccess(page.records.first) }
                 completion(.failure(ClientError(.disconnected, "\(failure)")))
             }
             PageReader(client: client, isolationLevel: .readCommitted, filter: filter)

@@ -36,16 +36,16 @@ package struct RecordSelection: Equatable, Sendable {
         isolationLevel: IsolationLevel, client: Client, completion: @escaping AdminCompletion<RecordSelection>
     ) {
         func narrow(
-            _ ranges: OffsetRanges, at position: StartPosition, isEnd: Bool, then: @escaping (OffsetRanges) -> Void
+            _ ranges: OffsetRanges, at position: StartPosition, isEnd: Bool, onSuccess: @escaping (OffsetRanges) -> Void
         ) {
-            guard position != (isEnd ? .latest : .earliest) else { return then(ranges) }
+            guard position != (isEnd ? .latest : .earliest) else { return onSuccess(ranges) }
             let found = orFail(completion) { (offsets: [TopicPartition: Int64]) in
                 var narrowed = ranges
                 for (partition, range) in ranges {
                     let offset = min(max(offsets[partition] ?? 0, range.lowerBound), range.upperBound)
                     narrowed[partition] = isEnd ? range.lowerBound..<offset : offset..<range.upperBound
                 }
-                then(narrowed)
+                onSuccess(narrowed)
             }
             client.admin.topics.offsets(
                 of: ranges.keys, at: position, isolationLevel: isolationLevel, completion: found)

@@ -16,16 +16,16 @@ enum CreateTopicsHandler {
         guard body.topics.count <= context.limits.topics else { throw DecodeError.tooManyElements }
         let limit = context.mutationLimit(strictFrom: 6)
         context.removeRefusedInSlices(body.topics) { topic in
-            context.may(.create, .topic(topic.name), orOnCluster: .create)
-                ? nil : Row(.denied(.create, .topic(topic.name))) { $0.name = topic.name }
-        } then: { (kept, refused: [Row]) in
+            context.may(.create, on: .topic(topic.name), orOnCluster: .create)
+                ? nil : Row(.denied(.create, on: .topic(topic.name))) { $0.name = topic.name }
+        } completion: { (kept, refused: [Row]) in
             var allowed = body
             allowed.topics = kept
             context.decide(within: limit) { [allowed] controller, random, permits in
                 controller.createTopics(allowed, using: &random, permits: permits)
             } amend: { [access = context.access] response in
                 for (place, row) in response.topics.enumerated()
-                where row.errorCode == .none && !access.sees(.describeConfigs, .topic(row.name)) {
+                where row.errorCode == .none && !access.sees(.describeConfigs, on: .topic(row.name)) {
                     response.topics[place] = Row(nil) { ($0.name, $0.topicId) = (row.name, row.topicId) }
                     response.topics[place].topicConfigErrorCode = .topicAuthorizationFailed
                 }

@@ -16,10 +16,10 @@ enum DeleteTopicsHandler {
         let limit = context.mutationLimit(strictFrom: 5)
         context.removeRefusedInSlices(body.topicNames) {
             refusal(of: $0, context)
-        } then: { names, refusedNames in
+        } completion: { names, refusedNames in
             context.removeRefusedInSlices(body.topics) { row -> Row? in
                 if let name = row.name { refusal(of: name, context) } else { refusal(of: row.topicId, context) }
-            } then: { topics, refusedTopics in
+            } completion: { topics, refusedTopics in
                 var allowed = body
                 (allowed.topicNames, allowed.topics) = (names, topics)
                 context.decide(within: limit) { [allowed, version = context.version] controller, _, permits in
@@ -33,12 +33,12 @@ enum DeleteTopicsHandler {
 
     private static func refusal(of name: String, _ context: RequestContext) -> Row? {
         let topic = Resource.topic(name)
-        guard context.may(.describe, topic, orOnCluster: .delete) else {
-            return Row(.denied(.describe, topic)) { $0.name = name }
+        guard context.may(.describe, on: topic, orOnCluster: .delete) else {
+            return Row(.denied(.describe, on: topic)) { $0.name = name }
         }
-        if context.may(.delete, topic, orOnCluster: .delete) { return nil }
+        if context.may(.delete, on: topic, orOnCluster: .delete) { return nil }
         let error =
-            context.topics[name] == nil ? ControllerError(.unknownTopicOrPartition, nil) : .denied(.delete, topic)
+            context.topics[name] == nil ? ControllerError(.unknownTopicOrPartition, nil) : .denied(.delete, on: topic)
         return Row(error) { $0.name = name }
     }
 
@@ -48,9 +48,9 @@ enum DeleteTopicsHandler {
         guard let name = context.topics[id]?.name else {
             return Row(ControllerError(.unknownTopicId, nil)) { ($0.name, $0.topicId) = (nil, id) }
         }
-        if context.may(.delete, .topic(name), orOnCluster: .delete) { return nil }
-        return Row(.denied(.delete, .topic(name))) {
-            ($0.name, $0.topicId) = (context.sees(.describe, .topic(name)) ? name : nil, id)
+        if context.may(.delete, on: .topic(name), orOnCluster: .delete) { return nil }
+        return Row(.denied(.delete, on: .topic(name))) {
+            ($0.name, $0.topicId) = (context.sees(.describe, on: .topic(name)) ? name : nil, id)
         }
     }
 }

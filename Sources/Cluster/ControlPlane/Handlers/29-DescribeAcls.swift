@@ -23,7 +23,7 @@ enum DescribeAclsHandler {
         func describe(_ acls: @escaping @Sendable () -> AclsImage) {
             environment.loop.run(
                 patientlyOn: pool, job: { DescribeAclsResponse(body.select(from: acls()), origins: mirrors) },
-                then: respond)
+                completion: respond)
         }
         guard body.suggested else { return describe { [acls = context.image.acls] in acls } }
         environment.access.suggest { rules in describe { AclsImage(rules) } }

@@ -57,7 +57,7 @@ enum DescribeConfigsHandler {
         of resource: Resource, _ context: RequestContext, _ live: LiveSettings, _ isWanted: (String) -> Bool
     ) throws(ControllerError) -> [SettingDescription] {
         let (image, name, node) = (context.image, resource.resourceName, context.view.nodeID)
-        if let denial = context.denial(.describeConfigs, .init(configured: resource.resourceType, name)) {
+        if let denial = context.denial(of: .describeConfigs, on: .init(configured: resource.resourceType, name)) {
             throw denial
         }
         if resource.resourceType == 8 {
@@ -72,7 +72,7 @@ enum DescribeConfigsHandler {
         case .topic:
             if let problem = TopicName.problem(with: name) { throw ControllerError(.invalidTopicException, problem) }
             if image.topics.id(of: name) == nil { throw ControllerError(.unknownTopicOrPartition, nil) }
-            let places = image.topicSettings(context.view.context.configuration.settings, brokerId: node)
+            let places = image.topicSettings(context.view.configurationAtStart.settings, brokerId: node)
             return TopicKey.described(for: own).filter { isWanted($0.name) }.map { places.describe($0, topic: own) }
         case .broker:
             if name.isEmpty { return live.describeClusterDefaults() }

@@ -13,10 +13,10 @@ enum CreatePartitionsHandler {
         guard body.topics.count <= context.limits.topics else { throw DecodeError.tooManyElements }
         let limit = context.mutationLimit(strictFrom: 3)
         context.removeRefusedInSlices(body.topics) { topic in
-            context.denial(.alter, .topic(topic.name)).map { denial in
+            context.denial(of: .alter, on: .topic(topic.name)).map { denial in
                 CreatePartitionsResponse.CreatePartitionsTopicResult(denial) { $0.name = topic.name }
             }
-        } then: { kept, refused in
+        } completion: { kept, refused in
             var allowed = body
             allowed.topics = kept
             context.decide(within: limit) { [allowed] controller, random, permits in

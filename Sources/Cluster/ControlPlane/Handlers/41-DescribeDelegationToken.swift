@@ -17,7 +17,7 @@ enum DescribeDelegationTokenHandler {
         var response = Response()
         if !context.session.identity.login.mayManageTokens {
             response.errorCode = .delegationTokenRequestNotAllowed
-        } else if let key = context.view.context.configuration.sasl.delegationTokens.secretKey {
+        } else if let key = context.view.configurationAtStart.sasl.delegationTokens.secretKey {
             let named = body.owners.map {
                 Set($0.map { Principal(type: Name($0.principalType), name: Name($0.principalName)) })
             }
@@ -32,8 +32,8 @@ enum DescribeDelegationTokenHandler {
 
     /// Also while the rules are only observed, since the token would outlast that.
     private static func isVisible(_ token: DelegationToken, _ context: RequestContext) -> Bool {
-        token.principals.contains(context.principal) || context.access.has(.describe, .delegationToken(token.id.text))
-            || context.access.has(.describeTokens, .user(token.owner.description))
+        token.principals.contains(context.principal) || context.access.has(.describe, on: .delegationToken(token.id.text))
+            || context.access.has(.describeTokens, on: .user(token.owner.description))
     }
 
     private static func row(_ token: DelegationToken, secretKey: [UInt8], version: Int16) -> Response

@@ -10,7 +10,7 @@ import Metadata
 enum ElectLeadersHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(ElectLeadersRequest.self, maximumElements: context.limits.partitions)
-        if let denial = context.denial(.alter, .cluster) {
+        if let denial = context.denial(of: .alter, on: .cluster) {
             var response = ElectLeadersResponse()
             if context.version >= 1 { response.errorCode = denial.code }
             response.replicaElectionResults = (body.topicPartitions ?? []).map { topic in

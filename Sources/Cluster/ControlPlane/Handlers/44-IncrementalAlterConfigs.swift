@@ -28,13 +28,13 @@ enum IncrementalAlterConfigsHandler {
         if refused.isEmpty, let change = onlyChange(of: BrokerSetting.metadataStore.name, body, context) {
             let store = change.configOperation == 0 ? change.value : nil
             return controllerChannel.moveMetadata(
-                to: store, isTrial: body.validateOnly, then: respondLater(change.name, body, context))
+                to: store, isTrial: body.validateOnly, completion: respondLater(change.name, body, context))
         }
         if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.recover", body, context),
             change.value == "true"
         {
             return controllerChannel.recoverMetadata(
-                isTrial: body.validateOnly, then: respondLater(change.name, body, context))
+                isTrial: body.validateOnly, completion: respondLater(change.name, body, context))
         }
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
         context.decide { [body] controller, _ in

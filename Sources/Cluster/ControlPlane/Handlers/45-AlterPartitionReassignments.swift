@@ -10,7 +10,7 @@ enum AlterPartitionReassignmentsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             AlterPartitionReassignmentsRequest.self, maximumElements: context.limits.partitions)
-        if let denial = context.denial(.alter, .cluster) {
+        if let denial = context.denial(of: .alter, on: .cluster) {
             var response = AlterPartitionReassignmentsResponse(denial)
             response.responses = body.topics.map { topic in
                 var row = AlterPartitionReassignmentsResponse.ReassignableTopicResponse()

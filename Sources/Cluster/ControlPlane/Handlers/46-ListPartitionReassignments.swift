@@ -13,7 +13,7 @@ enum ListPartitionReassignmentsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
             ListPartitionReassignmentsRequest.self, maximumElements: context.limits.partitions)
-        if let denial = context.denial(.describe, .cluster) {
+        if let denial = context.denial(of: .describe, on: .cluster) {
             return context.respond(ListPartitionReassignmentsResponse(denial))
         }
         var response = ListPartitionReassignmentsResponse()

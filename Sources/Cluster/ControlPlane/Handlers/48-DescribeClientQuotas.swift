@@ -12,7 +12,7 @@ enum DescribeClientQuotasHandler {
         let body = try context.decode(DescribeClientQuotasRequest.self, maximumElements: RequestLimits.settings)
         var response = DescribeClientQuotasResponse()
         do throws(ControllerError) {
-            if let denial = context.denial(.describeConfigs, .cluster) { throw denial }
+            if let denial = context.denial(of: .describeConfigs, on: .cluster) { throw denial }
             let filter = try ClientQuotaFilter(body)
             response.entries = context.image.allClientQuotas.filter { filter.matches($0.entity) }.map { quotas in
                 var row = DescribeClientQuotasResponse.EntryData()

@@ -9,7 +9,7 @@ import Metadata
 enum AlterClientQuotasHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(AlterClientQuotasRequest.self, maximumElements: RequestLimits.settings)
-        if let denial = context.denial(.alterConfigs, .cluster) {
+        if let denial = context.denial(of: .alterConfigs, on: .cluster) {
             var response = AlterClientQuotasResponse()
             response.entries = body.entries.map { entry in
                 var row = AlterClientQuotasResponse.EntryData(denial)

@@ -15,7 +15,7 @@ enum DescribeUserScramCredentialsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(DescribeUserScramCredentialsRequest.self, maximumElements: RequestLimits.users)
         let named = (body.users ?? []).map { Name($0.name) }
-        if let denial = context.denial(.describe, .cluster) {
+        if let denial = context.denial(of: .describe, on: .cluster) {
             return context.respond(Response(denial) { $0.results = named.map { _ in .init(denial) } })
         }
         var response = Response()

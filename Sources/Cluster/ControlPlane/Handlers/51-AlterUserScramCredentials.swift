@@ -10,7 +10,7 @@ import Metadata
 enum AlterUserScramCredentialsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(AlterUserScramCredentialsRequest.self, maximumElements: RequestLimits.users)
-        if let denial = context.denial(.alter, .cluster) {
+        if let denial = context.denial(of: .alter, on: .cluster) {
             let users = Set(body.deletions.map { Name($0.name) } + body.upsertions.map { Name($0.name) })
             var response = AlterUserScramCredentialsResponse()
             response.results = users.sorted().map { user in .init(denial) { $0.user = user.text } }

@@ -16,7 +16,7 @@ enum ListConfigResourcesHandler {
         let body = try context.decode(ListConfigResourcesRequest.self, maximumElements: RequestLimits.settings)
         var response = ListConfigResourcesResponse()
         let wanted: [Int8] = context.version == 0 ? [16] : body.resourceTypes.isEmpty ? types : body.resourceTypes
-        if let denial = context.denial(.describeConfigs, .cluster) {
+        if let denial = context.denial(of: .describeConfigs, on: .cluster) {
             response.errorCode = denial.code
         } else if wanted.allSatisfy(types.contains) {
             response.configResources = types.filter(wanted.contains).flatMap { type in

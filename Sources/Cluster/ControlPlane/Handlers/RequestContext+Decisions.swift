@@ -39,7 +39,7 @@ extension RequestContext {
             amend(&response)
             var throttle = Throttle()
             if let limit { throttle.consider(limit.quota.key, ms: Int64(response.throttleTimeMs)) }
-            session.respond(reply, response, throttle: throttle)
+            session.respond(to: reply, with: response, throttle: throttle)
             session.finishBusy()
         }
     }

@@ -30,7 +30,7 @@ extension RequestContext {
         _ rows: inout [Row], records: @escaping @Sendable (Controller, [Row]) -> [MetadataRecord]
     ) -> [RowResponse]? {
         let denied = rows.removeRefused { row in
-            denial(.alterConfigs, Resource(configured: row.resourceType, row.resourceName)).map {
+            denial(of: .alterConfigs, on: Resource(configured: row.resourceType, row.resourceName)).map {
                 RowResponse($0, for: row)
             }
         }

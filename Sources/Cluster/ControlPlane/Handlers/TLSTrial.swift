@@ -29,12 +29,12 @@ struct TLSTrial: Sendable {
         case nil: break
         }
         let passed = TLSTrial(node: view.nodeID)
-        let listeners = view.context.configuration.tlsListeners
+        let listeners = view.configurationAtStart.tlsListeners
         guard !listeners.isEmpty, types.contains(ConfigurationResource.Kind.broker.rawValue) else { return passed }
-        let controller = Controller(configuration: view.context.configuration, image: view.image)
+        let controller = Controller(configuration: view.configurationAtStart, image: view.image)
         let (settings, resume) = (view.liveSettings, session.postpone())
         session.environment.loop.run(
-            patientlyOn: view.context.pool, job: { passed.trying(records(controller), over: settings, on: listeners) }
+            patientlyOn: view.pool, job: { passed.trying(records(controller), over: settings, on: listeners) }
         ) { outcome in
             session.tlsTrial = if let problem = outcome.problem { .failure(problem) } else { .success(()) }
             resume()
@@ -70,9 +70,9 @@ struct TLSTrial: Sendable {
     private static func check(
         _ listener: MartletConfiguration.Listener, from before: BrokerSettings, to after: BrokerSettings
     ) throws(TLSError) {
-        let new = try ListenerTLS(listener, after).context.identities.map(\.certificate)
+        let new = try ListenerTLS(listener, settings: after).context.identities.map(\.certificate)
         // The old files may be gone already.
-        guard let old = try? ListenerTLS(listener, before).context.identities.map(\.certificate) else { return }
+        guard let old = try? ListenerTLS(listener, settings: before).context.identities.map(\.certificate) else { return }
         let own = ListenerSettings(after, listener: listener.name)
         func require(_ key: BrokerSetting<Bool>) throws(TLSError) {
             if own[key] { return }

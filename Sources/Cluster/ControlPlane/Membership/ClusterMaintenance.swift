@@ -72,11 +72,11 @@ final class ClusterMaintenance {
         }
     }
 
-    /// - Parameter then: gets the brokers that have a lease; nil if etcd does not respond.
-    private func readAlive(then: @escaping (Set<NodeID>?) -> Void) {
+    /// - Parameter completion: gets the brokers that have a lease; nil if etcd does not respond.
+    private func readAlive(completion: @escaping (Set<NodeID>?) -> Void) {
         etcd.run(EtcdTransaction([.read(keys.alive, namesOnly: true)])) { [keys] result in
-            guard case .success(let response) = result else { return then(nil) }
-            then(Set((response.reads.first ?? []).compactMap { keys.broker($0.key) }))
+            guard case .success(let response) = result else { return completion(nil) }
+            completion(Set((response.reads.first ?? []).compactMap { keys.broker($0.key) }))
         }
     }
 

@@ -57,11 +57,11 @@ final class ClusterMember {
         store.copies.update()
     }
 
-    /// - Parameter then: gets the reason if the broker cannot join.
-    func join(_ endpoints: [BrokerEndpoint], then: @escaping (StartupError?) -> Void) {
+    /// - Parameter completion: gets the reason if the broker cannot join.
+    func join(_ endpoints: [BrokerEndpoint], completion: @escaping (StartupError?) -> Void) {
         membership.join(endpoints) { [self] error in
             if error == nil { begin() }
-            then(error)
+            completion(error)
         }
     }
 
@@ -108,14 +108,14 @@ final class ClusterMember {
     }
 
     /// Lets other brokers lead, as far as they can. To be called before this broker's connections end.
-    func beginLeaving(then: @escaping () -> Void) {
+    func beginLeaving(completion: @escaping () -> Void) {
         care.end()
         store.metadataLog.hurry()
-        briefly(membership.beginLeaving, then)
+        briefly(membership.beginLeaving, completion)
     }
 
     /// Leaves the cluster. To be called when this broker's connections have ended.
-    func leave(then: @escaping () -> Void) {
+    func leave(completion: @escaping () -> Void) {
         neighbours.close()
         briefly(membership.leave) { [self] in
             if context.status.troubles.contains(.metadataUnavailable) {
@@ -123,7 +123,7 @@ final class ClusterMember {
                     "etcd does not respond: this broker stops without telling the others, which notice it by themselves"
                 )
             }
-            briefly(store.copies.finish, then)
+            briefly(store.copies.finish, completion)
         }
     }
 
@@ -134,10 +134,10 @@ final class ClusterMember {
         membership.dissolve()
     }
 
-    private func briefly(_ step: (@escaping () -> Void) -> Void, _ then: @escaping () -> Void) {
+    private func briefly(_ step: (@escaping () -> Void) -> Void, _ completion: @escaping () -> Void) {
         var isDone = false
         let finish = {
-            if !isDone { then() }
+            if !isDone { completion() }
             isDone = true
         }
         step(finish)

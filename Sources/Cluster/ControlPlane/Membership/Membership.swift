@@ -68,17 +68,17 @@ final class Membership {
 
     /// Registers the broker, and lets it serve. Waits while etcd is unreachable.
     ///
-    /// - Parameter then: gets the reason if the broker cannot join.
-    func join(_ endpoints: [BrokerEndpoint], then: @escaping (StartupError?) -> Void) {
+    /// - Parameter completion: gets the reason if the broker cannot join.
+    func join(_ endpoints: [BrokerEndpoint], completion: @escaping (StartupError?) -> Void) {
         self.endpoints = endpoints
-        joined = then
+        joined = completion
         begin()
     }
 
     /// Lets a broker serve on that was alone until now.
-    func goOn(_ registration: BrokerRegistrationRecord, then: @escaping (StartupError?) -> Void) {
+    func goOn(_ registration: BrokerRegistrationRecord, completion: @escaping (StartupError?) -> Void) {
         (endpoints, epoch) = (registration.endpoints, registration.brokerEpoch)
-        joined = then
+        joined = completion
         hasServed = true
         state = .joining
         joiningSince = loop.nowMs
@@ -190,22 +190,22 @@ final class Membership {
     }
 
     /// Lets other brokers lead.
-    func beginLeaving(then: @escaping () -> Void) {
-        guard state == .serving else { return then() }
+    func beginLeaving(completion: @escaping () -> Void) {
+        guard state == .serving else { return completion() }
         state = .leaving
-        controllerEvents.beginStop(of: context.nodeID, epoch) { _ in then() }
+        controllerEvents.beginStop(of: context.nodeID, epoch) { _ in completion() }
     }
 
-    func leave(then: @escaping () -> Void) {
+    func leave(completion: @escaping () -> Void) {
         guard state == .leaving else {
             state = .ended
             lease.end()
-            return then()
+            return completion()
         }
         state = .ended
         controllerEvents.fence({ [self] in [context.nodeID: epoch] }) { [self] _ in
             lease.end()
-            then()
+            completion()
         }
     }
 }

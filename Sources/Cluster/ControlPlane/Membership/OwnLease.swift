@@ -36,10 +36,10 @@ final class OwnLease {
         self.value = value
     }
 
-    /// Runs `then` when etcd has the key, which may take long.
-    func keep(then: @escaping () -> Void) {
-        if state == .held { return then() }
-        waiting.append(then)
+    /// Runs `completion` when etcd has the key, which may take long.
+    func keep(completion: @escaping () -> Void) {
+        if state == .held { return completion() }
+        waiting.append(completion)
         guard state == .idle else { return }
         begin()
     }
@@ -68,7 +68,7 @@ final class OwnLease {
             (state, id) = (.held, lease)
             let waiting = waiting
             self.waiting = []
-            for then in waiting { then() }
+            for completion in waiting { completion() }
             again(after: OwnLease.interval) { $0.renew() }
         }
     }

@@ -45,13 +45,13 @@ final class VolumeReplacement {
         securer = LinkSecurer(context.interBroker.links, on: loop, pool: context.resolvers)
     }
 
-    func wait(then: @escaping (Outcome) -> Void) {
+    func wait(completion: @escaping (Outcome) -> Void) {
         guard let outcome = check(follower.image) else {
-            loop.schedule(after: Self.checkInterval) { [self] in wait(then: then) }
+            loop.schedule(after: Self.checkInterval) { [self] in wait(completion: completion) }
             return
         }
         for link in links.values { link.close() }
-        then(outcome)
+        completion(outcome)
     }
 
     private func check(_ image: ClusterImage) -> Outcome? {

@@ -36,20 +36,20 @@ struct ClusterOpening {
         }
     }
 
-    func run(_ then: @escaping Completion) {
+    func run(_ completion: @escaping Completion) {
         var random = ProcessRandomNumberGenerator()
         let known = context.formattedClusterID
         let candidate = known ?? UUID.random(using: &random).description
         store.metadataLog.resolveClusterID(candidate, mayStore: !hasFollowedBefore) { id in
-            if let known, known != id { return then(.failure(otherCluster(known, id))) }
+            if let known, known != id { return completion(.failure(otherCluster(known, id))) }
             context.identity.id = id
             store.isFounded = known == nil && id == candidate
-            if store.isFounded { warnOfOtherClusters { follow(then) } } else { follow(then) }
+            if store.isFounded { warnOfOtherClusters { follow(completion) } } else { follow(completion) }
         }
     }
 
     /// A new broker with a misspelt name founds a cluster of its own. So does the first one of a second cluster, which is allowed.
-    private func warnOfOtherClusters(then: @escaping () -> Void) {
+    private func warnOfOtherClusters(completion: @escaping () -> Void) {
         ClusterNames.read(under: EtcdAddress.root, store.etcd) { names in
             let others = names.filter { $0 != store.name }
             if !others.isEmpty {
@@ -58,25 +58,25 @@ struct ClusterOpening {
                         + "in martlet.metadata.store, and empty its log directories",
                     metadata: ["cluster": "\(store.name)", "others": "\(others.joined(separator: ","))"])
             }
-            then()
+            completion()
         }
     }
 
-    private func follow(_ then: @escaping Completion) {
+    private func follow(_ completion: @escaping Completion) {
         // Until the log has been read or has stopped, nothing else retains the store.
         store.onStop = { [store] problem in
             store.onStop = nil
             guard case .otherHistory = problem, store.metadataLog.newestEntry == .none else {
-                return then(.failure(StartupError(.environment, "\(problem)")))
+                return completion(.failure(StartupError(.environment, "\(problem)")))
             }
-            ClusterNames.read(under: EtcdAddress.root, store.etcd) { then(.failure(noLog(problem, among: $0))) }
+            ClusterNames.read(under: EtcdAddress.root, store.etcd) { completion(.failure(noLog(problem, among: $0))) }
         }
         store.metadataLog.follow(store.follower.receive) {
             store.onStop = nil
             if let failure = store.follower.failure {
-                return then(.failure(StartupError(.environment, "the metadata in etcd cannot be used: \(failure)")))
+                return completion(.failure(StartupError(.environment, "the metadata in etcd cannot be used: \(failure)")))
             }
-            then(.success(store))
+            completion(.success(store))
         }
     }
 

@@ -72,33 +72,33 @@ final class ClusterNotices {
     func handle(_ notice: EtcdLogNotice) {
         switch notice {
         case .unavailable(let error):
-            status.set(.metadataUnavailable, true)
+            status.set(.metadataUnavailable, isPresent: true)
             let consequence =
                 status.phase == .running ? "changes of the metadata wait for it" : "the start waits for it"
             log.warning("etcd does not respond: \(consequence)", metadata: ["cluster": cluster, "error": "\(error)"])
         case .availableAgain:
-            status.set(.metadataUnavailable, false)
+            status.set(.metadataUnavailable, isPresent: false)
             log.info("etcd responds again", metadata: ["cluster": cluster])
         case .nearlyFull(let usage):
-            status.set(.metadataNearlyFull, true)
+            status.set(.metadataNearlyFull, isPresent: true)
             log.error(
                 "etcd is nearly full: only the changes are stored that keep the cluster running",
                 metadata: ["MiB": .init(usage.size >> 20), "quota-MiB": .init(usage.quota >> 20)])
         case .hasSpaceAgain:
-            status.set(.metadataNearlyFull, false)
+            status.set(.metadataNearlyFull, isPresent: false)
             log.info("etcd has space again")
         case .full:
-            status.set(.metadataFull, true)
+            status.set(.metadataFull, isPresent: true)
             log.error("etcd has no space left: the metadata cannot change, and there is no failover")
         case .writableAgain:
-            status.set(.metadataFull, false)
+            status.set(.metadataFull, isPresent: false)
             log.info("etcd takes changes again")
         case .stopped(let problem):
-            status.set(.metadataStopped, true)
+            status.set(.metadataStopped, isPresent: true)
             log.error("this broker does not follow the metadata any more", metadata: ["reason": "\(problem)"])
             onStop(problem)
         case .followsAgain:
-            status.set(.metadataStopped, false)
+            status.set(.metadataStopped, isPresent: false)
             log.info("this broker follows the metadata in etcd again")
         }
     }

@@ -48,7 +48,7 @@ struct EmbeddedOpening {
         home = homes.first ?? context.directories[0]
     }
 
-    func run(_ then: @escaping Completion) {
+    func run(_ completion: @escaping Completion) {
         var random = ProcessRandomNumberGenerator()
         context.identity.id =
             context.formattedClusterID ?? context.configuration.initialClusterID
@@ -58,28 +58,28 @@ struct EmbeddedOpening {
             wasClosed: home.directory.wasCleanShutdown, now: loop.wallClockMs, jobs: jobs
         ) { opened in
             switch opened {
-            case .success(let metadataLog): follow(metadataLog, then)
+            case .success(let metadataLog): follow(metadataLog, completion)
             case .failure(.missing):
-                then(
+                completion(
                     .failure(
                         StartupError(
                             .environment,
                             "\(path) has neither a journal nor a snapshot, but there are partitions: bring back its files, "
                                 + "or choose empty directories to start anew")))
-            case .failure(let error): then(.failure(unusable(error)))
+            case .failure(let error): completion(.failure(unusable(error)))
             }
         }
     }
 
-    private func follow(_ metadataLog: EmbeddedLog, _ then: @escaping Completion) {
+    private func follow(_ metadataLog: EmbeddedLog, _ completion: @escaping Completion) {
         for notice in metadataLog.notices {
             Logger(label: "controller").warning(
                 "the metadata was read with a problem", metadata: ["problem": "\(notice)"])
         }
         let follower = MetadataFollower()
         metadataLog.follow(follower.receive) {
-            if let failure = follower.failure { return then(.failure(unusable(failure))) }
-            then(.success((metadataLog, follower)))
+            if let failure = follower.failure { return completion(.failure(unusable(failure))) }
+            completion(.success((metadataLog, follower)))
         }
     }
 

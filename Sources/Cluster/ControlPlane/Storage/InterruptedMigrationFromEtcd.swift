@@ -15,30 +15,30 @@ struct InterruptedMigrationFromEtcd {
 
     /// Waits until etcd responds, if it is needed.
     ///
-    /// - Parameter then: runs when the log directories say where the metadata is.
-    func finish(then: @escaping (StartupError?) -> Void) {
+    /// - Parameter completion: runs when the log directories say where the metadata is.
+    func finish(completion: @escaping (StartupError?) -> Void) {
         do {
-            guard let returning = try ReturningLog.find(context) else { return then(nil) }
-            guard let store = try returning.formerStore() else { return settle(returning, isGone: false, then) }
-            let settings = try context.clusterSettings(noted: store)
+            guard let returning = try ReturningLog.find(context) else { return completion(nil) }
+            guard let store = try returning.formerStore() else { return settle(returning, isGone: false, completion) }
+            let settings = try context.clusterSettings(recorded: store)
             let removal = LogRemoval(
                 try settings.makeClient(loop), timers: EventLoopTimers(loop), random: ProcessRandomNumberGenerator(),
                 prefix: settings.address.prefix, clusterID: context.formattedClusterID ?? "")
             let notices = ClusterNotices(context.status, address: "\(settings.address.name)")
             removal.onAvailability = { notices.handle($0.map { .unavailable($0) } ?? .availableAgain) }
-            removal.hasLog { settle(returning, isGone: !$0, then) }
+            removal.hasLog { settle(returning, isGone: !$0, completion) }
         } catch {
-            then(failure(error))
+            completion(failure(error))
         }
     }
 
-    private func settle(_ returning: ReturningLog, isGone: Bool, _ then: @escaping (StartupError?) -> Void) {
+    private func settle(_ returning: ReturningLog, isGone: Bool, _ completion: @escaping (StartupError?) -> Void) {
         jobs.run({
             Result { () throws(FileError) in try isGone ? returning.settle() : returning.discard() }
         }) { settled in
-            if case .failure(let error) = settled { return then(failure(error)) }
+            if case .failure(let error) = settled { return completion(failure(error)) }
             if isGone { Logger(label: "cluster").info("the metadata is back from etcd: this broker is alone") }
-            then(nil)
+            completion(nil)
         }
     }
 

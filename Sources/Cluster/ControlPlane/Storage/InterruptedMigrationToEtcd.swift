@@ -17,7 +17,7 @@ struct InterruptedMigrationToEtcd {
         _ context: BrokerContext, _ loop: EventLoop, _ jobs: PoolJobs, _ successor: LogSuccessor
     ) throws(StartupError) {
         (self.context, self.loop, self.jobs, self.successor) = (context, loop, jobs, successor)
-        settings = try context.clusterSettings(noted: successor.address)
+        settings = try context.clusterSettings(recorded: successor.address)
         if let configured = context.cluster?.address.name, configured != settings.address.name {
             throw StartupError(
                 .configuration,
@@ -28,24 +28,24 @@ struct InterruptedMigrationToEtcd {
 
     /// - Parameters:
     ///   - image: the metadata at the end of the journal.
-    ///   - then: gets the settings of the cluster when etcd has the metadata, however long that takes.
+    ///   - completion: gets the settings of the cluster when etcd has the metadata, however long that takes.
     func finish(
-        _ image: ClusterImage, _ journal: EmbeddedLog, then: @escaping (Result<ClusterSettings, StartupError>) -> Void
+        _ image: ClusterImage, _ journal: EmbeddedLog, completion: @escaping (Result<ClusterSettings, StartupError>) -> Void
     ) {
         let log = Logger(label: "controller")
         log.info("the metadata of this broker is in etcd", metadata: ["store": "\(successor.address)"])
         // After a clean stop, the next start expects a closed journal.
         journal.close(now: loop.wallClockMs) { _ in
             do {
-                if try context.directoryOfCluster() != nil { return then(.success(settings)) }
+                if try context.directoryOfCluster() != nil { return completion(.success(settings)) }
                 log.warning("the move of the metadata to etcd was interrupted: it goes on now")
                 let arrival = MetadataUpload(
                     context, settings, try settings.makeClient(loop), id: successor.entry, loop, jobs)
                 arrival.run(image) { result in
-                    then(result.map { _ in settings }.mapError { StartupError(.environment, describe($0)) })
+                    completion(result.map { _ in settings }.mapError { StartupError(.environment, describe($0)) })
                 }
             } catch {
-                then(.failure(StartupError(.environment, "the metadata cannot move to etcd: \(error)")))
+                completion(.failure(StartupError(.environment, "the metadata cannot move to etcd: \(error)")))
             }
         }
     }

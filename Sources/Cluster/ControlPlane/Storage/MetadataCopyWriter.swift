@@ -87,26 +87,26 @@ final class MetadataCopyWriter {
     }
 
     /// Brings the files up to date for the last time.
-    func finish(then: @escaping () -> Void) {
-        guard state != .closed else { return then() }
+    func finish(completion: @escaping () -> Void) {
+        guard state != .closed else { return completion() }
         close()
-        write { _ in then() }
+        write { _ in completion() }
     }
 
     /// Writes nothing more.
     func close() { state = .closed }
 
-    /// - Parameter then: gets the size of the copy in bytes; at once nil if the files are up to date.
-    private func write(then: @escaping (Int?) -> Void) {
+    /// - Parameter completion: gets the size of the copy in bytes; at once nil if the files are up to date.
+    private func write(completion: @escaping (Int?) -> Void) {
         let (entry, copy) = newest()
-        guard entry != .none, directories.contains(where: { $0.written != entry }) else { return then(nil) }
+        guard entry != .none, directories.contains(where: { $0.written != entry }) else { return completion(nil) }
         jobs.run({ [directories] in
             let content = copy.map { (copy: $0, bytes: $0.encoded) }
             return (directories.map { $0.written == entry ? $0 : $0.taking(entry, content) }, content?.bytes.count ?? 0)
         }) { [self] (written: ([Directory], Int)) in
             for (before, after) in zip(directories, written.0) { report(before, after) }
             directories = written.0
-            then(written.1)
+            completion(written.1)
         }
     }
 

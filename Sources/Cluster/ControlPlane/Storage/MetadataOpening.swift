@@ -43,23 +43,23 @@ struct MetadataOpening {
     private let context: BrokerContext
     private let loop: EventLoop
     private let jobs: PoolJobs
-    private let then: Completion
+    private let completion: Completion
 
-    static func run(_ context: BrokerContext, on loop: EventLoop, then: @escaping Completion) {
+    static func run(_ context: BrokerContext, on loop: EventLoop, completion: @escaping Completion) {
         let pool: BlockingPool
         do {
             // The metadata has a thread of its own, so that its changes need not wait for the many disk jobs of a start,
             // or of moves and deletions.
             pool = try BlockingPool(name: "metadata", threads: 1)
         } catch {
-            return then(.failure(StartupError(.environment, "\(error)")))
+            return completion(.failure(StartupError(.environment, "\(error)")))
         }
-        MetadataOpening(context: context, loop: loop, jobs: PoolJobs(loop: loop, pool: pool), then: then).start()
+        MetadataOpening(context: context, loop: loop, jobs: PoolJobs(loop: loop, pool: pool), completion: completion).start()
     }
 
     private func start() {
         InterruptedMigrationFromEtcd(context: context, loop: loop, jobs: jobs).finish { error in
-            if let error { then(.failure(error)) } else { open() }
+            if let error { completion(.failure(error)) } else { open() }
         }
     }
 
@@ -69,11 +69,11 @@ struct MetadataOpening {
             try EmbeddedOpening(context, loop, jobs).run { opened in
                 switch opened {
                 case .success(let (journal, follower)): adopt(journal, follower)
-                case .failure(let error): then(.failure(error))
+                case .failure(let error): completion(.failure(error))
                 }
             }
         } catch {
-            then(.failure(error))
+            completion(.failure(error))
         }
     }
 
@@ -89,7 +89,7 @@ struct MetadataOpening {
         try ClusterOpening(context, settings, loop, jobs).run { opened in
             switch opened {
             case .success(let store): adopt(store.metadataLog, store.follower, .etcd(store))
-            case .failure(let error): then(.failure(error))
+            case .failure(let error): completion(.failure(error))
             }
         }
     }
@@ -100,7 +100,7 @@ struct MetadataOpening {
             if let successor = journal.successor {
                 return try InterruptedMigrationToEtcd(context, loop, jobs, successor).finish(follower.image, journal) {
                     settled in
-                    do throws(StartupError) { try openCluster(try settled.get()) } catch { then(.failure(error)) }
+                    do throws(StartupError) { try openCluster(try settled.get()) } catch { completion(.failure(error)) }
                 }
             }
             guard try context.cluster.map(isFormer) ?? true else {
@@ -113,7 +113,7 @@ struct MetadataOpening {
             }
             adopt(journal, follower, .journal(journal))
         } catch {
-            then(.failure(error))
+            completion(.failure(error))
         }
     }
 
@@ -139,7 +139,7 @@ struct MetadataOpening {
     private func adopt(_ metadataLog: any MetadataLog, _ follower: MetadataFollower, _ place: Place) {
         let controller = Controller(configuration: context.configuration, image: follower.image)
         if let refusal = controller.refusalOfOpenStart(isAlone: place.isAlone) {
-            return then(.failure(StartupError(.configuration, refusal)))
+            return completion(.failure(StartupError(.configuration, refusal)))
         }
         admitDirectories(follower, isAlone: place.isAlone) { marker in
             takeOverDirectories(follower.image, isAlone: place.isAlone, marker) { taken in
@@ -147,9 +147,9 @@ struct MetadataOpening {
                 case .success(let kept):
                     let home = Home(log: MovableLog(metadataLog, loop), jobs: jobs)
                     let proposals = ProposalQueue(home.log, follower) { loop.wallClockMs }
-                    then(.success(Opened(proposals: proposals, home: home, place: place, kept: kept)))
+                    completion(.success(Opened(proposals: proposals, home: home, place: place, kept: kept)))
                 case .failure(let error):
-                    then(.failure(StartupError(.environment, "a log directory cannot be taken over: \(error)")))
+                    completion(.failure(StartupError(.environment, "a log directory cannot be taken over: \(error)")))
                 }
             }
         }
@@ -165,13 +165,13 @@ struct MetadataOpening {
         let marker = ReplacementMarker(replacing: registered, context.partitions.fileSystem)
         let isReplacement = !isAlone && lost == registered && context.directories.allSatisfy(marker.fits)
         let hasID = context.configuration.settings.isSet(.nodeId) || context.configuration.settings.isSet(.brokerId)
-        if isReplacement, !hasID { return then(.failure(idTaken(in: follower.image, isSet: false))) }
+        if isReplacement, !hasID { return completion(.failure(idTaken(in: follower.image, isSet: false))) }
         guard isReplacement, !context.configuration.acceptsLostDirectories else {
-            do throws(StartupError) { try giveUp(lost, follower.image) } catch { return then(.failure(error)) }
+            do throws(StartupError) { try giveUp(lost, follower.image) } catch { return completion(.failure(error)) }
             return admitted(nil)
         }
         VolumeReplacement(context, loop, follower).wait { outcome in
-            guard outcome == .mayJoin else { return then(.failure(idTaken(in: follower.image, isSet: true))) }
+            guard outcome == .mayJoin else { return completion(.failure(idTaken(in: follower.image, isSet: true))) }
             Logger(label: "cluster").warning(
                 "this broker's log directories were replaced: it fetches its partitions from their leaders",
                 metadata: ["data": "\(context.directoryList)"])
@@ -181,7 +181,7 @@ struct MetadataOpening {
 
     private func takeOverDirectories(
         _ image: ClusterImage, isAlone: Bool, _ marker: ReplacementMarker?,
-        _ then: @escaping (Result<KeptReplicas, any Error>) -> Void
+        _ completion: @escaping (Result<KeptReplicas, any Error>) -> Void
     ) {
         let registered = image.brokers[context.nodeID]?.registration.incarnationId
         jobs.run(
@@ -208,7 +208,7 @@ struct MetadataOpening {
                     for (directory, replay) in replays { try directory.finishReplay(replay) }
                     return kept
                 }
-            }, then: then)
+            }, completion: completion)
     }
 
     /// The error for a new broker whose id was forgotten, or copied with the settings.

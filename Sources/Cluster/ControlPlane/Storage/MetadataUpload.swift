@@ -34,26 +34,26 @@ struct MetadataUpload {
 
     /// - Parameters:
     ///   - image: the metadata at the end of the journal.
-    ///   - then: gets the newest entry in etcd when the next start will know it. That takes as long as etcd does not respond.
-    func run(_ image: ClusterImage, then: @escaping (Result<AppliedEntry, LogFounder.Problem>) -> Void) {
+    ///   - completion: gets the newest entry in etcd when the next start will know it. That takes as long as etcd does not respond.
+    func run(_ image: ClusterImage, completion: @escaping (Result<AppliedEntry, LogFounder.Problem>) -> Void) {
         founder.onAvailability = { [notices] in notices.handle($0.map { .unavailable($0) } ?? .availableAgain) }
         founder.found(with: image) { found in
             switch found {
-            case .success(let entry): note(entry) { then(found) }
-            case .failure: then(found)
+            case .success(let entry): note(entry) { completion(found) }
+            case .failure: completion(found)
             }
         }
     }
 
     /// Nothing may be proposed in etcd before: without the files, a start that finds no log there would begin it again.
-    private func note(_ entry: AppliedEntry, then: @escaping () -> Void) {
+    private func note(_ entry: AppliedEntry, completion: @escaping () -> Void) {
         jobs.run({ [files] in
             Result { for file in files { try file.write(entry) } }
         }) { written in
-            guard case .failure(let error) = written else { return then() }
+            guard case .failure(let error) = written else { return completion() }
             Logger(label: "controller").error(
                 "the move of the metadata waits: a log directory cannot be written", metadata: ["error": "\(error)"])
-            loop.schedule(after: MetadataUpload.pause) { note(entry, then: then) }
+            loop.schedule(after: MetadataUpload.pause) { note(entry, completion: completion) }
         }
     }
 }

@@ -126,7 +126,7 @@ final class MigrationToEtcd {
 
     /// Writes into the log directories which start of the broker has used them: otherwise they would count as emptied at the
     /// next start.
-    private func claimDirectories(_ then: @escaping (FileError?) -> Void) {
+    private func claimDirectories(_ completion: @escaping (FileError?) -> Void) {
         home.jobs.run(
             { [context] () -> FileError? in
                 do throws(FileError) {
@@ -137,20 +137,20 @@ final class MigrationToEtcd {
                 } catch {
                     return error
                 }
-            }, then: then)
+            }, completion: completion)
     }
 
-    private func endJournal(_ successor: LogSuccessor, _ then: @escaping () -> Void) {
+    private func endJournal(_ successor: LogSuccessor, _ completion: @escaping () -> Void) {
         home.log.hold()
         journal.move(to: successor, now: loop.wallClockMs) { [self] outcome in
             switch outcome {
-            case .moved: then()
+            case .moved: completion()
             case .refused(let reason):
                 home.log.goOn(with: journal)
                 refuse(reason)
             case .unknown(let reason):
                 log.error("the metadata log cannot be written: trying again", metadata: ["reason": "\(reason)"])
-                loop.schedule(after: MigrationToEtcd.pause) { [self] in endJournal(successor, then) }
+                loop.schedule(after: MigrationToEtcd.pause) { [self] in endJournal(successor, completion) }
             }
         }
     }

@@ -10,7 +10,7 @@ final class MovableLog: MetadataLog {
     private var log: any MetadataLog
     private var isMoving = false
     /// The proposal that waits, with its number. There is only one at a time.
-    private var held: (number: Int, then: (ProposalOutcome) -> Void)?
+    private var held: (number: Int, completion: (ProposalOutcome) -> Void)?
     private var count = 0
 
     init(_ log: any MetadataLog, _ loop: EventLoop) {
@@ -29,17 +29,17 @@ final class MovableLog: MetadataLog {
         isMoving = false
         let held = held
         self.held = nil
-        held?.then(.overtaken)
+        held?.completion(.overtaken)
     }
 
-    private func keepWaiting(_ then: @escaping (ProposalOutcome) -> Void) {
+    private func keepWaiting(_ completion: @escaping (ProposalOutcome) -> Void) {
         count += 1
         let number = count
-        held = (number, then)
+        held = (number, completion)
         loop.schedule(after: MovableLog.timeout) { [weak self] in
             guard let self, held?.number == number else { return }
             held = nil
-            then(.failed("the metadata is moving between etcd and this broker, which takes too long"))
+            completion(.failed("the metadata is moving between etcd and this broker, which takes too long"))
         }
     }
 
@@ -51,23 +51,23 @@ final class MovableLog: MetadataLog {
 
     func propose(
         _ records: [MetadataRecord], behind predecessor: ProposalID, now: Int64,
-        then: @escaping (ProposalOutcome) -> Void
+        completion: @escaping (ProposalOutcome) -> Void
     ) {
-        if isMoving { keepWaiting(then) } else { log.propose(records, behind: predecessor, now: now, then: then) }
+        if isMoving { keepWaiting(completion) } else { log.propose(records, behind: predecessor, now: now, completion: completion) }
     }
 
     func wantsSnapshot(now: Int64) -> Bool { !isMoving && log.wantsSnapshot(now: now) }
 
-    func writeSnapshot(of image: ClusterImage, now: Int64, then: @escaping (_ problem: String?) -> Void) {
-        if isMoving { then("the metadata is moving") } else { log.writeSnapshot(of: image, now: now, then: then) }
+    func writeSnapshot(of image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void) {
+        if isMoving { completion("the metadata is moving") } else { log.writeSnapshot(of: image, now: now, completion: completion) }
     }
 
     func eraseHistory(
-        before offset: Int64, keeping image: ClusterImage, now: Int64, then: @escaping (_ problem: String?) -> Void
+        before offset: Int64, keeping image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void
     ) {
-        guard !isMoving else { return then("the metadata is moving") }
-        log.eraseHistory(before: offset, keeping: image, now: now, then: then)
+        guard !isMoving else { return completion("the metadata is moving") }
+        log.eraseHistory(before: offset, keeping: image, now: now, completion: completion)
     }
 
-    func close(now: Int64, then: @escaping (_ problem: String?) -> Void) { log.close(now: now, then: then) }
+    func close(now: Int64, completion: @escaping (_ problem: String?) -> Void) { log.close(now: now, completion: completion) }
 }

@@ -6,7 +6,7 @@ struct PoolJobs: StoreJobs {
     let loop: EventLoop
     let pool: BlockingPool
 
-    func run<Result: Sendable>(_ job: @escaping @Sendable () -> Result, then completion: @escaping (Result) -> Void) {
-        loop.run(patientlyOn: pool, job: job, then: completion)
+    func run<Result: Sendable>(_ job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void) {
+        loop.run(patientlyOn: pool, job: job, completion: completion)
     }
 }

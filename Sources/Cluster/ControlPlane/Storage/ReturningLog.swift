@@ -24,7 +24,7 @@ struct ReturningLog: Sendable {
     init(into directory: BrokerDirectory, _ context: BrokerContext) {
         self.directory = directory.path
         metadata = EmbeddedOpening.path(in: directory)
-        logDirectories = context.directories.map(\.path)
+        logDirectories = context.directoryPaths
         fileSystem = context.partitions.fileSystem
     }
 

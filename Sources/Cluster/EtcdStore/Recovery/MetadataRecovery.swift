@@ -32,24 +32,24 @@ final class MetadataRecovery {
     private let clusterID: [UInt8]
     /// The value of the key `former-logs` after the recovery.
     private let formerLogs: [UInt8]
-    private let then: (RecoveryProblem?) -> Void
+    private let completion: (RecoveryProblem?) -> Void
 
-    /// - Parameter then: gets the reason if the log is not recovered.
+    /// - Parameter completion: gets the reason if the log is not recovered.
     init(
         _ client: RepeatingClient, _ keys: StoreKeys, _ replacement: LogReplacement, if condition: Condition,
-        then: @escaping (RecoveryProblem?) -> Void
+        completion: @escaping (RecoveryProblem?) -> Void
     ) {
         (self.client, self.keys, self.replacement, self.condition) = (client, keys, replacement, condition)
         formerLogs = replacement.formerLogs.encoded
         clusterID = Array(replacement.clusterID.utf8)
-        self.then = then
+        self.completion = completion
     }
 
     /// - Parameter begin: runs when the condition is found to hold, before anything is stored. A problem ends the recovery.
     func run(isTrial: Bool, begin: @escaping () -> RecoveryProblem? = { nil }) {
         whenLost { [self] _ in
-            if isTrial { return then(nil) }
-            if let problem = begin() { then(problem) } else { storeImage() }
+            if isTrial { return completion(nil) }
+            if let problem = begin() { completion(problem) } else { storeImage() }
         }
     }
 
@@ -66,16 +66,16 @@ final class MetadataRecovery {
         let look = LogView.operations(behind: condition.entry.endOffset, limit: 1, keys)
         client.run(EtcdTransaction(reads + look), attempts: MetadataRecovery.attempts) { [self] result in
             var response: EtcdResponse
-            do throws(EtcdError) { response = try result.get() } catch { return then(.unavailable(error)) }
+            do throws(EtcdError) { response = try result.get() } catch { return completion(.unavailable(error)) }
             let found = response.reads.prefix(reads.count).map(\.first)
             response.reads.removeFirst(found.count)
-            guard found.count == reads.count, let view = try? LogView(response) else { return then(.unreadable) }
+            guard found.count == reads.count, let view = try? LogView(response) else { return completion(.unreadable) }
             if let other = found[0]?.value, other != clusterID {
-                return then(.taken(clusterID: String(decoding: other, as: UTF8.self)))
+                return completion(.taken(clusterID: String(decoding: other, as: UTF8.self)))
             }
             // This recovery has succeeded, or another one from the same entry.
-            if found[1]?.value == formerLogs { return then(nil) }
-            if let problem = refusal(view, oldestEntry: found[2]?.key) { return then(problem) }
+            if found[1]?.value == formerLogs { return completion(nil) }
+            if let problem = refusal(view, oldestEntry: found[2]?.key) { return completion(problem) }
             let hasID = EtcdTransaction.Condition.equals(key: keys.clusterID, value: clusterID)
             next([keys.headIs(view.head), found[0] == nil ? .absent(key: keys.clusterID) : hasID])
         }
@@ -102,14 +102,14 @@ final class MetadataRecovery {
             parts: StoredParts(of: bytes, partSize: client.partSize))
         let prefix = keys.snapshotParts(endingAt: snapshot.newest.endOffset, writer: snapshot.writer)
         client.store(bytes, as: snapshot.parts, under: prefix) { [self] error in
-            if let error { return then(.unavailable(error)) }
+            if let error { return completion(.unavailable(error)) }
             replaceLog(by: snapshot, roundsLeft: MetadataRecovery.rounds)
         }
     }
 
     private func replaceLog(by snapshot: StoredSnapshot, roundsLeft: Int, after error: EtcdError? = nil) {
         whenLost { [self] conditions in
-            guard roundsLeft > 0 else { return then(error.map { .unavailable($0) } ?? .changing) }
+            guard roundsLeft > 0 else { return completion(error.map { .unavailable($0) } ?? .changing) }
             let end = snapshot.newest.endOffset
             let parts = snapshot.parts.arePresent(under: keys.snapshotParts(endingAt: end, writer: snapshot.writer))
             let deletions = keys.outdated(by: end).map { EtcdTransaction.Operation.delete($0) }

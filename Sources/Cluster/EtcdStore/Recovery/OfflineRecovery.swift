@@ -30,42 +30,42 @@ public final class OfflineRecovery {
 
     /// Reads the metadata in etcd, once no broker has a lease there.
     ///
-    /// - Parameter then: gets `running`, `unavailable` or `unreadable` if that fails.
-    public func read(then: @escaping (Result<EtcdContents, RecoveryProblem>) -> Void) {
-        awaitLeases(checksLeft: OfflineRecovery.leaseChecks.count, then)
+    /// - Parameter completion: gets `running`, `unavailable` or `unreadable` if that fails.
+    public func read(completion: @escaping (Result<EtcdContents, RecoveryProblem>) -> Void) {
+        awaitLeases(checksLeft: OfflineRecovery.leaseChecks.count, completion)
     }
 
     /// Replaces the log in etcd, unless it has changed since it was read.
     ///
-    /// - Parameter then: gets the reason if the log is not recovered.
-    public func store(_ plan: RecoveryPlan, then: @escaping (RecoveryProblem?) -> Void) {
-        MetadataRecovery(client, keys, plan.replacement, if: .endsWith(plan.etcdHead), then: then).run(isTrial: false)
+    /// - Parameter completion: gets the reason if the log is not recovered.
+    public func store(_ plan: RecoveryPlan, completion: @escaping (RecoveryProblem?) -> Void) {
+        MetadataRecovery(client, keys, plan.replacement, if: .endsWith(plan.etcdHead), completion: completion).run(isTrial: false)
     }
 
-    private func awaitLeases(checksLeft: Int, _ then: @escaping (Result<EtcdContents, RecoveryProblem>) -> Void) {
+    private func awaitLeases(checksLeft: Int, _ completion: @escaping (Result<EtcdContents, RecoveryProblem>) -> Void) {
         let life = LivenessKeys(prefix: keys.prefix)
         let reads = EtcdTransaction([.read(life.alive, namesOnly: true), .read(EtcdKeys(keys.clusterID))])
         client.run(reads, attempts: OfflineRecovery.attempts) { [self] result in
             let response: EtcdResponse
-            do throws(EtcdError) { response = try result.get() } catch { return then(.failure(.unavailable(error))) }
-            guard response.reads.count == 2 else { return then(.failure(.unreadable)) }
+            do throws(EtcdError) { response = try result.get() } catch { return completion(.failure(.unavailable(error))) }
+            guard response.reads.count == 2 else { return completion(.failure(.unreadable)) }
             let running = response.reads[0].compactMap { life.broker($0.key) }
             if running.isEmpty {
-                return readLog(of: response.reads[1].first.map { String(decoding: $0.value, as: UTF8.self) }, then)
+                return readLog(of: response.reads[1].first.map { String(decoding: $0.value, as: UTF8.self) }, completion)
             }
-            guard checksLeft > 1 else { return then(.failure(.running(running.sorted()))) }
+            guard checksLeft > 1 else { return completion(.failure(.running(running.sorted()))) }
             client.timers.schedule(afterMilliseconds: OfflineRecovery.leaseChecks.intervalMs) { [self] in
-                awaitLeases(checksLeft: checksLeft - 1, then)
+                awaitLeases(checksLeft: checksLeft - 1, completion)
             }
         }
     }
 
-    private func readLog(of clusterID: String?, _ then: @escaping (Result<EtcdContents, RecoveryProblem>) -> Void) {
+    private func readLog(of clusterID: String?, _ completion: @escaping (Result<EtcdContents, RecoveryProblem>) -> Void) {
         let (reader, follower) = (LogReader(client, keys: keys, remembered: nil), MetadataFollower())
         let end = { [unowned reader] (result: Result<EtcdContents, RecoveryProblem>) in
             guard reader.state != .closed else { return }
             reader.close()
-            then(result)
+            completion(result)
         }
         reader.deliver = follower.receive
         reader.onStop = { _ in end(.failure(.unreadable)) }

@@ -5,11 +5,11 @@ import MartletConfiguration
 extension ConsoleHTTP: ServiceRoutes {
     package var name: String { "the console" }
 
-    package func connect(to shard: ShardContext) { shard.service(ConsoleManager.self).serve(self) }
+    package func connect(to shard: ShardContext) { shard.service(ConsoleAPIService.self).serve(self) }
 }
 
-extension ConsoleManager {
+extension ConsoleAPIService {
     package static func makeRoutes(_ configuration: BrokerConfiguration, limits: HTTPLimits) -> (any ServiceRoutes)? {
-        ConsoleHTTP(configuration, limits)
+        ConsoleHTTP(configuration, limits: limits)
     }
 }

@@ -19,10 +19,10 @@ package final class ConsoleHTTP: Sendable {
     private let policy: RequestPolicy
     /// How many connections the HTTP server has descriptors for.
     let connectionLimit: Int
-    private let manager = PublishedValue<Peers<ConsoleManager>.Sender>()
+    private let manager = PublishedValue<Peers<ConsoleAPIService>.Sender>()
 
     /// Returns nil if the console is not served.
-    package init?(_ configuration: BrokerConfiguration, _ limits: HTTPLimits) {
+    package init?(_ configuration: BrokerConfiguration, limits: HTTPLimits) {
         guard configuration.observability.hasConsole, !configuration.observability.httpListeners.isEmpty else {
             return nil
         }
@@ -31,10 +31,10 @@ package final class ConsoleHTTP: Sendable {
     }
 
     /// Starts to pass requests to shard 0. Until then the API responds with 503.
-    func open(_ sender: @escaping Peers<ConsoleManager>.Sender) { manager.set(sender) }
+    func open(_ sender: @escaping Peers<ConsoleAPIService>.Sender) { manager.set(sender) }
 
     /// Adds the API and the console's files to the broker's HTTP server.
-    package func add(to routes: inout HTTPRoutes, _ limits: inout HTTPLimits) {
+    package func add(to routes: inout HTTPRoutes, limits: inout HTTPLimits) {
         // For a cursor of `RecordQuery.maximumPartitions`.
         limits.headerBytes = 48 << 10
         routes.refusal = { status, detail in Problem(status, detail: detail).response }

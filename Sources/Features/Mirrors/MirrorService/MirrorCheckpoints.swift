@@ -91,7 +91,7 @@ final class MirrorCheckpoints {
         pending = []
         controllerChannel.decide { controller, _ in
             controller.note(updates)
-        } then: { _, _ in
+        } completion: { _, _ in
             for partition in partitions { partition.isChanging = false }
         }
     }

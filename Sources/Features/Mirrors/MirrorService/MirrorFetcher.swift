@@ -230,7 +230,7 @@ final class MirrorFetcher {
             }
             loop.run(patientlyOn: environment.writer.pool) {
                 try? read.segment.file.withStoredBytes(at: read.position, count: read.count) { Array($0) }
-            } then: { [self] bytes in
+            } completion: { [self] bytes in
                 handleLastBatch(bytes, of: partition, logEndOffset: end)
             }
         }

@@ -91,7 +91,7 @@ final class MirrorReconciler {
         scheduleRound(after: .zero)
     }
 
-    private var manager: MirrorManager { supervisor.manager }
+    private var manager: MirroringService { supervisor.manager }
     private var loop: EventLoop { manager.loop }
 
     private var hasEnded: Bool {
@@ -153,7 +153,7 @@ final class MirrorReconciler {
         let pause = MirrorCommand(name, becomes: .paused)
         manager.controllerChannel.decide { controller, _ in
             controller.changeMirror(pause)
-        } then: { _, _ in
+        } completion: { _, _ in
             // The changed settings end this reconciler. If they were not stored, the next round tries again.
         }
     }
@@ -290,7 +290,7 @@ final class MirrorReconciler {
         guard dryRun == nil else { return predictAlignment(round) }
         manager.controllerChannel.decide { [name, survey = round.survey] controller, random in
             controller.align(mirror: name, with: survey, using: &random)
-        } then: { [self] remarks, change in
+        } completion: { [self] remarks, change in
             guard !hasEnded else { return }
             audit(change.auditTexts, isConfirmed: change.isConfirmed)
             guard let remarks else {
@@ -306,7 +306,7 @@ final class MirrorReconciler {
     private func predictAlignment(_ round: Round) {
         manager.controllerChannel.decide { [name, settings, survey = round.survey] controller, random in
             ControllerResult(reply: controller.dryRun(mirror: name, settings, with: survey, using: &random))
-        } then: { [self] predicted, _ in
+        } completion: { [self] predicted, _ in
             guard !hasEnded else { return }
             guard let predicted else {
                 finish(round, problem: "the metadata of this cluster cannot be changed")
@@ -389,7 +389,7 @@ final class MirrorReconciler {
             // end.
             guard !response.mirrors.isEmpty else { return completion() }
             // This broker's own response may come at once. Waiting for the next tick lets the shard serve others.
-            loop.schedule(after: .nanoseconds(1)) { [self] in
+            loop.scheduleInLaterTick { [self] in
                 guard !hasEnded else { return completion() }
                 send(remaining, to: broker, round: round, topics: topics, completion: completion)
             }

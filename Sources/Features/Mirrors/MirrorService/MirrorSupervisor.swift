@@ -18,14 +18,14 @@ final class MirrorSupervisor {
         let status: MirroredPartitionStatus
     }
 
-    unowned let manager: MirrorManager
+    unowned let manager: MirroringService
     private let offsets: OffsetCommitter
     private(set) var reconcilers: [String: MirrorReconciler] = [:]
     private lazy var dryRuns = MirrorDryRuns(self)
     /// The connections to other brokers of this cluster.
     private var connections: [BrokerAddress: BrokerConnection] = [:]
 
-    init(_ manager: MirrorManager) {
+    init(_ manager: MirroringService) {
         self.manager = manager
         offsets = OffsetCommitter(coordinators: manager.groups, view: manager.view)
     }
@@ -36,7 +36,7 @@ final class MirrorSupervisor {
     func update() {
         let image = view.image
         // The image may name another process with this broker's id as the controller.
-        let isRegistered = image.brokers[view.nodeID]?.registration.incarnationId == view.context.incarnationID
+        let isRegistered = image.brokers[view.nodeID]?.registration.incarnationId == view.incarnationID
         let isController = isRegistered && image.controllerID == view.nodeID
         let supervised = isController ? image.mirrors.settings : [:]
         for (name, reconciler) in reconcilers where supervised[name] != reconciler.settings.texts {
@@ -121,7 +121,7 @@ final class MirrorSupervisor {
             return partitions.map {
                 PartitionReport(mirror: $0.topic.mirror, topic: $0.hosted.id.topic, status: $0.status(on: manager.loop))
             }
-        } then: { [self] (shards: [[PartitionReport]]) in
+        } completion: { [self] (shards: [[PartitionReport]]) in
             let byMirror = Dictionary(grouping: shards.joined(), by: \.mirror)
             let mirrors = Self.mirrors(named: name, in: view.image)
             completion(mirrors.map { localStatus(of: $0, partitions: byMirror[$0] ?? []) })
@@ -149,7 +149,7 @@ final class MirrorSupervisor {
             return
         }
         let unreachable = ManageMirrorsResponse(ControllerError(.networkException, "broker \(broker) does not respond"))
-        let listeners = InterBrokerListeners(view.context.configuration)
+        let listeners = InterBrokerListeners(view.configurationAtStart)
         guard !manager.hasEnded, let address = view.image.brokers[broker].flatMap(listeners.address) else {
             return completion(unreachable)
         }

@@ -105,7 +105,7 @@ final class MirrorVerifier {
     private func compare(_ read: LogRead, of partition: MirroredPartition, completion: @escaping (Bool) -> Void) {
         loop.run(patientlyOn: pool) {
             Result { try read.readBack() }
-        } then: { [self] result in
+        } completion: { [self] result in
             // A broker that no longer leads may have truncated its log meanwhile, which must not be taken for damage.
             guard partition.isMirroring else { return completion(false) }
             switch result {

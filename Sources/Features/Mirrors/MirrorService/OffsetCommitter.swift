@@ -20,12 +20,12 @@ final class OffsetCommitter {
         .unknownMemberId: "it has members here", .offsetOutOfRange: "it is further here than at the source",
     ]
 
-    private let coordinators: GroupManager
+    private let coordinators: GroupCoordinatorService
     private let view: ClusterView
     /// What this broker has committed, by mirror. That tells a mirror's offsets from those of consumers here.
     private var ledgers: [String: OffsetLedgers] = [:]
 
-    init(coordinators: GroupManager, view: ClusterView) {
+    init(coordinators: GroupCoordinatorService, view: ClusterView) {
         self.coordinators = coordinators
         self.view = view
     }

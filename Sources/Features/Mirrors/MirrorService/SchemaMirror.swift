@@ -49,7 +49,7 @@ final class SchemaMirror {
     private let settings: MirrorSettings
     private let client: Client
     private let source: any SchemaSource
-    private unowned let manager: MirrorManager
+    private unowned let manager: MirroringService
     /// The last comparison that left nothing to write.
     private var lastComparison: (inputs: ComparisonInputs, conflict: String?)?
     private var hasEnded = false
@@ -57,14 +57,14 @@ final class SchemaMirror {
     private let dryRun: MirrorDryRun?
 
     /// Returns nil if the mirror includes no schemas.
-    init?(name: String, settings: MirrorSettings, client: Client, manager: MirrorManager, dryRun: MirrorDryRun?) {
+    init?(name: String, settings: MirrorSettings, client: Client, manager: MirroringService, dryRun: MirrorDryRun?) {
         switch settings.schemas {
         case .none: return nil
         case .topic: source = SchemasTopicSource(client, on: manager.loop, workers: manager.schemas.workers)
         case .registry(let url):
             source = SchemasRESTSource(
                 url: url, settings: settings, on: manager.loop, workers: manager.schemas.workers,
-                pool: manager.view.context.pool)
+                pool: manager.view.pool)
         }
         self.name = name
         self.settings = settings
@@ -135,7 +135,7 @@ final class SchemaMirror {
         guard dryRun != nil else { return completion(outcome) }
         workers.run(on: manager.loop) {
             image.mirroringLimitations()
-        } then: { limitations in
+        } completion: { limitations in
             outcome.limitations = limitations
             completion(outcome)
         }
@@ -179,7 +179,7 @@ final class SchemaMirror {
         guard dryRun == nil, !isStored else { return completion(passed) }
         manager.controllerChannel.decide { [name] controller, _ in
             controller.note(schemaOrigins: origins, of: name)
-        } then: { [self] reply, _ in
+        } completion: { [self] reply, _ in
             guard !hasEnded else { return }
             completion(reply == nil ? .failed("the metadata cannot be changed") : passed)
         }
@@ -194,7 +194,7 @@ final class SchemaMirror {
     ) {
         workers.run(on: manager.loop) {
             !sourceMirrorsThisCluster && RegistryMirror.fitsAsItIs(image, into: target)
-        } then: { [self] fits in
+        } completion: { [self] fits in
             guard !hasEnded else { return }
             let context = fits ? Self.defaultContext : "." + name
             let choice = MirrorCommand(.alter, name, settings: [MirrorSettings.Key.schemaContext.rawValue: context])
@@ -204,7 +204,7 @@ final class SchemaMirror {
             }
             manager.controllerChannel.decide { controller, _ in
                 controller.changeMirror(choice)
-            } then: { refusal, _ in
+            } completion: { refusal, _ in
                 // After a success nobody sees this problem: the changed settings have ended this reconciler, and its
                 // successor writes the schemas.
                 let reason = refusal??.message ?? "the metadata cannot be changed"
@@ -226,7 +226,7 @@ final class SchemaMirror {
                 try RegistryMirror(of: image, into: context, topicName: selection.nameInSubjects)
                     .requests(for: target.image, topics: topics, promoted: promoted)
             }
-        } then: { [self] result in
+        } completion: { [self] result in
             switch result {
             case .success(let requests):
                 lastComparison = requests.isEmpty ? (inputs, nil) : nil

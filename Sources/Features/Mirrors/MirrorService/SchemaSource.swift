@@ -120,7 +120,7 @@ final class SchemasTopicSource: SchemaSource {
                     var advanced = replay
                     fetched.bytes.withUnsafeBytes { advanced.apply($0, end: fetched.end) }
                     return advanced
-                } then: { [self] advanced in
+                } completion: { [self] advanced in
                     revision += 1
                     fetch(after: advanced, of: topicID, upTo: end, completion: completion)
                 }
@@ -209,7 +209,7 @@ final class SchemasRESTSource: SchemaSource {
                     try next.receive(responses.map { ($0.status, $0.body) })
                     return next
                 }
-            } then: { [self] result in
+            } completion: { [self] result in
                 switch result {
                 case .success(let next): requestSchemas(next, authorization: authorization, completion: completion)
                 case .failure(let error): completion(failure(error))

@@ -20,33 +20,33 @@ final class ConditionalAppend {
     private let term: SchemasTerm
     private let topics: TopicTable
     private let writer: PartitionWriter
-    private let then: (Outcome) -> Void
+    private let completion: (Outcome) -> Void
 
     /// The append happens at the end of this tick.
     @discardableResult
     init(
         _ batch: Buffer, at offset: Int64, in term: SchemasTerm, _ topics: TopicTable, _ writer: PartitionWriter,
-        then: @escaping (Outcome) -> Void
+        completion: @escaping (Outcome) -> Void
     ) {
         (self.batch, self.offset, self.term) = (batch, offset, term)
-        (self.topics, self.writer, self.then) = (topics, writer, then)
+        (self.topics, self.writer, self.completion) = (topics, writer, completion)
         writer.beforeWrites(append)
     }
 
     private func append() {
         guard let hosted = try? topics.served(term.topicID, 0).get(), hosted.replica.leaderEpoch == term.epoch else {
-            return then(.refused("its leader is changing"))
+            return completion(.refused("its leader is changing"))
         }
         guard hosted.replica.hasEnoughInSyncReplicas else {
-            return then(.refused("it has fewer in-sync replicas than min.insync.replicas"))
+            return completion(.refused("it has fewer in-sync replicas than min.insync.replicas"))
         }
-        guard hosted.log.logEndOffset == offset else { return then(.refused("other records keep coming first")) }
-        let isTaken = writer.append(batch, to: hosted) { [then] outcome in
+        guard hosted.log.logEndOffset == offset else { return completion(.refused("other records keep coming first")) }
+        let isTaken = writer.append(batch, to: hosted) { [completion] outcome in
             switch outcome {
-            case .committed: then(.committed)
-            case .failed(let failure): then(.inDoubt("writing ends with \(failure.errorCode)"))
+            case .committed: completion(.committed)
+            case .failed(let failure): completion(.inDoubt("writing ends with \(failure.errorCode)"))
             }
         }
-        if !isTaken { then(.refused("its disk takes no writes")) }
+        if !isTaken { completion(.refused("its disk takes no writes")) }
     }
 }

@@ -11,7 +11,7 @@ import SchemaRegistry
 /// A verdict may need what the shard does not have: a newer image, or a parsed schema. The validator then requests
 /// that, and the batch is judged again when it has arrived.
 final class ProduceValidator: RecordValidator {
-    typealias CatchUp = (_ within: Interval, _ then: @escaping (_ isCurrent: Bool) -> Void) -> Void
+    typealias CatchUp = (_ within: Interval, _ completion: @escaping (_ isCurrent: Bool) -> Void) -> Void
 
     /// Beyond this all parsed schemas are dropped; those that are still used are parsed again.
     private static let maximumParsedBytes = 128 << 20
@@ -58,8 +58,8 @@ final class ProduceValidator: RecordValidator {
 
     private func isCurrent(at arrival: MonotonicTime) -> Bool { image != nil && currentAsOf > arrival }
 
-    func whenLoaded(_ then: @escaping () -> Void) {
-        waiting.append(Awaited(on: loop, within: BatchChecker.registryTimeout, else: {}, then: { _ in then() }))
+    func whenLoaded(_ completion: @escaping () -> Void) {
+        waiting.append(Awaited(on: loop, within: BatchChecker.registryTimeout, else: {}, completion: { _ in completion() }))
     }
 
     /// Counts a refusal that is sent, and logs it: librdkafka shows its users no reason.

@@ -34,24 +34,24 @@ final class RegistryAuthenticator {
         _ logins: LoginManager, isMetadataCurrent: @escaping () -> Bool, post: @escaping Post
     ) {
         (self.service, self.access, self.post) = (service, access, post)
-        self.logins = HTTPAuthenticator(loop, logins, access.audit, listener: "registry")
+        self.logins = HTTPAuthenticator(loop: loop, logins: logins, audit: access.audit, listener: "registry")
         self.isMetadataCurrent = isMetadataCurrent
         admitsAnonymous = configuration.admitsAnonymous
         needsTLS = !configuration.settings[.saslPlainWithoutTls]
     }
 
-    func serve(_ operation: RegistryOperation, of caller: RegistryCaller, then: @escaping (RegistryResponse) -> Void) {
+    func serve(_ operation: RegistryOperation, of caller: RegistryCaller, completion: @escaping (RegistryResponse) -> Void) {
         let isSecured = !admitsAnonymous || access.authorizer != nil
         guard !isSecured || isMetadataCurrent() else {
             let reason = "This broker has lost etcd, and cannot check logins and permissions: use another one."
-            return then(RegistryResponse(RegistryError(.storeFailed, reason)))
+            return completion(RegistryResponse(RegistryError(.storeFailed, reason)))
         }
         logIn(caller) { [self] outcome in
             switch outcome {
-            case .failure(let error): then(RegistryResponse(error))
+            case .failure(let error): completion(RegistryResponse(error))
             case .success(let login):
                 var operation = operation
-                let client = logins.client(login.principal, caller.peer)
+                let client = logins.client(login.principal, at: caller.peer)
                 operation.rights = CallerRights(login.requester(at: caller.peer), client, access, post: post)
                 let changed = { [audit = access.audit] (change: String, isConfirmed: Bool) in
                     guard audit.isComplete else { return }
@@ -59,27 +59,27 @@ final class RegistryAuthenticator {
                         [.changed(change, request: "registry", [], isConfirmed: isConfirmed)],
                         by: client)
                 }
-                service.serve(operation, changed: changed, then: then)
+                service.serve(operation, changed: changed, completion: completion)
             }
         }
     }
 
-    private func logIn(_ caller: RegistryCaller, then: @escaping (Result<Login, RegistryError>) -> Void) {
+    private func logIn(_ caller: RegistryCaller, completion: @escaping (Result<Login, RegistryError>) -> Void) {
         if admitsAnonymous, access.authorizer == nil || caller.authorization == nil {
-            return then(.success(.anonymous))
+            return completion(.success(.anonymous))
         }
         let given = caller.authorization.flatMap(SaslCredentials.init(httpAuthorization:))
         guard let credentials = given, caller.isSecure || !needsTLS else {
             let reason = "a login is by Basic or Bearer, and needs HTTPS"
-            logins.auditFailure(of: given, from: caller.peer, reason)
-            return then(.failure(RegistryError(.unauthorized, "Unauthorized: \(reason).")))
+            logins.auditFailure(of: given, from: caller.peer, reason: reason)
+            return completion(.failure(RegistryError(.unauthorized, "Unauthorized: \(reason).")))
         }
         logins.check(credentials, from: caller.peer) { outcome in
             switch outcome {
-            case .unavailable: then(.failure(RegistryError(.timedOut, "The login cannot be checked now: try again.")))
+            case .unavailable: completion(.failure(RegistryError(.timedOut, "The login cannot be checked now: try again.")))
             case .refused:
-                then(.failure(RegistryError(.unauthorized, "Unauthorized: the password or the token is not accepted.")))
-            case .accepted(let accepted): then(.success(accepted.login))
+                completion(.failure(RegistryError(.unauthorized, "Unauthorized: the password or the token is not accepted.")))
+            case .accepted(let accepted): completion(.success(accepted.login))
             }
         }
     }
@@ -102,7 +102,7 @@ struct CallerRights: RegistryRights {
         audit = { refusal in post { _ = $0.tolerates(refusal, of: client) } }
     }
 
-    func may(_ action: RegistryAction, _ resource: RegistryResource) -> Bool {
+    func may(_ action: RegistryAction, on resource: RegistryResource) -> Bool {
         guard let refusal = refusal(action, resource) else { return true }
         audit(refusal)
         return isObserved

@@ -9,7 +9,7 @@ import SchemaRegistry
 /// image, and send every other request to shard 0. If logins matter they get no image, and send all requests.
 final class RegistryHTTP: Sendable {
     typealias Serve =
-        @Sendable (RegistryOperation, RegistryCaller, _ then: @escaping @Sendable (RegistryResponse) -> Void) -> Void
+        @Sendable (RegistryOperation, RegistryCaller, _ completion: @escaping @Sendable (RegistryResponse) -> Void) -> Void
 
     /// A schema of 1 MiB fits with all its escapes.
     private static let maximumBodyBytes = 4 << 20
@@ -44,27 +44,27 @@ final class RegistryHTTP: Sendable {
             }
         }
         do {
-            return try security.serve(routes, on: listeners, limits, saying: "the schema registry is served")
+            return try security.serve(routes, on: listeners, limits: limits, saying: "the schema registry is served")
         } catch {
             throw StartupError(.environment, "\(error) (martlet.registry.listeners says where schemas are served)")
         }
     }
 
     private func handle(
-        _ request: RegistryRequest, of caller: RegistryCaller, then: @escaping @Sendable (RegistryResponse) -> Void
+        _ request: RegistryRequest, of caller: RegistryCaller, completion: @escaping @Sendable (RegistryResponse) -> Void
     ) {
         do throws(RegistryError) {
             let operation = try RegistryOperation(request)
             if operation.kind == .lookup, let image = image.current {
                 let decision = operation.decide(over: image, parser)
-                if decision.isFinal { return then(decision.response) }
+                if decision.isFinal { return completion(decision.response) }
             }
             guard let serve = serve.current else {
                 throw RegistryError(.storeFailed, "The broker is starting.")
             }
-            serve(operation, caller, then)
+            serve(operation, caller, completion)
         } catch {
-            then(RegistryResponse(error))
+            completion(RegistryResponse(error))
         }
     }
 }

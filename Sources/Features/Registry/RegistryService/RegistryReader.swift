@@ -27,7 +27,7 @@ package final class RegistryReader {
     private let loop: EventLoop
     private let view: ClusterView
     private let host: PartitionHost
-    private lazy var links = SocketClientLoop(loop, view.context)
+    private lazy var links = SocketClientLoop(loop, context: view.context)
     private var term: SchemasTerm?
     /// Where the log starts, once the leader of this term has confirmed that its high watermark is current.
     private var logStart: Int64?
@@ -47,9 +47,9 @@ package final class RegistryReader {
         metadataChanged()
     }
 
-    /// - Parameter then: receives whether `replay` has all that was committed before this call.
-    package func catchUp(within time: Interval, then: @escaping (_ isCurrent: Bool) -> Void) {
-        waiting.append(Awaited(on: loop, within: time, else: { false }, then: then))
+    /// - Parameter completion: receives whether `replay` has all that was committed before this call.
+    package func catchUp(within time: Interval, completion: @escaping (_ isCurrent: Bool) -> Void) {
+        waiting.append(Awaited(on: loop, within: time, else: { false }, completion: completion))
         loop.perform { [self] in beginRound() }
     }
 
@@ -58,7 +58,7 @@ package final class RegistryReader {
     func metadataChanged() {
         let entry = host.topics[SchemasTerm.topic]
         guard let entry, let route = entry.route(0) else { return enter(nil, nil) }
-        let configuration = view.context.configuration
+        let configuration = view.configurationAtStart
         let listeners = InterBrokerListeners(configuration)
         let isHere = route.leader == view.nodeID
         let term = SchemasTerm(
@@ -129,7 +129,7 @@ package final class RegistryReader {
             guard read.nextOffset < header.highWatermark else { return complete(read) }
             round.end = round.end ?? header.highWatermark
         }
-        loop.run(patientlyOn: view.context.pool) {
+        loop.run(patientlyOn: view.pool) {
             Result {
                 var read = read
                 if isCorrupt {
@@ -139,7 +139,7 @@ package final class RegistryReader {
                 }
                 return read
             }
-        } then: { [self] result in
+        } completion: { [self] result in
             switch result {
             case .success(let read): fetch(behind: read, in: round)
             case .failure(let error): if self.round === round { fail("\(error)") }

@@ -33,9 +33,9 @@ package final class RegistryServer {
 
     /// Serves a request of a client.
     package func serve(
-        _ operation: RegistryOperation, changed: @escaping Changed, then: @escaping (RegistryResponse) -> Void
+        _ operation: RegistryOperation, changed: @escaping Changed, completion: @escaping (RegistryResponse) -> Void
     ) {
-        admit(operation, then: { if let response = $0 { then(response) } }) { [self] respond in
+        admit(operation, completion: { if let response = $0 { completion(response) } }) { [self] respond in
             reader.catchUp(within: .seconds(isBehind ? 0 : 1)) { [self] isCurrent in
                 guard !isCurrent else { return decide(operation, changed, respond) }
                 respondFromOldImage(operation, changed, respond)
@@ -44,21 +44,21 @@ package final class RegistryServer {
     }
 
     /// Serves a request that another broker has forwarded; the result is nil if this broker does not lead `_schemas-0`.
-    func serve(forwarded operation: RegistryOperation, then: @escaping (RegistryResponse?) -> Void) {
-        admit(operation, then: then) { write(operation, nil, mayForward: false, $0) }
+    func serve(forwarded operation: RegistryOperation, completion: @escaping (RegistryResponse?) -> Void) {
+        admit(operation, completion: completion) { write(operation, nil, mayForward: false, $0) }
     }
 
     private typealias Respond = (RegistryResponse?) -> Void
 
-    private func admit(_ operation: RegistryOperation, then: @escaping Respond, _ serve: (@escaping Respond) -> Void) {
+    private func admit(_ operation: RegistryOperation, completion: @escaping Respond, _ serve: (@escaping Respond) -> Void) {
         let bytes = operation.request.byteCount
         guard pendingBytes + bytes <= RegistryServer.maximumPendingBytes else {
-            return then(RegistryResponse(RegistryError(.timedOut, "The registry has too many requests: try again.")))
+            return completion(RegistryResponse(RegistryError(.timedOut, "The registry has too many requests: try again.")))
         }
         pendingBytes += bytes
         serve { [self] response in
             pendingBytes -= bytes
-            then(response)
+            completion(response)
         }
     }
 

@@ -16,24 +16,24 @@ package struct RegistryWorkers: Sendable {
 
     func decide(
         _ operation: RegistryOperation, over image: RegistryImage, on loop: EventLoop,
-        then: @escaping (RegistryDecision) -> Void
+        completion: @escaping (RegistryDecision) -> Void
     ) {
-        loop.run(patientlyOn: requests, job: { [parser] in operation.decide(over: image, parser) }, then: then)
+        loop.run(patientlyOn: requests, job: { [parser] in operation.decide(over: image, parser) }, completion: completion)
     }
 
     /// For other work on whole images.
     package func run<Value: Sendable>(
-        on loop: EventLoop, _ job: @escaping @Sendable () -> Value, then: @escaping (Value) -> Void
+        on loop: EventLoop, _ job: @escaping @Sendable () -> Value, completion: @escaping (Value) -> Void
     ) {
-        loop.run(patientlyOn: requests, job: job, then: then)
+        loop.run(patientlyOn: requests, job: job, completion: completion)
     }
 
     func parse(
         _ version: SchemaVersion, of image: RegistryImage, on loop: EventLoop,
-        then: @escaping (Result<any ParsedSchema, SchemaError>) -> Void
+        completion: @escaping (Result<any ParsedSchema, SchemaError>) -> Void
     ) {
         loop.run(
             patientlyOn: validation,
-            job: { [parser] in Result { () throws(SchemaError) in try parser.parse(version, of: image) } }, then: then)
+            job: { [parser] in Result { () throws(SchemaError) in try parser.parse(version, of: image) } }, completion: completion)
     }
 }

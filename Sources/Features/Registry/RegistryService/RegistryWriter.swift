@@ -57,15 +57,15 @@ final class RegistryWriter {
 
     func write(
         _ operation: RegistryOperation, _ decided: Decided?, mayForward: Bool,
-        then: @escaping (RegistryResponse?) -> Void
+        completion: @escaping (RegistryResponse?) -> Void
     ) {
         // The leader gives up first, because it knows the reason.
-        let completion = Awaited(on: loop, within: .seconds(mayForward ? 10 : 8), else: { [self] in timedOut }) {
+        let awaited = Awaited(on: loop, within: .seconds(mayForward ? 10 : 8), else: { [self] in timedOut }) {
             [self] in
-            then($0)
+            completion($0)
             loop.perform(beginNext)
         }
-        queue.append(Write(operation: operation, decided: decided, mayForward: mayForward, completion: completion))
+        queue.append(Write(operation: operation, decided: decided, mayForward: mayForward, completion: awaited))
         beginNext()
     }
 

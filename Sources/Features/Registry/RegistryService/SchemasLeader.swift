@@ -39,8 +39,8 @@ protocol SchemasLeader: AnyObject {
     var term: SchemasTerm { get }
 
     /// Finds where the log starts. Fails while the leader's high watermark may be below that of an earlier leader.
-    func findStart(then: @escaping (ErrorCode, _ offset: Int64) -> Void)
-    func fetch(_ wanted: FetchPartition, then: @escaping (FetchedSchemas) -> Void)
+    func findStart(completion: @escaping (ErrorCode, _ offset: Int64) -> Void)
+    func fetch(_ wanted: FetchPartition, completion: @escaping (FetchedSchemas) -> Void)
     /// Fails the requests that wait for another broker.
     func shut()
 }
@@ -55,14 +55,14 @@ final class LocalSchemasLeader: SchemasLeader {
         (self.term, self.shard, self.host) = (term, shard, host)
     }
 
-    func findStart(then: @escaping (ErrorCode, Int64) -> Void) {
-        call(failed: { ($0, Int64(-1)) }, then: { then($0.0, $0.1) }) { hosted, reply in
+    func findStart(completion: @escaping (ErrorCode, Int64) -> Void) {
+        call(failed: { ($0, Int64(-1)) }, completion: { completion($0.0, $0.1) }) { hosted, reply in
             reply((hosted.replica.isHighWatermarkCurrent ? .none : .offsetNotAvailable, hosted.log.logStartOffset))
         }
     }
 
-    func fetch(_ wanted: FetchPartition, then: @escaping (FetchedSchemas) -> Void) {
-        call(failed: FetchedSchemas.failed, then: then) { hosted, reply in
+    func fetch(_ wanted: FetchPartition, completion: @escaping (FetchedSchemas) -> Void) {
+        call(failed: FetchedSchemas.failed, completion: completion) { hosted, reply in
             let options = FetchOptions(version: FetchQuery.versions.upperBound, readsCommitted: false)
             hosted.reader(wanted, options, budget: .max, atLeastOneBatch: true).read { fetched in
                 reply(FetchedSchemas(header: fetched.header) { try fetched.records?.bytes() ?? [] })
@@ -73,7 +73,7 @@ final class LocalSchemasLeader: SchemasLeader {
     func shut() {}
 
     private func call<Value: Sendable>(
-        failed: @escaping @Sendable (ErrorCode) -> Value, then: @escaping (Value) -> Void,
+        failed: @escaping @Sendable (ErrorCode) -> Value, completion: @escaping (Value) -> Void,
         _ work: @escaping @Sendable (HostedPartition, _ reply: @escaping (Value) -> Void) -> Void
     ) {
         host.call(
@@ -87,7 +87,7 @@ final class LocalSchemasLeader: SchemasLeader {
                     if hosted.appender.isIsolated { return reply(failed(.notEnoughReplicas)) }
                     work(hosted, reply)
                 }
-            }, then: then)
+            }, completion: completion)
     }
 }
 
@@ -113,33 +113,33 @@ final class RemoteSchemasLeader: SchemasLeader {
 
     private var deadline: MonotonicTime { loop.now + .seconds(5) }
 
-    func findStart(then: @escaping (ErrorCode, Int64) -> Void) {
-        find(.end) { [self] error, _ in if error == .none { find(.start, then: then) } else { then(error, -1) } }
+    func findStart(completion: @escaping (ErrorCode, Int64) -> Void) {
+        find(.end) { [self] error, _ in if error == .none { find(.start, completion: completion) } else { completion(error, -1) } }
     }
 
-    private func find(_ place: OffsetSpec, then: @escaping (ErrorCode, Int64) -> Void) {
+    private func find(_ place: OffsetSpec, completion: @escaping (ErrorCode, Int64) -> Void) {
         let partition = TopicPartition(topic: SchemasTerm.topic, partition: 0)
         reading.send(place.request(for: partition, in: term.epoch, asReplica: .none), deadline: deadline) { result in
             let row = try? result.get().topics.first?.partitions.first
-            then(row.map { $0.errorCode } ?? .networkException, row?.offset ?? -1)
+            completion(row.map { $0.errorCode } ?? .networkException, row?.offset ?? -1)
         }
     }
 
-    func fetch(_ wanted: FetchPartition, then: @escaping (FetchedSchemas) -> Void) {
-        reading.fetch(PartitionKey(topicID: term.topicID, partition: 0), wanted, deadline: deadline) { header, bytes in
-            then(FetchedSchemas(header: header) { bytes })
+    func fetch(_ wanted: FetchPartition, completion: @escaping (FetchedSchemas) -> Void) {
+        reading.fetch(PartitionKey(topicID: term.topicID, partition: 0), wanted: wanted, deadline: deadline) { header, bytes in
+            completion(FetchedSchemas(header: header) { bytes })
         }
     }
 
-    /// Forwards a request to the leader. `then` gets nil if the broker does not lead any more.
+    /// Forwards a request to the leader. `completion` gets nil if the broker does not lead any more.
     func forward(
         _ request: RegistryRequest, deadline: MonotonicTime,
-        then: @escaping (Result<RegistryResponse?, RequestError>) -> Void
+        completion: @escaping (Result<RegistryResponse?, RequestError>) -> Void
     ) {
         var forwarded = ForwardSchemaRequest()
         forwarded.requestData = request.encoded
         writing.send(forwarded, deadline: deadline) { result in
-            then(result.map { $0.responseData.flatMap(RegistryResponse.init(encoded:)) })
+            completion(result.map { $0.responseData.flatMap(RegistryResponse.init(encoded:)) })
         }
     }
 }

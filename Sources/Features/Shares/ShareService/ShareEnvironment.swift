@@ -14,13 +14,13 @@ final class ShareEnvironment {
     let topics: TopicTable
     let writer: PartitionWriter
     let controller: ControllerChannel
-    let peers: Peers<ShareManager>
+    let peers: Peers<ShareGroupService>
     let router: ShareRouter
     var settings: ShareSettings
     var counts = ShareCounts()
     var log = LimitedLogger(Logger(label: "group"), limit: 1)
 
-    init(shard: ShardContext, peers: Peers<ShareManager>) {
+    init(shard: ShardContext, peers: Peers<ShareGroupService>) {
         loop = shard.loop
         view = shard.view
         topics = shard.topics
@@ -32,17 +32,17 @@ final class ShareEnvironment {
     }
 
     /// Runs `action` on a shard: at once if it is this one.
-    func run(on shard: ShardIndex, action: @escaping @Sendable (ShareManager) -> Void) {
-        let work: @Sendable (ShareManager, @escaping (()) -> Void) -> Void = { manager, reply in
-            action(manager)
+    func run(on shard: ShardIndex, action: @escaping @Sendable (ShareGroupService) -> Void) {
+        let work: @Sendable (ShareGroupService, @escaping (()) -> Void) -> Void = { service, reply in
+            action(service)
             reply(())
         }
-        peers.call(shard, work, then: {})
+        peers.call(shard, work, completion: {})
     }
 
     /// Wakes a fetch, but never before this returns: the fetch would reenter the partition that is waking it.
     func wake(_ fetch: ShareFetchID) {
-        let wake: @Sendable (ShareManager) -> Void = { $0.operations[fetch.number]?.wake() }
+        let wake: @Sendable (ShareGroupService) -> Void = { $0.operations[fetch.number]?.wake() }
         if fetch.shard == peers.index {
             writer.beforeWrites { [self] in run(on: fetch.shard, action: wake) }
         } else {

@@ -39,17 +39,17 @@ typealias ShareStateResult = ShareStateResponse.OperationResult
 final class ShareRouter {
     private let topics: TopicTable
     private let controller: ControllerChannel
-    private let peers: Peers<ShareManager>
+    private let peers: Peers<ShareGroupService>
     private let coordinatorLinks: BatchingLinks<ShareStateRequest>
     /// These are connections of their own, so that a slow dead-letter topic delays no acknowledgement.
     private let leaderLinks: BatchingLinks<ShareStateRequest>
 
-    init(shard: ShardContext, peers: Peers<ShareManager>) {
+    init(shard: ShardContext, peers: Peers<ShareGroupService>) {
         topics = shard.topics
         controller = shard.controllerChannel
         self.peers = peers
-        coordinatorLinks = BatchingLinks(shard.view, shard.writer, purpose: "shares")
-        leaderLinks = BatchingLinks(shard.view, shard.writer, purpose: "shares")
+        coordinatorLinks = BatchingLinks(view: shard.view, writer: shard.writer, purpose: "shares")
+        leaderLinks = BatchingLinks(view: shard.view, writer: shard.writer, purpose: "shares")
     }
 
     func brokersChanged() {
@@ -93,13 +93,13 @@ final class ShareRouter {
         }
         peers.call(
             shard,
-            { manager, reply in
+            { service, reply in
                 if kind.isForCoordinator {
-                    manager.serveAsCoordinator(operation, kind: kind, completion: reply)
+                    service.serveAsCoordinator(operation, kind: kind, completion: reply)
                 } else {
-                    manager.host.serve(operation, kind: kind, completion: reply)
+                    service.host.serve(operation, kind: kind, completion: reply)
                 }
-            }, then: completion)
+            }, completion: completion)
     }
 
     private func route(of operation: ShareStateRequest.Operation, kind: ShareStateOperationKind) -> PartitionRoute? {
@@ -108,7 +108,7 @@ final class ShareRouter {
     }
 }
 
-extension ShareManager {
+extension ShareGroupService {
     fileprivate func serveAsCoordinator(
         _ operation: ShareStateRequest.Operation, kind: ShareStateOperationKind,
         completion: @escaping (ShareStateResult) -> Void

@@ -59,7 +59,7 @@ final class MarkerSender {
         self.markers = markers
         self.topics = topics
         self.writer = writer
-        links = BatchingLinks(view, writer, purpose: "transactions")
+        links = BatchingLinks(view: view, writer: writer, purpose: "transactions")
     }
 
     /// Sends all markers of a transaction. The coordinator then gets `markersWritten`, never before this call returns.

@@ -55,7 +55,7 @@ final class MarkerWriter {
     /// The decision of the newest committed marker of version 1 that came from another broker.
     private var newestDecisions = RecentlyUsed<PartitionProducer, Decision>(capacity: 98_304)
 
-    init(verification: VerificationGuard, topics: TopicTable, groupService: GroupManager, peers: Peers<MarkerWriter>) {
+    init(verification: VerificationGuard, topics: TopicTable, groupService: GroupCoordinatorService, peers: Peers<MarkerWriter>) {
         self.verification = verification
         self.topics = topics
         self.peers = peers
@@ -79,7 +79,7 @@ final class MarkerWriter {
             { markers, reply in
                 markers.writer.beforeWrites { markers.writeHere(order, to: key, completion: reply) }
             },
-            then: completion)
+            completion: completion)
     }
 
     private func writeHere(_ order: MarkerOrder, to key: PartitionKey, completion: @escaping (ErrorCode) -> Void) {
@@ -139,7 +139,7 @@ final class MarkerWriter {
             appendThroughGroupCoordinator(order.marker, to: hosted, completion: completion)
         } else {
             let batch = order.marker.batch(at: writer.loop.wallClockMs)
-            writer.commit(batch, to: hosted, then: completion)
+            writer.commit(batch, to: hosted, completion: completion)
         }
     }
 

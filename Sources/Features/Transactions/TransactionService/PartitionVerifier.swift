@@ -31,7 +31,7 @@ final class PartitionVerifier {
         self.host = host
         self.topics = topics
         self.writer = writer
-        links = BatchingLinks(view, writer, purpose: "transactions")
+        links = BatchingLinks(view: view, writer: writer, purpose: "transactions")
     }
 
     /// Has the coordinator confirm that the partition belongs to the transaction.

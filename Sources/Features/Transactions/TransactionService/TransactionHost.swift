@@ -37,14 +37,14 @@ final class TransactionHost {
         self.peers = peers
         loop = writer.loop
         topics = partitions.topics
-        coordinators = CoordinatorRegistry(.transactions, partitions, writer)
+        coordinators = CoordinatorRegistry(topic: .transactions, host: partitions, writer: writer)
         coordinators.loadEnded = { [unowned self] in logLoaded() }
     }
 
     // MARK: Partitions
 
     func becameLeader(_ hosted: HostedPartition) {
-        coordinators.becameLeader(hosted, makeMachine(hosted.id), count: \.transactions.count)
+        coordinators.becameLeader(hosted, machine: makeMachine(hosted.id), count: \.transactions.count)
     }
 
     private func makeMachine(_ id: TopicPartition) -> TransactionMachine {
@@ -112,8 +112,8 @@ final class TransactionHost {
         let id = command.id.text
         peers.call(
             coordinators.shard(of: id),
-            { host, reply in host.coordinators.call(id, command, then: reply) },
-            then: { [self] (result: LocalCoordinator<TransactionMachine>.Response) in
+            { host, reply in host.coordinators.call(id, command, completion: reply) },
+            completion: { [self] (result: LocalCoordinator<TransactionMachine>.Response) in
                 switch result {
                 case .failure(let failure): completion(.refused(failure.errorCode))
                 case .success(.needsProducerID): callWithProducerID(command, completion: completion)
@@ -140,7 +140,7 @@ final class TransactionHost {
     {
         peers.callAll(
             { host in host.listHere(filter) },
-            then: { lists in
+            completion: { lists in
                 let loaded = lists.compactMap { $0 }
                 completion(loaded.count == lists.count ? Array(loaded.joined()) : nil)
             })

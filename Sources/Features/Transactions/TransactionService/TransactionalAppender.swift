@@ -148,7 +148,7 @@ final class TransactionalAppender {
         peers.call(
             groups.shard(of: request.groupId),
             { appender, reply in appender.commitHere(request, for: claim, bytes: bytes, completion: reply) },
-            then: completion)
+            completion: completion)
     }
 
     private func commitHere(

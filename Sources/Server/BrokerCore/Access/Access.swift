@@ -98,7 +98,7 @@ package final class Access {
     /// Whether the client may perform the operation. A refusal is audited.
     ///
     /// - Parameter request: the request's number, if it can change the metadata.
-    func may(_ operation: AclOperation, _ resource: Resource, in api: ApiKey, request: UInt64? = nil) -> Bool {
+    func may(_ operation: AclOperation, on resource: Resource, in api: ApiKey, request: UInt64? = nil) -> Bool {
         guard let ruling = manager.authorizer?.decide(requester, operation, resource) else { return true }
         if let request {
             if lastRulings.request != request { lastRulings = RequestRulings(request: request) }
@@ -110,13 +110,13 @@ package final class Access {
     }
 
     /// Whether the rules allow something, also while they are only observed.
-    package func has(_ operation: AclOperation, _ resource: Resource) -> Bool {
+    package func has(_ operation: AclOperation, on resource: Resource) -> Bool {
         manager.authorizer?.decide(requester, operation, resource).isAllowed ?? true
     }
 
     /// Whether a list may show something that the client has not requested by name. Nothing is audited.
-    package func sees(_ operation: AclOperation, _ resource: Resource) -> Bool {
-        manager.isObserving || has(operation, resource)
+    package func sees(_ operation: AclOperation, on resource: Resource) -> Bool {
+        manager.isObserving || has(operation, on: resource)
     }
 
     /// A predicate, usable on any thread, for the resources of a type that the client may see now.
@@ -127,9 +127,9 @@ package final class Access {
 
     /// The operations that the client may do, with a bit for each (KIP-430).
     package func operations(on resource: Resource) -> Int32 {
-        if resource.type == .cluster, !sees(.describe, resource) { return 0 }
+        if resource.type == .cluster, !sees(.describe, on: resource) { return 0 }
         var bits: Int32 = 0
-        for operation in resource.type.operations where sees(operation, resource) {
+        for operation in resource.type.operations where sees(operation, on: resource) {
             bits |= 1 << Int32(operation.rawValue)
         }
         return bits
@@ -153,7 +153,7 @@ package final class Access {
     /// after they have changed.
     func mayReplicate() -> Bool {
         if replicationGeneration == manager.generation { return true }
-        guard sees(.clusterAction, .cluster) else { return false }
+        guard sees(.clusterAction, on: .cluster) else { return false }
         replicationGeneration = manager.generation
         return true
     }
@@ -168,7 +168,7 @@ package final class Access {
         }
         if !granted.all.contains(topic.id) {
             // What passes only because the rules are observed is not remembered, so that it is audited each time.
-            guard has(operation, .topic(topic.name)) else { return may(operation, .topic(topic.name), in: api) }
+            guard has(operation, on: .topic(topic.name)) else { return may(operation, on: .topic(topic.name), in: api) }
             granted.all.insert(topic.id)
         }
         granted.last = topic.id

@@ -29,7 +29,7 @@ package final class AccessManager {
         self.view = view
         self.peers = peers
         audit = AuditLogger(loop: loop, context: view.context, peers: peers.map { $0.audit })
-        let settings = view.context.configuration.settings
+        let settings = view.configurationAtStart.settings
         guard settings.hasAuthorizer else { return }
         authorizer = Authorizer(
             AclsImage(), superUsers: settings[.superUsers],
@@ -90,10 +90,10 @@ package final class AccessManager {
     }
 
     /// Gives the rules that would allow what all shards have observed.
-    package func suggest(then completion: @escaping ([AclBinding]) -> Void) {
+    package func suggest(completion: @escaping ([AclBinding]) -> Void) {
         peers.callAll { manager in
             Array(manager.suggestions.values.joined())
-        } then: { rulesByShard in
+        } completion: { rulesByShard in
             completion(Array(rulesByShard.joined()))
         }
     }

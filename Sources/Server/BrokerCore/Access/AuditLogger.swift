@@ -75,7 +75,7 @@ package final class AuditLogger {
         isCollectionDue = false
         peers.callAll { logger in
             exchange(&logger.tally, with: AuditTally()).lines
-        } then: { [self] linesByShard in
+        } completion: { [self] linesByShard in
             var all = AuditTally()
             for line in linesByShard.joined() { all.add(line) }
             write(all.lines.sorted { $0.time < $1.time })

@@ -121,6 +121,6 @@ struct AuditFile: AuditSink {
                 } catch {
                     return "\(error)"
                 }
-            }, then: completion)
+            }, completion: completion)
     }
 }

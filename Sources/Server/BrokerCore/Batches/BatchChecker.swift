@@ -25,7 +25,7 @@ package final class BatchChecker {
     private var costlyUsers: Set<BatchWorkers.User> = []
     private var costlyTick = MonotonicTime.distantFuture
 
-    init(_ view: ClusterView, _ environment: SessionEnvironment, _ topics: TopicTable) {
+    init(view: ClusterView, environment: SessionEnvironment, topics: TopicTable) {
         loop = environment.loop
         self.view = view
         self.topics = topics

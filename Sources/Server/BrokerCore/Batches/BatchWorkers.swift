@@ -57,7 +57,7 @@ package final class BatchWorkers {
         loop.chargeMemory(bytes)
         let awaited = Awaited<Value?>(
             on: loop, within: time, else: { nil },
-            then: { [loop] result in
+            completion: { [loop] result in
                 entry.start = nil
                 entry.cancel = nil
                 loop.chargeMemory(-bytes)

@@ -226,7 +226,7 @@ final class SlowProduce {
     /// only after the last one.
     private func countTimeOfTurn(_ session: ClientSession) {
         var ignored = Throttle()
-        session.usage.countTime(&ignored, session.quotas)
+        session.usage.countTime(into: &ignored, quotas: session.quotas)
     }
 
     /// Refuses batches with an error after which every client knows that nothing was stored, and sends them again.
@@ -332,8 +332,7 @@ final class SlowProduce {
         _ = session.usage.countProduce(pending, bytes: quotaBytes, quotas: session.quotas)
         session.awaitOutcomes(of: pending)
         let resume = postpone(session)
-        // Work passed to `perform` during input would still run in this tick.
-        loop.schedule(after: .nanoseconds(1), resume)
+        loop.scheduleInLaterTick(resume)
     }
 
     private func beginCommitting() {

@@ -38,15 +38,15 @@ package final class ConnectionManager {
     ///
     /// - Parameter server: gets the requests of all connections.
     init(
-        _ view: ClusterView, _ environment: SessionEnvironment, _ server: RequestDispatcher,
-        _ peers: Peers<ConnectionManager>
+        view: ClusterView, environment: SessionEnvironment, dispatcher server: RequestDispatcher,
+        peers: Peers<ConnectionManager>
     ) {
         self.view = view
         self.environment = environment
         self.server = server
         self.peers = peers
-        logins = LoginManager(environment.loop, view, peers.map { $0.logins })
-        let configuration = view.context.configuration
+        logins = LoginManager(loop: environment.loop, view: view, peers: peers.map { $0.logins })
+        let configuration = view.configurationAtStart
         limits = ConnectionLimits(
             configuration.network, maximum: view.context.connectionLimit,
             window: QuotaWindow(configuration.quotas.clients))
@@ -66,7 +66,7 @@ package final class ConnectionManager {
     }
 
     /// Gives every shard the keys and certificates of a listener. Called on the first shard.
-    package func renew(_ listener: String, _ tls: ListenerTLS) {
+    package func renew(_ listener: String, with tls: ListenerTLS) {
         handshakes.renew(listener, with: tls, sessions: sessions.all)
         peers.sendToOthers { $0.handshakes.renew(listener, with: tls, sessions: $0.sessions.all) }
     }
@@ -82,15 +82,15 @@ package final class ConnectionManager {
 
     /// Opens a listener on an address. Connections are accepted after `EventLoop.startAccepting`, and are given to the
     /// shards in turn.
-    package func listen(on address: SocketAddress, _ listener: ListenerInfo) throws(SystemError) -> Runtime.Listener {
-        let backlog = Int32(clamping: view.context.configuration.network.listenBacklog)
+    package func listen(on address: SocketAddress, as listener: ListenerInfo) throws(SystemError) -> Runtime.Listener {
+        let backlog = Int32(clamping: view.configurationAtStart.network.listenBacklog)
         if view.context.shardCount == 1 {
             return try environment.loop.listen(
                 on: address, options: options(for: listener), backlog: backlog, isAccepting: false
             ) { [unowned self] in acceptHere($0, on: listener) }
         }
         return try environment.loop.listen(on: address, backlog: backlog, isAccepting: false) {
-            [unowned self] in handOver($0, listener)
+            [unowned self] in handOver($0, on: listener)
         }
     }
 
@@ -131,7 +131,7 @@ package final class ConnectionManager {
     }
 
     /// Assigns a connection to a shard round-robin, unless a limit refuses it. Called on the first shard.
-    package func handOver(_ handoff: ConnectionHandoff, _ listener: ListenerInfo) {
+    package func handOver(_ handoff: ConnectionHandoff, on listener: ListenerInfo) {
         if let refusal = countOrRefuse(handoff.peer) {
             // Releasing the last reference to a handoff closes its connection.
             delay(refusal) { withExtendedLifetime(handoff) {} }
@@ -201,7 +201,7 @@ package final class ConnectionManager {
     /// The limits that the configuration sets for each connection.
     private func options(for listener: ListenerInfo) -> ConnectionOptions {
         var options = ConnectionOptions()
-        let network = view.context.configuration.network
+        let network = view.configurationAtStart.network
         options.maximumFrameSize = network.maximumRequestBytes
         options.idleTimeout = network.maximumIdle.map { .milliseconds($0) }
         options.firstFrameTimeout = network.firstRequestTimeout.map { .milliseconds($0) }
@@ -213,7 +213,7 @@ package final class ConnectionManager {
     // MARK: Produces
 
     /// Called when a batch of one of this shard's connections was appended or refused after its request was served.
-    func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, expectsResponse: Bool) {
+    func appended(_ token: AcknowledgementToken, outcome: ProducedPartition, expectsResponse: Bool) {
         guard let session = sessions[token.session] else { return }
         if expectsResponse {
             session.changeProduce(token) { $0 = outcome }

@@ -9,7 +9,7 @@ package final class Awaited<Outcome> {
 
     package init(
         on loop: EventLoop, within time: Interval, else late: @escaping () -> Outcome,
-        then completion: @escaping (Outcome) -> Void
+        completion: @escaping (Outcome) -> Void
     ) {
         deadline = loop.now + time
         self.loop = loop

@@ -78,7 +78,7 @@ package final class BrokerContext: Sendable {
 
     /// The settings for the store that a log directory names. If the configuration names the same cluster, its address
     /// counts: the servers of etcd may have moved, or have got TLS.
-    package func clusterSettings(noted address: String) throws(StartupError) -> ClusterSettings {
+    package func clusterSettings(recorded address: String) throws(StartupError) -> ClusterSettings {
         if let cluster, cluster.address.name == (try? EtcdAddress(address))?.name { return cluster }
         return try clusterSettings(at: address)
     }

@@ -98,8 +98,8 @@ package final class BrokerStatus: Sendable {
     }
 
     /// Records that a problem has begun or ended.
-    package func set(_ trouble: Trouble, _ isThere: Bool) {
-        if isThere {
+    package func set(_ trouble: Trouble, isPresent: Bool) {
+        if isPresent {
             troubleBits.bitwiseOr(1 << trouble.rawValue, ordering: .relaxed)
         } else {
             troubleBits.bitwiseAnd(~(1 << trouble.rawValue), ordering: .relaxed)

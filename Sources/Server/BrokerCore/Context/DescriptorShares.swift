@@ -12,7 +12,7 @@ public struct DescriptorShares: Sendable {
     package let http: HTTPLimits
 
     /// Divides `limit`, the number of files that the process may have open.
-    public init(limit: Int, _ configuration: BrokerConfiguration) {
+    public init(limit: Int, configuration: BrokerConfiguration) {
         logs = limit / 2
         var http = HTTPLimits()
         http.connections = max(min(http.connections, limit / 32), 2)

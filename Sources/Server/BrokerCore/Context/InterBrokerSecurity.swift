@@ -33,7 +33,7 @@ package struct InterBrokerSecurity: Sendable {
 
 extension SocketClientLoop {
     /// For connections to the other brokers.
-    package convenience init(_ loop: EventLoop, _ context: BrokerContext) {
+    package convenience init(_ loop: EventLoop, context: BrokerContext) {
         self.init(eventLoop: loop, resolvers: context.resolvers, security: context.interBroker.links)
     }
 }

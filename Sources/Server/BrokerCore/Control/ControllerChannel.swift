@@ -42,7 +42,7 @@ package final class ControllerChannel {
         _ decision:
             @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) ->
             ControllerResult<Response>,
-        then completion: @escaping (Response, ProposedChange) -> Void
+        completion: @escaping (Response, ProposedChange) -> Void
     ) {
         let decided = loop.expect(completion)
         control?.post(
@@ -55,7 +55,7 @@ package final class ControllerChannel {
     /// not stored.
     package func decide<Reply>(
         _ decision: @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Reply>,
-        then completion: @escaping (Reply?, ProposedChange) -> Void
+        completion: @escaping (Reply?, ProposedChange) -> Void
     ) {
         let decided = loop.expect(completion)
         control?.post(
@@ -76,13 +76,13 @@ package final class ControllerChannel {
     /// `completion` gets the reason if that fails.
     ///
     /// - Parameter store: the address of the etcd that gets the metadata; nil for the broker's own disk.
-    package func moveMetadata(to store: String?, isTrial: Bool, then completion: @escaping (ControllerError?) -> Void) {
+    package func moveMetadata(to store: String?, isTrial: Bool, completion: @escaping (ControllerError?) -> Void) {
         control?.post(.move(to: store, isTrial: isTrial, reply: loop.expect(completion)))
     }
 
     /// Restores this broker's metadata to an etcd that has lost it. `completion` receives the reason if that is not
     /// done.
-    package func recoverMetadata(isTrial: Bool, then completion: @escaping (ControllerError?) -> Void) {
+    package func recoverMetadata(isTrial: Bool, completion: @escaping (ControllerError?) -> Void) {
         control?.post(.recover(isTrial: isTrial, reply: loop.expect(completion)))
     }
 

@@ -49,11 +49,11 @@ package final class BatchingLinks<Request: BatchedRequest> {
     /// A word for the client id.
     private let purpose: String
     private let listeners: InterBrokerListeners
-    private lazy var loop = SocketClientLoop(writer.loop, view.context)
+    private lazy var loop = SocketClientLoop(writer.loop, context: view.context)
     private var links: [NodeID: Link] = [:]
     private var hasEnded = false
 
-    package init(_ view: ClusterView, _ writer: PartitionWriter, purpose: String) {
+    package init(view: ClusterView, writer: PartitionWriter, purpose: String) {
         self.view = view
         self.writer = writer
         self.purpose = purpose
@@ -64,7 +64,7 @@ package final class BatchingLinks<Request: BatchedRequest> {
     ///
     /// - Parameter completion: runs once; with nil if the broker has not responded, whether or not it has got the row.
     package func send(
-        _ row: Request.Row, weight: Int, to broker: NodeID, then completion: @escaping (Request.RowResponse?) -> Void
+        _ row: Request.Row, weight: Int, to broker: NodeID, completion: @escaping (Request.RowResponse?) -> Void
     ) {
         if links[broker] == nil, let address = address(of: broker) { links[broker] = Link(address) }
         guard let link = links[broker] else {

@@ -16,7 +16,7 @@ import Runtime
     /// Runs when a coordinator has loaded its state, or has ended before that.
     package var loadEnded: () -> Void = {}
 
-    package init(_ topic: CoordinatorTopic, _ host: PartitionHost, _ writer: PartitionWriter) {
+    package init(topic: CoordinatorTopic, host: PartitionHost, writer: PartitionWriter) {
         self.topic = topic
         self.host = host
         self.writer = writer
@@ -28,7 +28,7 @@ import Runtime
     ///   - machine: the state machine of a new coordinator, without any state.
     ///   - count: how many groups or transactional ids a machine has.
     package func becameLeader(
-        _ hosted: HostedPartition, _ machine: @autoclosure () -> Machine, count: @escaping (Machine) -> Int
+        _ hosted: HostedPartition, machine: @autoclosure () -> Machine, count: @escaping (Machine) -> Int
     ) {
         guard hosted.id.topic == topic.name else { return }
         load.begin(at: writer.loop.now)
@@ -62,7 +62,7 @@ import Runtime
     /// Submits a command to the coordinator of a key. Call it on `shard(of:)`.
     @inlinable package func call(
         _ key: String, _ command: Machine.Command,
-        then completion: @escaping (LocalCoordinator<Machine>.Response) -> Void
+        completion: @escaping (LocalCoordinator<Machine>.Response) -> Void
     ) {
         switch coordinator(of: key) {
         case .success(let coordinator): coordinator.call(command, completion)

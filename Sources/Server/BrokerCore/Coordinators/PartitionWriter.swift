@@ -49,7 +49,7 @@ package final class PartitionWriter {
 
     /// Stages a batch. Returns false, and `completion` never runs, if the partition does not take it.
     package func append(
-        _ batch: Buffer, to hosted: HostedPartition, then completion: @escaping (Acknowledgement.Outcome) -> Void
+        _ batch: Buffer, to hosted: HostedPartition, completion: @escaping (Acknowledgement.Outcome) -> Void
     ) -> Bool {
         let token = token(completion)
         let isStaged = hosted.appender.append(ownBatch: batch, token)
@@ -58,7 +58,7 @@ package final class PartitionWriter {
     }
 
     /// Stages a batch. `completion` runs in any case; without an error when all in-sync replicas have the batch.
-    package func commit(_ batch: Buffer, to hosted: HostedPartition, then completion: @escaping (ErrorCode) -> Void) {
+    package func commit(_ batch: Buffer, to hosted: HostedPartition, completion: @escaping (ErrorCode) -> Void) {
         let isStaged = append(batch, to: hosted) { outcome in
             switch outcome {
             case .committed: completion(.none)

@@ -6,7 +6,7 @@ final class FetchInterest: PartitionSubscriber {
     var target: FetchTarget
     unowned let context: FetchContext
     var isDirty = false
-    var subscriberPlace = 0
+    var subscriberIndex = 0
     /// Whether the partition was removed from its context. A running read may still refer to it.
     private(set) var isWithdrawn = false
     /// The high watermark in the last response. With -1, the next response includes the partition in any case.

@@ -78,7 +78,7 @@ final class FetchOperation: ParkedFetch {
     }
 
     private func read() {
-        if state == .parked { session.usage.run() }
+        if state == .parked { session.usage.resumeTiming() }
         state = .reading
         context.arrivedBytes = 0
         var reads = exchange(&manager.spare.reads, with: [])
@@ -175,10 +175,10 @@ final class FetchOperation: ParkedFetch {
                 // The owner cannot know whether its records will be the first. If they do not fit, `trim` leaves them
                 // out.
                 let reader = hosted.reader(wanted, options, budget: budget, atLeastOneBatch: true)
-                reader.read(rack: rack, then: reply)
+                reader.read(rack: rack, completion: reply)
             case .failure(let refused): reply(FetchedPartition(index: wanted.index, error: refused.error))
             }
-        } then: { [self] fetched in
+        } completion: { [self] fetched in
             guard state == .reading else { return }
             receive(fetched, at: index)
             guard outstanding == 0 else { return }
@@ -192,7 +192,7 @@ final class FetchOperation: ParkedFetch {
         if isOfFollower { return access.mayReplicate() }
         if let entry = entry(of: key) { return access.mayRead(entry) }
         // A client without the permission must not learn whether a name exists. An unknown ID has no name to check.
-        return key.isByID || access.may(.read, .topic(key.name.text), in: .fetch)
+        return key.isByID || access.may(.read, on: .topic(key.name.text), in: .fetch)
     }
 
     private func receive(_ fetched: FetchedPartition, at index: Int) {
@@ -247,7 +247,7 @@ final class FetchOperation: ParkedFetch {
 
     private func park(_ reads: inout [PartitionRead], missing: Int) {
         state = .parked
-        session.usage.rest()
+        session.usage.pauseTiming()
         missingBytes = missing
         context.parked = self
         var hasMissedSomething = false
@@ -322,7 +322,7 @@ final class FetchOperation: ParkedFetch {
     private func respond(_ reads: inout [PartitionRead], bytes: Int) {
         var head = FetchResponseBuilder.Head(reply: request.reply, sessionID: request.sessionID)
         if session.usage.meter != nil, !isOfFollower {
-            let throttle = session.usage.countFetch(bytes: bytes, session.quotas)
+            let throttle = session.usage.countFetch(bytes: bytes, quotas: session.quotas)
             head.throttleMs = session.pause(throttle, after: .fetch)
         }
         var included = 0
@@ -360,7 +360,7 @@ final class FetchOperation: ParkedFetch {
         for index in 0..<count {
             let header = reads[index].fetched.header
             reads[index].fetched.header.currentLeader = hints.leader(
-                of: header.index, entry(of: reads[index].interest.target.key), because: header.errorCode)
+                of: header.index, in: entry(of: reads[index].interest.target.key), because: header.errorCode)
         }
         return hints.endpoints
     }
@@ -392,7 +392,7 @@ final class FetchOperation: ParkedFetch {
             topic.fetched(bytes: bytes, error)
             if error == .none, !isOfFollower { session.usage.activity.read(topic, bytes: bytes) }
         }
-        requests.completed(.fetch, session.usage.times)
+        requests.completed(.fetch, times: session.usage.times)
     }
 
     private func metrics(of read: inout PartitionRead) -> TopicMetrics? {

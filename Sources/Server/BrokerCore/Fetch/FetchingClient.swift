@@ -33,7 +33,7 @@ package struct FetchingClient {
     }
 
     /// Counts one partition of a response in the metrics of its topic and of the client.
-    package func countFetch(of topic: UUID, bytes: Int, _ error: ErrorCode) {
+    package func countFetch(of topic: UUID, bytes: Int, error: ErrorCode) {
         guard let metrics = context.topics[topic]?.metrics else { return }
         metrics.fetched(bytes: bytes, error)
         if error == .none { session.usage.activity.read(metrics, bytes: bytes) }

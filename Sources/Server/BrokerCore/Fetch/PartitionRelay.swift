@@ -75,7 +75,7 @@ final class RelayedPartition: PartitionPublisher {
 final class PartitionRelay: PartitionSubscriber {
     /// The shard that has the stand-in.
     let home: ShardIndex
-    var subscriberPlace = 0
+    var subscriberIndex = 0
     private unowned let replica: Partition
     private let key: RelayKey
     /// The number of that stand-in.

@@ -92,7 +92,7 @@ enum ProduceHandler {
     private static func mayWrite(toTransaction id: UnsafeRawBufferPointer?, context: RequestContext) -> Bool {
         guard let id else { return false }
         guard context.session.identity.isRestricted else { return true }
-        return context.may(.write, .transactionalID(String(decoding: id, as: UTF8.self)))
+        return context.may(.write, on: .transactionalID(String(decoding: id, as: UTF8.self)))
     }
 
     @inline(never)
@@ -141,7 +141,7 @@ enum ProduceHandler {
             if !host.refusedBatches.isEmpty {
                 markIfBehindRefusal(&options, records: records, partition: partition, of: topic, on: host)
             }
-            switch handler?.append(records, id: id, options, to: partition, of: topic, from: context.session) {
+            switch handler?.append(records, id: id, options: options, to: partition, of: topic, from: context.session) {
             case .accepted(let outcome)?:
                 return outcome
             case .staleConnection?:
@@ -216,7 +216,7 @@ package protocol TransactionalProduceHandler: AnyObject {
     ///
     /// - Parameter id: the transactional id of the request.
     func append(
-        _ records: UnsafeMutableRawBufferPointer, id: Name, _ options: ProduceOptions, to partition: Int32,
+        _ records: UnsafeMutableRawBufferPointer, id: Name, options: ProduceOptions, to partition: Int32,
         of topic: TopicEntry, from session: ClientSession
     ) -> TransactionalAppend
 }

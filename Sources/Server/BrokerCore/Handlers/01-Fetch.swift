@@ -35,7 +35,7 @@ enum FetchHandler {
         // The permission to read a topic is checked later, each time that the topic is read.
         let isRestricted = context.session.identity.isRestricted
         if isRestricted {
-            if isFollower, !context.may(.clusterAction, .cluster) {
+            if isFollower, !context.may(.clusterAction, on: .cluster) {
                 refusePartitions(of: view, with: .topicAuthorizationFailed, topLevelError: .none, context: context)
                 return
             }
@@ -200,7 +200,7 @@ enum FetchHandler {
     ) {
         let session = context.session
         var throttle = Throttle()
-        session.usage.countTime(&throttle, session.quotas)
+        session.usage.countTime(into: &throttle, quotas: session.quotas)
         let throttleMs = session.pause(throttle, after: .fetch)
         for error in errors { session.requests.count(error, in: .fetch) }
         session.write(context.reply) { (output) throws(EncodeError) in try encode(throttleMs, &output) }

@@ -41,7 +41,7 @@ enum ListOffsetsHandler {
         let version = context.version
         let reader = Reader(version: version, replicaID: body.replicaId, readsCommitted: body.isolationLevel == 1)
         context.gather(body.topics.merged) { topic, collector in
-            guard context.may(.describe, .topic(topic.name)) else {
+            guard context.may(.describe, on: .topic(topic.name)) else {
                 collector.add(all: topic.partitions.map { failed($0, with: .topicAuthorizationFailed) })
                 return
             }
@@ -87,8 +87,8 @@ enum ListOffsetsHandler {
                 continue
             }
             collector.call(
-                topic.name, partition.partitionIndex, mustLead: false, failed: { failed(partition, with: $0) },
-                { local, reply in find(partition, in: local, for: reader, completion: reply) })
+                topic: topic.name, partition: partition.partitionIndex, mustLead: false, failed: { failed(partition, with: $0) },
+                work: { local, reply in find(partition, in: local, for: reader, completion: reply) })
         }
     }
 

@@ -95,7 +95,7 @@ final class MetadataHandler {
     /// The row in a list of all topics; nil if the topic was deleted since the list was made, or the client may not see
     /// it.
     private func row(listing entry: TopicEntry) -> Row? {
-        guard context.topics[entry.id] != nil, context.sees(.describe, .topic(entry.name)) else { return nil }
+        guard context.topics[entry.id] != nil, context.sees(.describe, on: .topic(entry.name)) else { return nil }
         return describe(entry)
     }
 
@@ -110,11 +110,11 @@ final class MetadataHandler {
     }
 
     private func row(named name: String) -> Row {
-        guard context.may(.describe, .topic(name)) else { return Row(errorCode: .topicAuthorizationFailed, name: name) }
+        guard context.may(.describe, on: .topic(name)) else { return Row(errorCode: .topicAuthorizationFailed, name: name) }
         if let entry = context.topics[name] { return describe(entry) }
         let isValid = TopicName.problem(with: name) == nil
         if request.allowAutoTopicCreation, context.shard.controllerChannel.autoCreatesTopics {
-            guard context.may(.create, .topic(name), orOnCluster: .create) else {
+            guard context.may(.create, on: .topic(name), orOnCluster: .create) else {
                 return Row(errorCode: .topicAuthorizationFailed, name: name)
             }
             if isValid { topicsToCreate.append(name) }
@@ -127,7 +127,7 @@ final class MetadataHandler {
 
     private func row(withID id: UUID) -> Row {
         guard let entry = context.topics[id] else { return Row(errorCode: .unknownTopicId, name: nil, topicId: id) }
-        guard context.may(.describe, .topic(entry.name)) else {
+        guard context.may(.describe, on: .topic(entry.name)) else {
             return Row(errorCode: .topicAuthorizationFailed, name: nil, topicId: id)
         }
         return describe(entry)

@@ -40,7 +40,7 @@ enum FindCoordinatorHandler {
             let isLater = type == shareType && (context.version == 4 || context.version == 5)
             return failure(.invalidRequest, message: isLater ? "" : "There are no coordinators of this type.")
         }
-        if let denial = context.denial(.describe, type == groupType ? .group(key) : .transactionalID(key)) {
+        if let denial = context.denial(of: .describe, on: type == groupType ? .group(key) : .transactionalID(key)) {
             return failure(denial.code, message: denial.message ?? "")
         }
         let topic = type == groupType ? CoordinatorTopic.groups : .transactions

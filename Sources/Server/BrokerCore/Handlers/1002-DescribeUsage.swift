@@ -14,9 +14,9 @@ import Runtime
 enum DescribeUsageHandler {
     private typealias Response = DescribeUsageResponse
 
-    static func handle(_ context: RequestContext, monitor: UsageMonitor) throws {
+    static func handle(_ context: RequestContext, monitor: UsageService) throws {
         var request = try context.decode(DescribeUsageRequest.self, maximumElements: context.limits.topics)
-        let owner = context.sees(.describe, .cluster) ? nil : context.principal
+        let owner = context.sees(.describe, on: .cluster) ? nil : context.principal
         if owner != nil { request.includeBroker = false }
         let entries =
             if let names = request.topics {
@@ -29,7 +29,7 @@ enum DescribeUsageHandler {
             let topics = rows.compactMap(\.self)
             monitor.peers.callAll {
                 $0.report(on: topics.map(\.topicId), request: request, owner: owner)
-            } then: { reports in
+            } completion: { reports in
                 let response = merge(reports, into: topics, context: context)
                 if request.includeBroker {
                     addDisks(to: response, reports: reports, context: context, completion: respond)
@@ -39,7 +39,7 @@ enum DescribeUsageHandler {
             }
         }
         context.forEachInSlices(entries) { index, entry in
-            let isVisible = context.sees(.describe, .topic(entry.name))
+            let isVisible = context.sees(.describe, on: .topic(entry.name))
             described.put(isVisible ? describe(entry) : nil, at: index)
         }
     }
@@ -59,7 +59,7 @@ enum DescribeUsageHandler {
     }
 
     private static func merge(
-        _ reports: [UsageMonitor.Report], into topics: [Response.TopicUsage], context: RequestContext
+        _ reports: [UsageService.Report], into topics: [Response.TopicUsage], context: RequestContext
     ) -> Response {
         var response = Response(topics: topics)
         for report in reports {
@@ -79,7 +79,7 @@ enum DescribeUsageHandler {
     }
 
     private static func addDisks(
-        to response: Response, reports: [UsageMonitor.Report], context: RequestContext,
+        to response: Response, reports: [UsageService.Report], context: RequestContext,
         completion: @escaping (Response) -> Void
     ) {
         let host = context.shard.partitions

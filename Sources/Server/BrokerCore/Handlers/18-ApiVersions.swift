@@ -26,7 +26,7 @@ enum ApiVersionsHandler {
     static func refuse(_ head: RequestHead, session: ClientSession, dispatch: DispatchTable) {
         let apis = table(dispatch, withOwnApis: false).filter { $0.apiKey == ApiKey.apiVersions.rawValue }
         let response = ApiVersionsResponse(errorCode: .unsupportedVersion, apiKeys: apis)
-        session.respond(Reply(key: .apiVersions, version: 0, correlationID: head.correlationID), response)
+        session.respond(to: Reply(key: .apiVersions, version: 0, correlationID: head.correlationID), with: response)
     }
 
     private static func table(_ dispatch: DispatchTable, withOwnApis: Bool) -> [ApiVersionsResponse.ApiVersion] {

@@ -16,7 +16,7 @@ enum DeleteRecordsHandler {
         var topics = body.topics.merged
         for index in topics.indices { topics[index].partitions = topics[index].partitions.lastOfEach(\.partitionIndex) }
         context.gather(topics) { topic, collector in
-            guard context.may(.delete, .topic(topic.name)) else {
+            guard context.may(.delete, on: .topic(topic.name)) else {
                 collector.add(all: topic.partitions.map { failed($0.partitionIndex, with: .topicAuthorizationFailed) })
                 return
             }
@@ -35,7 +35,7 @@ enum DeleteRecordsHandler {
                 collector.add(failed(index, with: .invalidTopicException))
                 continue
             }
-            collector.call(topic.name, index, failed: { failed(index, with: $0) }) { local, reply in
+            collector.call(topic: topic.name, partition: index, failed: { failed(index, with: $0) }) { local, reply in
                 local.retention.deleteRecords(before: partition.offset, timeout: timeout) { result in
                     switch result {
                     case .success(let start): reply(Row(partitionIndex: index, lowWatermark: start))

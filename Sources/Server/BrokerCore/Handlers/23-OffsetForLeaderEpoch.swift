@@ -15,7 +15,7 @@ enum OffsetForLeaderEpochHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(OffsetForLeaderEpochRequest.self, maximumElements: context.limits.partitions)
         context.gather(body.topics) { topic, collector in
-            guard context.may(.describe, .topic(topic.topic), orOnCluster: .clusterAction) else {
+            guard context.may(.describe, on: .topic(topic.topic), orOnCluster: .clusterAction) else {
                 collector.add(all: topic.partitions.map { failed($0.partition, with: .topicAuthorizationFailed) })
                 return
             }
@@ -31,7 +31,7 @@ enum OffsetForLeaderEpochHandler {
     ) {
         for wanted in topic.partitions {
             let index = wanted.partition
-            collector.call(topic.topic, index, mustLead: false, failed: { failed(index, with: $0) }) { local, reply in
+            collector.call(topic: topic.topic, partition: index, mustLead: false, failed: { failed(index, with: $0) }) { local, reply in
                 let epoch = LeaderEpoch(wanted.currentLeaderEpoch)
                 if let error = PartitionReader.refusal(by: local, epoch: epoch, mustLead: true) {
                     reply(failed(index, with: error))

@@ -29,7 +29,7 @@ enum AlterReplicaLogDirsHandler {
             }
         }
         let topics = Dictionary(grouping: moves) { Name($0.id.topic) }.sorted { $0.key < $1.key }
-        let denial = context.denial(.alter, .cluster)
+        let denial = context.denial(of: .alter, on: .cluster)
         context.gather(topics) { topic, collector in
             for move in topic.value.lastOfEach(\.id.partition) {
                 if let denial {
@@ -54,7 +54,7 @@ enum AlterReplicaLogDirsHandler {
         let failed = { @Sendable (error: ErrorCode) in
             Row(partitionIndex: index, errorCode: error == .notLeaderOrFollower ? .replicaNotAvailable : error)
         }
-        collector.call(move.id.topic, index, mustLead: false, failed: failed) { hosted, reply in
+        collector.call(topic: move.id.topic, partition: index, mustLead: false, failed: failed) { hosted, reply in
             let error = hosted.move(to: move.path)
             reply(Row(partitionIndex: index, errorCode: error))
         }

@@ -17,7 +17,7 @@ enum DescribeLogDirsHandler {
 
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(DescribeLogDirsRequest.self, maximumElements: context.limits.partitions)
-        if let denial = context.denial(.describe, .cluster) {
+        if let denial = context.denial(of: .describe, on: .cluster) {
             context.respond(Response(errorCode: denial.code))
             return
         }
@@ -29,7 +29,7 @@ enum DescribeLogDirsHandler {
         let broker = context.view.context
         host.peers.callAll {
             $0.storedPartitions(wanted)
-        } then: { partitionsByShard in
+        } completion: { partitionsByShard in
             loop.run(patientlyOn: broker.pool, job: broker.readDirectorySpaces) { spaces in
                 respond(response(partitionsByShard, spaces: spaces, host: host))
             }

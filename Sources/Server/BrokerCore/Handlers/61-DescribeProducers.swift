@@ -29,9 +29,9 @@ enum DescribeProducersHandler {
                 repeats[partition, default: 0] += 1
                 guard repeats[partition, default: 0] <= maximumRepeats else { continue }
                 collector.call(
-                    topic.name, index, mustLead: false,
+                    topic: topic.name, partition: index, mustLead: false,
                     failed: { Row(partitionIndex: index, errorCode: $0, errorMessage: nil) },
-                    { local, reply in reply(Row(partitionIndex: index, activeProducers: producers(of: local))) })
+                    work: { local, reply in reply(Row(partitionIndex: index, activeProducers: producers(of: local))) })
             }
         } response: { topics in
             DescribeProducersResponse(topics: topics.map { topic, rows in .init(name: topic.name, partitions: rows) })
@@ -49,7 +49,7 @@ enum DescribeProducersHandler {
 
     private static func problem(with topic: String, context: RequestContext) -> ControllerError? {
         if let problem = TopicName.problem(with: topic) { return ControllerError(.invalidTopicException, problem) }
-        if let denial = context.denial(.read, .topic(topic)) { return denial }
+        if let denial = context.denial(of: .read, on: .topic(topic)) { return denial }
         guard context.topics[topic] == nil else { return nil }
         return ControllerError(.unknownTopicOrPartition, "this server does not host this topic-partition")
     }

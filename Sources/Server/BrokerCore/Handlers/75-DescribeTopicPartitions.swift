@@ -16,7 +16,7 @@ enum DescribeTopicPartitionsHandler {
         let body = try context.decode(DescribeTopicPartitionsRequest.self, maximumElements: context.limits.topics)
         var names = Set(body.topics.map { Name($0.name) }).sorted()
         if body.topics.isEmpty {
-            let visible = context.topics.entries.filter { context.sees(.describe, .topic($0.name)) }
+            let visible = context.topics.entries.filter { context.sees(.describe, on: .topic($0.name)) }
             names = visible.map { Name($0.name) }.sorted()
         }
         if let cursor = body.cursor {
@@ -34,12 +34,12 @@ enum DescribeTopicPartitionsHandler {
         var unknown: [Name: Topic] = [:]
         let respond: (Response) -> Void = context.respondLater()
         context.removeRefusedInSlices(names) { name -> Topic? in
-            guard context.may(.describe, .topic(name.text)) else {
+            guard context.may(.describe, on: .topic(name.text)) else {
                 return Topic(errorCode: .topicAuthorizationFailed, name: name.text)
             }
             if context.topics[name.text] == nil { unknown[name] = missing(name.text, context: context) }
             return nil
-        } then: { names, denied in
+        } completion: { names, denied in
             var first = 0
             if let cursor = body.cursor, names.first == Name(cursor.topicName) { first = Int(cursor.partitionIndex) }
             var response = page(names, unknown: unknown, from: first, limit: limit, context: context)

@@ -41,7 +41,7 @@ package final class HTTPAuthenticator {
     private var remembered: [[UInt8]: (accepted: Accepted, until: MonotonicTime)] = [:]
 
     /// Creates the authenticator of a server that the audit calls `listener`.
-    package init(_ loop: EventLoop, _ logins: LoginManager, _ audit: AuditLogger, listener: String) {
+    package init(loop: EventLoop, logins: LoginManager, audit: AuditLogger, listener: String) {
         self.loop = loop
         self.logins = logins
         self.audit = audit
@@ -51,7 +51,7 @@ package final class HTTPAuthenticator {
     /// Checks credentials. `completion` may run at once. A refusal is delayed by
     /// `connection.failed.authentication.delay.ms`.
     package func check(
-        _ credentials: SaslCredentials, from peer: SocketAddress, then completion: @escaping (Outcome) -> Void
+        _ credentials: SaslCredentials, from peer: SocketAddress, completion: @escaping (Outcome) -> Void
     ) {
         let key = HashFunction.sha256.digest(of: Array(credentials.httpAuthorization.utf8))
         // The fingerprint changes with the password, so a remembered login does not outlive it.
@@ -64,29 +64,29 @@ package final class HTTPAuthenticator {
             switch outcome {
             case nil: completion(.unavailable)
             case .failure(let error):
-                auditFailure(of: credentials, from: peer, "\(error)")
+                auditFailure(of: credentials, from: peer, reason: "\(error)")
                 loop.schedule(after: .milliseconds(logins.settings.refusalDelayMs)) { completion(.refused) }
             case .success(let identity):
                 let accepted = Accepted(
-                    Login(identity, credentials.mechanism), expiryMs: identity.expiryMs, fingerprint: fingerprint)
+                    Login(identity, mechanism: credentials.mechanism), expiryMs: identity.expiryMs, fingerprint: fingerprint)
                 let leftMs = min((identity.expiryMs ?? .max) - loop.wallClockMs, Self.rememberedFor.milliseconds)
                 if remembered.count >= Self.maximumRemembered { remembered = [:] }
                 remembered[key] = (accepted, loop.now + .milliseconds(leftMs))
                 audit.count(
-                    .loggedIn(mechanism: credentials.mechanism.rawValue), by: client(accepted.login.principal, peer))
+                    .loggedIn(mechanism: credentials.mechanism.rawValue), by: client(accepted.login.principal, at: peer))
                 completion(.accepted(accepted))
             }
         }
     }
 
-    package func auditFailure(of credentials: SaslCredentials?, from peer: SocketAddress, _ reason: String) {
+    package func auditFailure(of credentials: SaslCredentials?, from peer: SocketAddress, reason: String) {
         let claimed = credentials?.claimedUser.map { Principal.user($0.clippedForAudit) } ?? .anonymous
         audit.count(
             .loginFailed(mechanism: credentials?.mechanism.rawValue ?? "HTTP", reason: reason),
-            by: client(claimed, peer))
+            by: client(claimed, at: peer))
     }
 
-    package func client(_ principal: Principal, _ peer: SocketAddress) -> AuditedClient {
+    package func client(_ principal: Principal, at peer: SocketAddress) -> AuditedClient {
         AuditedClient(principal: principal, host: peer.hostText, listener: listener)
     }
 }

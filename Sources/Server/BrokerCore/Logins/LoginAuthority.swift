@@ -63,7 +63,7 @@ struct LoginAuthority: SaslAuthority, Sendable {
 }
 
 extension Login {
-    package convenience init(_ identity: SaslIdentity, _ mechanism: SaslMechanism) {
+    package convenience init(_ identity: SaslIdentity, mechanism: SaslMechanism) {
         self.init(
             .user(identity.user), groups: identity.groups.map { Principal(type: "Group", name: Name($0)) },
             mechanism: mechanism.rawValue, isByDelegationToken: identity.isByDelegationToken)

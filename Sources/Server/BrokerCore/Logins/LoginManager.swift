@@ -22,7 +22,7 @@ package final class LoginManager {
     /// How many costly checks are under way, by the client's address.
     private var waiting: [String: Int] = [:]
 
-    init(_ loop: EventLoop, _ view: ClusterView, _ peers: Peers<LoginManager>) {
+    init(loop: EventLoop, view: ClusterView, peers: Peers<LoginManager>) {
         self.loop = loop
         self.view = view
         self.peers = peers
@@ -46,7 +46,7 @@ package final class LoginManager {
     /// - Parameter completion: gets nil as for `Progress`.
     package func check(
         _ credentials: SaslCredentials, from address: String,
-        then completion: @escaping (Result<SaslIdentity, SaslError>?) -> Void
+        completion: @escaping (Result<SaslIdentity, SaslError>?) -> Void
     ) {
         let message = SaslClient(credentials, nonce: []).firstMessage
         let exchange = SaslServer(credentials.mechanism, nonce: [])
@@ -62,7 +62,7 @@ package final class LoginManager {
     /// Gives an exchange the client's next message. `completion` may be called at once.
     func advance(
         _ exchange: SaslServer, by message: [UInt8], in realm: SaslSettings.Realm, from address: String,
-        then completion: @escaping (Progress) -> Void
+        completion: @escaping (Progress) -> Void
     ) {
         let job = Job(exchange: exchange, message: message, realm: realm)
         guard exchange.isNextStepCostly else {
@@ -111,7 +111,7 @@ package final class LoginManager {
     ) {
         peers.call(0) { manager, reply in
             manager.providers[source]?.get(readAnew: readAnew, completion: reply)
-        } then: { [self] (keys: JSONWebKeySet?) in
+        } completion: { [self] (keys: JSONWebKeySet?) in
             if let keys { run(job, with: keys, completion: completion) } else { completion(nil) }
         }
     }
@@ -119,7 +119,7 @@ package final class LoginManager {
     private func run(_ job: Job, with keys: JSONWebKeySet, completion: @escaping (Progress) -> Void) {
         let authority = authority(job.realm, keys: keys)
         do {
-            try loop.run(on: view.context.logins, job: { job.run(authority) }, then: completion)
+            try loop.run(on: view.context.logins, job: { job.run(authority) }, completion: completion)
         } catch {
             completion(nil)
         }

@@ -59,7 +59,7 @@ package final class MetricsGatherer {
     /// Replies with the metrics of all shards.
     ///
     /// - Parameter describe: returns the state of the cluster. Called when the shards have responded.
-    package func gather(_ describe: @escaping () -> MetricsSection, _ reply: @escaping Reply) {
+    package func gather(describe: @escaping () -> MetricsSection, completion reply: @escaping Reply) {
         guard !shards.isEmpty else {
             reply(.failure(MetricsUnavailable(reason: "The broker is starting.")))
             return
@@ -116,7 +116,7 @@ package final class MetricsGatherer {
                 job: {
                     let text = report.exposition(ProcessStatistics.current())
                     for reply in replies { reply(.success(text)) }
-                }, then: { _ in })
+                }, completion: { _ in })
         } catch {
             for reply in replies { reply(.failure(MetricsUnavailable(reason: "The broker is too busy: \(error)."))) }
         }

@@ -110,7 +110,7 @@ final class RequestMetrics {
     private var errorRuns: [ErrorRun] = []
 
     /// Counts a request whose handler is about to run.
-    func began(_ key: ApiKey, version: Int16, _ times: RequestTimes) {
+    func began(_ key: ApiKey, version: Int16, times: RequestTimes) {
         RequestMetrics.add(key, version: version, times: times, to: &beganRuns)
     }
 
@@ -122,7 +122,7 @@ final class RequestMetrics {
     }
 
     /// Counts a request whose response was written.
-    func completed(_ key: ApiKey, _ times: RequestTimes) {
+    func completed(_ key: ApiKey, times: RequestTimes) {
         RequestMetrics.add(key, version: 0, times: times, to: &completedRuns)
     }
 
@@ -136,7 +136,7 @@ final class RequestMetrics {
     }
 
     /// Counts a pause that the client has to make after a request.
-    func throttled(_ key: ApiKey, _ pause: Interval) {
+    func throttled(_ key: ApiKey, for pause: Interval) {
         apis[key.position].durations.throttle.record(nanoseconds: pause.nanoseconds)
     }
 

@@ -39,16 +39,16 @@ struct RequestMeter {
     init(_ limits: ClientLimits, requestBytes: Int) {
         self.limits = limits
         self.requestBytes = requestBytes
-        run()
+        resumeTiming()
     }
 
     /// Resumes the measuring, as the shard works on the request again. Without a quota of time the clock is not read.
-    mutating func run() {
+    mutating func resumeTiming() {
         if limits.request != nil, runningSince == nil { runningSince = .current() }
     }
 
     /// Suspends the measuring, as the request waits for something, or is done.
-    mutating func rest() {
+    mutating func pauseTiming() {
         guard let start = runningSince else { return }
         spent = spent + (.current() - start)
         runningSince = nil

@@ -25,7 +25,7 @@ extension BrokerConnection {
     /// Sends a request once, and decodes its response.
     package func send<Request: KafkaRequest>(
         _ request: Request, deadline: MonotonicTime,
-        then completion: @escaping (Result<Request.Response, RequestError>) -> Void
+        completion: @escaping (Result<Request.Response, RequestError>) -> Void
     ) {
         let decode = { (received: ReceivedResponse) -> Result<Request.Response, RequestError> in
             var cursor = ByteCursor(received.body)
@@ -45,8 +45,8 @@ extension BrokerConnection {
 
     /// Fetches what one partition has now, as a consumer. Without a response the header has NETWORK_EXCEPTION.
     package func fetch(
-        _ key: PartitionKey, _ wanted: FetchPartition, deadline: MonotonicTime,
-        then completion: @escaping (FetchResponsePartition, _ batches: [UInt8]) -> Void
+        _ key: PartitionKey, wanted: FetchPartition, deadline: MonotonicTime,
+        completion: @escaping (FetchResponsePartition, _ batches: [UInt8]) -> Void
     ) {
         let query = FetchQuery(partitions: [(key, wanted)])
         let request = query.request(deadline: deadline) { result in

@@ -18,15 +18,15 @@ protocol FollowedPartition {
     /// called once, unless this throws: with true when all that the log has is durable, with false if the batches could
     /// not be stored. It throws if the log ends before `fetchOffset`, the offset that the leader was asked for.
     func follow(
-        records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, then completion: @escaping (Bool) -> Void
+        records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, completion: @escaping (Bool) -> Void
     ) throws(FollowRefusal)
     /// How long a throttle delays the follower's next fetch.
     var followerPause: Interval { get }
     func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64)
     /// Truncates the log so that it ends at `offset`. `completion` is called with false if that failed.
-    func truncate(to offset: Int64, then completion: @escaping (Bool) -> Void)
+    func truncate(to offset: Int64, completion: @escaping (Bool) -> Void)
     /// Drops all records; the log begins at `offset` then.
-    func restart(at offset: Int64, then completion: @escaping (Bool) -> Void)
+    func restart(at offset: Int64, completion: @escaping (Bool) -> Void)
 }
 
 extension FollowedPartition {

@@ -132,7 +132,7 @@ final class RepairManager {
         let wanted = FetchPartition(
             index: partition.id.partition, fetchOffset: repair.nextOffset, partitionMaxBytes: RepairManager.fetchBytes)
         let deadline = loop.now + RepairManager.timeout
-        connection?.fetch(partition.follower.key, wanted, deadline: deadline) { [self] _, records in
+        connection?.fetch(partition.follower.key, wanted: wanted, deadline: deadline) { [self] _, records in
             guard !hasEnded else { return }
             partition.repair.append(records, into: repair) { [self] progress in
                 switch progress {

@@ -32,7 +32,7 @@ final class ReplicaFetcherManager {
         plan.responseMaximumBytes = Int32(clamping: settings.fetchResponseMaximumBytes)
         plan.maximumBackoff = max(.milliseconds(settings.fetchBackoff), FetchPlan.firstBackoff)
         let environment = ReplicaFetcher.Environment(
-            loop: SocketClientLoop(loop, context), node: context.nodeID, plan: plan,
+            loop: SocketClientLoop(loop, context: context), node: context.nodeID, plan: plan,
             requestTimeout: .milliseconds(settings.requestTimeout))
         self.init(environment, listeners: InterBrokerListeners(context.configuration))
     }

@@ -8,8 +8,8 @@ extension RequestContext {
     package var access: Access { session.identity.access }
 
     /// Whether the client may perform the operation. A refusal is audited.
-    package func may(_ operation: AclOperation, _ resource: Resource) -> Bool {
-        access.may(operation, resource, in: request.key, request: request.number)
+    package func may(_ operation: AclOperation, on resource: Resource) -> Bool {
+        access.may(operation, on: resource, in: request.key, request: request.number)
     }
 
     /// Gives the connection the permissions and quotas of a user of the HTTP API, for good.
@@ -19,16 +19,16 @@ extension RequestContext {
     }
 
     /// Whether the client may perform the operation, or has the permission on the cluster that includes it.
-    package func may(_ operation: AclOperation, _ resource: Resource, orOnCluster general: AclOperation) -> Bool {
-        access.has(general, .cluster) ? may(general, .cluster) : may(operation, resource)
+    package func may(_ operation: AclOperation, on resource: Resource, orOnCluster general: AclOperation) -> Bool {
+        access.has(general, on: .cluster) ? may(general, on: .cluster) : may(operation, on: resource)
     }
 
     /// Whether a list may show something that the client has not requested by name.
-    package func sees(_ operation: AclOperation, _ resource: Resource) -> Bool { access.sees(operation, resource) }
+    package func sees(_ operation: AclOperation, on resource: Resource) -> Bool { access.sees(operation, on: resource) }
 
     /// Returns the error for an operation that the client may not perform, or nil if it may.
-    package func denial(_ operation: AclOperation, _ resource: Resource) -> ControllerError? {
-        may(operation, resource) ? nil : .denied(operation, resource)
+    package func denial(of operation: AclOperation, on resource: Resource) -> ControllerError? {
+        may(operation, on: resource) ? nil : .denied(operation, on: resource)
     }
 
     /// Returns the error, if any, for a request about the ACLs themselves.
@@ -36,13 +36,13 @@ extension RequestContext {
         guard session.identity.isRestricted else {
             return ControllerError(.securityDisabled, "No Authorizer is configured.")
         }
-        return denial(operation, .cluster)
+        return denial(of: operation, on: .cluster)
     }
 }
 
 extension ControllerError {
     /// The error for a missing permission. The message does not name the resource: the client may know only its id.
-    package static func denied(_ operation: AclOperation, _ resource: Resource) -> ControllerError {
+    package static func denied(_ operation: AclOperation, on resource: Resource) -> ControllerError {
         ControllerError(
             resource.refusal,
             "Authorization failed: this needs the right \(operation.name) on the \(resource.type.name).")

@@ -11,12 +11,11 @@ extension RequestContext {
         let sliceEnd = MonotonicTime.current() + EventLoop.timeSlice
         for index in first..<rows.count {
             guard index == first || MonotonicTime.current() < sliceEnd else {
-                // Work passed to `perform` during input would still run in this tick.
-                shard.loop.schedule(after: .nanoseconds(1)) {
+                        shard.loop.scheduleInLaterTick {
                     guard !session.isClosed else { return }
-                    session.usage.run()
+                    session.usage.resumeTiming()
                     forEachInSlices(rows, from: index, body)
-                    session.usage.rest()
+                    session.usage.pauseTiming()
                 }
                 return
             }
@@ -24,17 +23,17 @@ extension RequestContext {
         }
     }
 
-    /// Separates the refused rows from the others, in slices. The request is busy from now on, and `then` has to lead
+    /// Separates the refused rows from the others, in slices. The request is busy from now on, and `completion` has to lead
     /// to its response.
     package func removeRefusedInSlices<Row, RowResponse>(
         _ rows: [Row], refusal: @escaping (Row) -> RowResponse?,
-        then: @escaping (_ kept: [Row], _ refused: [RowResponse]) -> Void
+        completion: @escaping (_ kept: [Row], _ refused: [RowResponse]) -> Void
     ) {
         session.beginBusy()
         let collector = ResultCollector<RowResponse?>(count: rows.count) { refusals in
             let kept = zip(rows, refusals).compactMap { row, refusal in refusal == nil ? row : nil }
             let refused = refusals.compactMap { $0 }
-            then(kept, refused)
+            completion(kept, refused)
         }
         forEachInSlices(rows) { index, row in collector.put(refusal(row), at: index) }
     }

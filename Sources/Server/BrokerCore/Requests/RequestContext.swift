@@ -41,7 +41,7 @@ package struct RequestContext {
         return try Message(from: &cursor, version: version)
     }
 
-    package func respond(_ response: some KafkaResponse) { session.respond(reply, response) }
+    package func respond(_ response: some KafkaResponse) { session.respond(to: reply, with: response) }
 
     /// Logs that this client used an unsupported feature, and how to fix that.
     func warn(of feature: UnsupportedFeature) { session.warn(of: feature, clientID: request.clientID) }
@@ -50,7 +50,7 @@ package struct RequestContext {
     package func respondLater<Response: KafkaResponse>() -> (Response) -> Void {
         session.beginBusy()
         return { [session, reply] response in
-            session.respond(reply, response)
+            session.respond(to: reply, with: response)
             session.finishBusy()
         }
     }

@@ -46,7 +46,7 @@ final class RequestDispatcher: RequestServer {
             if api.key.requestHeaderVersion(head.version) >= 2 { try cursor.skipTaggedFields() }
             let body = UnsafeMutableRawBufferPointer(rebasing: frame[(frame.count - cursor.remaining)...])
             let request = Request(head: head, key: api.key, body: body, number: session.nextRequestNumber())
-            session.requests.began(api.key, version: head.version, session.usage.times)
+            session.requests.began(api.key, version: head.version, times: session.usage.times)
             try api.handle(RequestContext(request: request, session: session, shard: shard))
         } catch {
             close(session, after: error, in: api.key, head: head)

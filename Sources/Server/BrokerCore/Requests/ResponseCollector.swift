@@ -25,8 +25,8 @@ final class ResponseCollector<Row: Sendable> {
     ///
     /// - Parameter mustLead: false if `work` also runs at a follower.
     func call(
-        _ topic: String, _ partition: Int32, mustLead: Bool = true, failed: @escaping @Sendable (ErrorCode) -> Row,
-        _ work: @escaping @Sendable (HostedPartition, _ reply: @escaping (Row) -> Void) -> Void
+        topic: String, partition: Int32, mustLead: Bool = true, failed: @escaping @Sendable (ErrorCode) -> Row,
+        work: @escaping @Sendable (HostedPartition, _ reply: @escaping (Row) -> Void) -> Void
     ) {
         guard let entry = host.topics[topic], let route = entry.route(partition) else {
             add(failed(.unknownTopicOrPartition))
@@ -40,7 +40,7 @@ final class ResponseCollector<Row: Sendable> {
                 case .success(let hosted): work(hosted, reply)
                 case .failure(let refused): reply(failed(refused.error))
                 }
-            }, then: { self.fill(slot, with: $0) })
+            }, completion: { self.fill(slot, with: $0) })
     }
 
     fileprivate func beginTopic() { topics.append([]) }

@@ -72,7 +72,7 @@ final class SaslAuthenticator: RequestServer {
     /// Handles a frame that has no header. Nil if the frame is a request.
     func handleBareToken(_ frame: UnsafeMutableRawBufferPointer, session: ClientSession) -> FrameDisposition? {
         guard case .exchanging(_, isBare: true) = state else { return nil }
-        _ = authenticate(Array(frame), nil, session)
+        _ = authenticate(Array(frame), reply: nil, session: session)
         return .consumed
     }
 
@@ -103,7 +103,7 @@ final class SaslAuthenticator: RequestServer {
     /// Begins a login with the mechanism of that name, and responds to the SaslHandshake.
     ///
     /// - Returns: false, without a response, if no handshake is expected.
-    func handshake(_ name: String, _ reply: Reply, _ session: ClientSession) -> Bool {
+    func handshake(mechanism name: String, reply: Reply, session: ClientSession) -> Bool {
         if case .open(let end) = state {
             guard end != .distantFuture else { return false }
             awaitLogin(session)
@@ -113,10 +113,10 @@ final class SaslAuthenticator: RequestServer {
         attempt.mechanism = isKnownName ? name : "unknown"
         if let mechanism = settings.mechanisms.first(where: { $0.rawValue == name }) {
             state = .exchanging(SaslServer(mechanism, nonce: .secureRandom(count: 24)), isBare: reply.version == 0)
-            session.respond(reply, response)
+            session.respond(to: reply, with: response)
         } else {
             response.errorCode = .unsupportedSaslMechanism
-            refuse("the mechanism is not enabled", session: session) { session.respond(reply, response) }
+            refuse("the mechanism is not enabled", session: session) { session.respond(to: reply, with: response) }
         }
         return true
     }
@@ -125,7 +125,7 @@ final class SaslAuthenticator: RequestServer {
     ///
     /// - Parameter reply: nil for a bare frame.
     /// - Returns: false, without a response, if no message is expected.
-    func authenticate(_ message: [UInt8], _ reply: Reply?, _ session: ClientSession) -> Bool {
+    func authenticate(_ message: [UInt8], reply: Reply?, session: ClientSession) -> Bool {
         guard case .exchanging(let exchange, _) = state else { return false }
         state = .checking
         session.beginBusy()
@@ -154,7 +154,7 @@ final class SaslAuthenticator: RequestServer {
         case .refused(let error):
             refuse(error.description, telling: exchange.refusalText, reply: reply, session: session)
         case .accepted(let identity, let message):
-            let newLogin = Login(identity, exchange.mechanism)
+            let newLogin = Login(identity, mechanism: exchange.mechanism)
             if let login, login.principal != newLogin.principal || login.mechanism != newLogin.mechanism {
                 let reason = "Cannot change the user or the mechanism during re-authentication"
                 refuse(reason, telling: reason, reply: reply, session: session)
@@ -187,7 +187,7 @@ final class SaslAuthenticator: RequestServer {
 
     private func send(_ message: [UInt8], lifetimeMs: Int64 = 0, reply: Reply?, session: ClientSession) {
         if let reply {
-            session.respond(reply, SaslAuthenticateResponse(authBytes: message, sessionLifetimeMs: lifetimeMs))
+            session.respond(to: reply, with: SaslAuthenticateResponse(authBytes: message, sessionLifetimeMs: lifetimeMs))
         } else {
             // Bytes with their length are a frame, and no message is too long for that.
             session.connection.withOutput { try? $0.write(message, compact: false) }
@@ -197,7 +197,7 @@ final class SaslAuthenticator: RequestServer {
 
     private func refuse(_ reason: String, telling text: String, reply: Reply?, session: ClientSession) {
         let response = SaslAuthenticateResponse(errorCode: .saslAuthenticationFailed, errorMessage: text)
-        refuse(reason, session: session) { if let reply { session.respond(reply, response) } }
+        refuse(reason, session: session) { if let reply { session.respond(to: reply, with: response) } }
     }
 
     /// Reads nothing more; responds and closes after `connection.failed.authentication.delay.ms`.

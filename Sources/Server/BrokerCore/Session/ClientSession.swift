@@ -88,7 +88,7 @@ package final class ClientSession: ConnectionHandler {
         if !isProduce, frame.count >= MemoryReleaser.largeRequestBytes { environment.memory.release(after: connection) }
         if let head {
             server.serve(head, cursor: &cursor, frame: frame, session: self)
-            usage.rest()
+            usage.pauseTiming()
         } else {
             warn(of: .unreadable("malformed header"))
             close("malformed header")
@@ -109,11 +109,11 @@ package final class ClientSession: ConnectionHandler {
     /// Writes the response to the oldest outstanding request.
     ///
     /// - Parameter throttle: the pause that other quotas than that of request time demand.
-    package func respond(_ reply: Reply, _ response: some KafkaResponse, throttle: Throttle = Throttle()) {
+    package func respond(to reply: Reply, with response: some KafkaResponse, throttle: Throttle = Throttle()) {
         response.forEachError(in: reply.version) { requests.count($0, in: reply.key) }
         if usage.meter != nil || throttle.ms > 0 {
             var throttle = throttle
-            usage.countTime(&throttle, quotas)
+            usage.countTime(into: &throttle, quotas: quotas)
             let throttleMs = pause(throttle, after: reply.key)
             if throttleMs > 0, var throttled = response as? any ThrottledResponse {
                 throttled.throttleTimeMs = throttleMs
@@ -148,7 +148,7 @@ package final class ClientSession: ConnectionHandler {
             // Responses go out in the order of the requests, so without this one no later response can be sent.
             finish("the response to \(reply.key) version \(reply.version): \(error)")
         }
-        if reply.key != .produce { requests.completed(reply.key, usage.times) }
+        if reply.key != .produce { requests.completed(reply.key, times: usage.times) }
     }
 
     /// Throttles the client for as long as its quotas demand (KIP-219). The response is sent at once and contains the
@@ -161,7 +161,7 @@ package final class ClientSession: ConnectionHandler {
         let ms = Int32(clamping: throttle.ms)
         let pause = Interval.milliseconds(Int64(ms))
         quotas.throttled(limit, ms: Int64(ms))
-        requests.throttled(key, pause)
+        requests.throttled(key, for: pause)
         connection.pauseReading(until: environment.loop.now + pause)
         return ms
     }
@@ -197,13 +197,13 @@ package final class ClientSession: ConnectionHandler {
         return { [self] response in
             order.commits.finish(number) { session in
                 if isLast {
-                    session.respond(reply, response)
+                    session.respond(to: reply, with: response)
                     session.order.finish()
                 } else {
                     // `usage` may describe a later commit by now, but the response is counted with this one's times.
                     let newestUsage = session.usage
                     session.usage = ownUsage
-                    session.respond(reply, response)
+                    session.respond(to: reply, with: response)
                     session.usage = newestUsage
                 }
             }
@@ -264,7 +264,7 @@ package final class ClientSession: ConnectionHandler {
         let completed = pending.complete()
         guard completed == .wholeRequest else { return }
         pending.countErrors(in: requests)
-        requests.completed(.produce, pending.times)
+        requests.completed(.produce, times: pending.times)
         let hints = pending.canNameLeaders ? leaderHints : nil
         write(pending.reply) { (output) throws(EncodeError) in try pending.encode(into: &output, hints: hints) }
         pending.end()

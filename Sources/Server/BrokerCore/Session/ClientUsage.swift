@@ -44,10 +44,10 @@ struct ClientUsage {
     mutating func exempt() { meter = nil }
 
     /// Resumes measuring the time, because the shard works on the request again.
-    mutating func run() { meter?.run() }
+    mutating func resumeTiming() { meter?.resumeTiming() }
 
     /// Stops measuring the time, because the request waits for something, or is done.
-    mutating func rest() { meter?.rest() }
+    mutating func pauseTiming() { meter?.pauseTiming() }
 
     /// The size of the request that is measured, with its header; 0 if none is.
     var requestBytes: Int { meter?.requestBytes ?? 0 }
@@ -62,7 +62,7 @@ struct ClientUsage {
     mutating func countProduce(_ pending: PendingProduce, bytes: Int, quotas: ShardQuotas) -> Throttle {
         var throttle = Throttle()
         // Kafka exempts requests without a response from the quota of time, but it validates no schemas.
-        if pending.acks != 0 || pending.traits.contains(.validated) { countTime(&throttle, quotas) }
+        if pending.acks != 0 || pending.traits.contains(.validated) { countTime(into: &throttle, quotas: quotas) }
         if let quota = meter?.limits.produce {
             let pauseMs = quotas.record(Double(bytes), of: quota)
             throttle.consider(quota.key, ms: pauseMs)
@@ -72,9 +72,9 @@ struct ClientUsage {
 
     /// Counts the records that a fetch is about to return. If the result is a pause, the records must not be sent, and
     /// they are not counted.
-    mutating func countFetch(bytes: Int, _ quotas: ShardQuotas) -> Throttle {
+    mutating func countFetch(bytes: Int, quotas: ShardQuotas) -> Throttle {
         var throttle = Throttle()
-        countTime(&throttle, quotas)
+        countTime(into: &throttle, quotas: quotas)
         if let quota = meter?.limits.fetch {
             let pauseMs = quotas.record(Double(bytes), of: quota)
             throttle.consider(quota.key, ms: pauseMs)
@@ -84,8 +84,8 @@ struct ClientUsage {
     }
 
     /// Counts the time that the shard has worked on the request, and adds the pause that follows from it to `throttle`.
-    mutating func countTime(_ throttle: inout Throttle, _ quotas: ShardQuotas) {
-        meter?.rest()
+    mutating func countTime(into throttle: inout Throttle, quotas: ShardQuotas) {
+        meter?.pauseTiming()
         guard let meter, let quota = meter.limits.request else { return }
         let pauseMs = quotas.record(percentSeconds: meter.percentSeconds, of: quota)
         throttle.consider(quota.key, ms: pauseMs)

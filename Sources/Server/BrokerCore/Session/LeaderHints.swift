@@ -20,7 +20,7 @@ package struct LeaderHints {
     }
 
     /// Returns the partition's leader, if the error says that the client knows another one.
-    package mutating func leader(of partition: Int32, _ topic: TopicEntry?, because error: ErrorCode)
+    package mutating func leader(of partition: Int32, in topic: TopicEntry?, because error: ErrorCode)
         -> LeaderIdAndEpoch?
     {
         guard LeaderHints.areDue(after: error), let route = topic?.route(partition),

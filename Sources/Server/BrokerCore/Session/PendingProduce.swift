@@ -291,7 +291,7 @@ final class PendingProduce {
                         logStartOffset: slots[slot].outcome.logStartOffset, into: &output)
                 } else {
                     let produced = slots[slot].outcome
-                    let leader = hints?.leader(of: produced.index, topics[index].entry, because: produced.error)
+                    let leader = hints?.leader(of: produced.index, in: topics[index].entry, because: produced.error)
                     try writer.partition(ProduceResponsePartition(produced, leader: leader), into: &output)
                 }
             }

@@ -74,7 +74,7 @@ struct ProducedTopic {
     private func mayWriteUnknown(_ access: Access) -> Bool {
         // ACLs apply to names, and an unknown ID has none.
         if refusal == .unknownTopicId { return true }
-        return access.may(.write, .topic(String(decoding: unknownName, as: UTF8.self)), in: .produce)
+        return access.may(.write, on: .topic(String(decoding: unknownName, as: UTF8.self)), in: .produce)
     }
 
     /// How the request names a topic that does not exist yet; nil for any other topic.

@@ -12,7 +12,7 @@ final class AuditTopic: AuditSink {
     private let name: String
     private unowned let shard: BrokerShard
     private let topics: TopicTable
-    private lazy var links = SocketClientLoop(shard.loop, shard.view.context)
+    private lazy var links = SocketClientLoop(shard.loop, context: shard.view.context)
     /// The connection to the partition's leader, if that is another broker.
     private var connection: BrokerConnection?
 
@@ -54,11 +54,11 @@ final class AuditTopic: AuditSink {
             { shard, reply in
                 shard.writer.beforeWrites {
                     switch shard.partitions.topics.served(partition.topicID, partition.partition) {
-                    case .success(let hosted): shard.writer.commit(batch, to: hosted, then: reply)
+                    case .success(let hosted): shard.writer.commit(batch, to: hosted, completion: reply)
                     case .failure(let refused): reply(refused.error)
                     }
                 }
-            }, then: completion)
+            }, completion: completion)
     }
 
     private func send(

@@ -54,7 +54,7 @@ package final class BrokerShard {
             environment: environment)
         self.context.createServices(services, mesh: mesh)
         let dispatcher = RequestDispatcher(self.context)
-        connections = ConnectionManager(view, environment, dispatcher, mesh.peers { $0.connections })
+        connections = ConnectionManager(view: view, environment: environment, dispatcher: dispatcher, peers: mesh.peers { $0.connections })
         self.context.connections = connections
         partitions.events = self
         environment.endpoint = { [view] id, listener in
@@ -147,7 +147,7 @@ package final class BrokerShard {
         context.batches.end()
         for service in context.services.reversed() { service.stop() }
         followers.end()
-        loop.drain(deadline: loop.now + timeout, then: completion)
+        loop.drain(deadline: loop.now + timeout, completion: completion)
     }
 }
 
@@ -180,8 +180,8 @@ extension BrokerShard: PartitionEvents {
 
     package func leave(_ partitions: [PartitionKey]) { controllerChannel.leaveInSyncReplicas(partitions) }
 
-    package func appended(_ token: AcknowledgementToken, _ outcome: ProducedPartition, expectsResponse: Bool) {
-        connections.appended(token, outcome, expectsResponse: expectsResponse)
+    package func appended(_ token: AcknowledgementToken, outcome: ProducedPartition, expectsResponse: Bool) {
+        connections.appended(token, outcome: outcome, expectsResponse: expectsResponse)
     }
 
     package func acknowledged(_ acknowledgement: Acknowledgement) {

@@ -30,7 +30,7 @@ package final class ShardContext {
         self.fetches = fetches
         self.writer = writer
         self.controllerChannel = controllerChannel
-        batches = BatchChecker(view, environment, partitions.topics)
+        batches = BatchChecker(view: view, environment: environment, topics: partitions.topics)
         self.environment = environment
     }
 

@@ -25,7 +25,7 @@ package protocol ShardService: AnyObject, SendableMetatype {
     /// Starts the service's own HTTP server, if it has one. Called once, before the shards start.
     ///
     /// - Throws: if the server cannot listen.
-    static func startHTTP(_ shared: Shared, _ context: BrokerContext, _ security: HTTPSecurity, _ limits: HTTPLimits)
+    static func startHTTP(_ shared: Shared, context: BrokerContext, security: HTTPSecurity, limits: HTTPLimits)
         throws(StartupError) -> HTTPServer?
 
     /// Creates the instance of one shard.
@@ -33,7 +33,7 @@ package protocol ShardService: AnyObject, SendableMetatype {
     /// - Parameters:
     ///   - shard: owns the service, which must keep only its parts.
     ///   - peers: the instances on all shards. They cannot be reached before this returns.
-    init(_ shard: ShardContext, _ shared: Shared, _ peers: Peers<Self>)
+    init(shard: ShardContext, shared: Shared, peers: Peers<Self>)
 
     /// The APIs that the service serves. Read once, when the shard's dispatch table is built.
     var apis: [ServedApi] { get }
@@ -57,7 +57,7 @@ package protocol ShardService: AnyObject, SendableMetatype {
 
     /// Collects the metrics of all shards. Called only on shard 0; `completion` has to run there within
     /// `MetricsGatherer.timeout`.
-    func collectMetrics(then completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void)
+    func collectMetrics(completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void)
 }
 
 /// A service's part of the HTTP server of health and metrics.
@@ -66,7 +66,7 @@ package protocol ServiceRoutes: Sendable {
     var name: String { get }
 
     /// Adds the routes, and raises the limits that they need raised.
-    func add(to routes: inout HTTPRoutes, _ limits: inout HTTPLimits)
+    func add(to routes: inout HTTPRoutes, limits: inout HTTPLimits)
 
     /// Connects the routes with their service. Called on shard 0, after `brokerStarted` of all services.
     func connect(to shard: ShardContext)
@@ -75,7 +75,7 @@ package protocol ServiceRoutes: Sendable {
 extension ShardService {
     package static func makeRoutes(_: BrokerConfiguration, limits: HTTPLimits) -> (any ServiceRoutes)? { nil }
 
-    package static func startHTTP(_: Shared, _: BrokerContext, _: HTTPSecurity, _: HTTPLimits) throws(StartupError)
+    package static func startHTTP(_: Shared, context _: BrokerContext, security _: HTTPSecurity, limits _: HTTPLimits) throws(StartupError)
         -> HTTPServer?
     { nil }
 
@@ -86,7 +86,7 @@ extension ShardService {
     package func becameLeader(_ partition: HostedPartition) {}
     package func resigned(_ partition: HostedPartition) {}
     package func stop() {}
-    package func collectMetrics(then completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
+    package func collectMetrics(completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
         completion(.success(MetricsSection { _ in }))
     }
 }
@@ -103,12 +103,12 @@ extension ShardService {
         _ context: BrokerContext, security: HTTPSecurity, limits: HTTPLimits
     ) throws -> StartedService {
         let shared = try makeShared(context)
-        let http = try startHTTP(shared, context, security, limits)
+        let http = try startHTTP(shared, context: context, security: security, limits: limits)
         return StartedService(type: Self.self, http: http) { shard, mesh in
             // Every shard has the same services in the same order.
             let index = shard.services.count
             let peers = mesh.peers { unsafeDowncast($0.context.services[index], to: Self.self) }
-            return Self(shard, shared, peers)
+            return Self(shard: shard, shared: shared, peers: peers)
         }
     }
 }

@@ -16,7 +16,7 @@ package struct HTTPSecurity: Sendable {
     package init(_ configuration: BrokerConfiguration) throws(StartupError) {
         guard configuration.tlsListeners.contains(Self.listener) else { return }
         do {
-            let tls = try ListenerTLS(Self.listener, configuration.settings)
+            let tls = try ListenerTLS(Self.listener, settings: configuration.settings)
             certificate = try Renewable(tls.settings) { settings in
                 guard settings.clientAuthentication == .none, let identity = try settings.identities().first else {
                     throw TLSError("listener.name.https.ssl.client.auth: HTTPS takes no certificates of clients")
@@ -30,7 +30,7 @@ package struct HTTPSecurity: Sendable {
 
     /// Starts a server, and logs `message` for each of its addresses.
     package func serve(
-        _ routes: HTTPRoutes, on listeners: [HTTPListener], _ limits: HTTPLimits, saying message: String
+        _ routes: HTTPRoutes, on listeners: [HTTPListener], limits: HTTPLimits, saying message: String
     ) throws(HTTPServerError) -> HTTPServer {
         let secured = listeners.indices.filter { listeners[$0].usesTLS }
         let server = try HTTPServer.start(

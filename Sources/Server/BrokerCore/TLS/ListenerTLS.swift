@@ -12,7 +12,7 @@ package struct ListenerTLS: Sendable {
     /// Reads the listener's settings, and the files that they name.
     ///
     /// - Parameter earlier: its context is kept if no setting and no file has changed.
-    package init(_ listener: Listener, _ all: BrokerSettings, earlier: ListenerTLS? = nil) throws(TLSError) {
+    package init(_ listener: Listener, settings all: BrokerSettings, earlier: ListenerTLS? = nil) throws(TLSError) {
         let lookup = all.tlsLookup(for: listener)
         do throws(TLSError) {
             let read = try TLSSettings(lookup)

@@ -28,7 +28,7 @@ package final class TLSRenewal {
         self.view = view
         self.loop = loop
         self.publish = publish
-        current = try ListenerTLS(listener, view.liveSettings.inForce)
+        current = try ListenerTLS(listener, settings: view.liveSettings.inForce)
         since = loop.now
         publish(current)
         loop.schedule(after: .seconds(1), read)
@@ -42,12 +42,12 @@ package final class TLSRenewal {
             patientlyOn: view.pool,
             job: { [current] () -> (ListenerTLS, TLSError?) in
                 do throws(TLSError) {
-                    return (try ListenerTLS(listener, settings.inForce, earlier: earlier), nil)
+                    return (try ListenerTLS(listener, settings: settings.inForce, earlier: earlier), nil)
                 } catch {
                     // A key store that cannot be read must not keep a certificate from being revoked.
                     return ((try? current.renewingRevocationLists()) ?? current, error)
                 }
-            }, then: apply)
+            }, completion: apply)
     }
 
     private func apply(_ new: ListenerTLS, problem: TLSError?) {

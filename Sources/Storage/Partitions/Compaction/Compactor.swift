@@ -49,7 +49,7 @@ final class Compactor {
     var isIdle: Bool { running.isEmpty }
 
     /// Ends the compaction of a partition's log, and runs `action` when there is none.
-    func end(_ key: PartitionKey, then action: @escaping () -> Void) {
+    func end(_ key: PartitionKey, completion action: @escaping () -> Void) {
         uncleanable.remove(key)
         guard let compaction = running.values.first(where: { $0.key == key }) else { return action() }
         compaction.stop()
@@ -118,7 +118,7 @@ final class Compactor {
                     } catch {
                         return .failure(error)
                     }
-                }, then: { [self] outcome in finished(running, directory, outcome) })
+                }, completion: { [self] outcome in finished(running, directory, outcome) })
         } catch {
             hosted.log.endCompaction(nil)
             return false

@@ -59,7 +59,7 @@ public struct LogDirectoryManager: Sendable {
     public func hold(_ holders: [TopicPartition: UUID]) { mailbox.post(.hold(holders)) }
 
     /// Writes what the next start has to find, durably. The manager must not be used afterwards.
-    public func close(_ then: @escaping @Sendable () -> Void) { mailbox.post(.close(reply: then)) }
+    public func close(_ completion: @escaping @Sendable () -> Void) { mailbox.post(.close(reply: completion)) }
 
     public func stop() {
         handle.stop()

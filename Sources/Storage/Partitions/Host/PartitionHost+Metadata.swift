@@ -9,10 +9,10 @@ import Runtime
 extension PartitionHost {
     /// Applies a change of the metadata. `applied` runs when the partitions that it adds are open, or known to be
     /// unavailable, and the directories of those that it removes have other names.
-    public func apply(_ delta: ClusterDelta, then applied: @escaping () -> Void) {
+    public func apply(_ delta: ClusterDelta, completion applied: @escaping () -> Void) {
         let image = delta.image
         let haveRolesChanged = !delta.changedBrokers.isEmpty && resources.members.update(image)
-        let rest = Countdown(then: applied)
+        let rest = Countdown(completion: applied)
         for id in delta.removedTopics.keys { remove(id, rest) }
         let settings = image.topicSettings(resources.configuration.atStart.settings, brokerId: environment.nodeID)
         let defaults = settings.defaults()
@@ -68,14 +68,14 @@ extension PartitionHost {
         for partition in partitions {
             let present = roster[partition.key]
             if let present, present.isDeleted {
-                rest.wait(for: { done in present.gone { [self] in comeBack(partition, then: done) } })
+                rest.wait(for: { done in present.gone { [self] in comeBack(partition, completion: done) } })
             } else {
                 rest.wait(for: { present?.settled($0) })
             }
         }
     }
 
-    private func comeBack(_ partition: NameClaim, then done: @escaping () -> Void) {
+    private func comeBack(_ partition: NameClaim, completion done: @escaping () -> Void) {
         let key = partition.key
         let isWanted = topics[key.topicID]?.route(key.partition)?.state.replicas.contains(environment.nodeID) ?? false
         if isWanted, roster[key] == nil { opener.assign([partition]) }
@@ -137,9 +137,9 @@ extension PartitionHost {
 private final class Countdown {
     /// One for `finish`.
     private var outstanding = 1
-    private let then: () -> Void
+    private let completion: () -> Void
 
-    init(then: @escaping () -> Void) { self.then = then }
+    init(completion: @escaping () -> Void) { self.completion = completion }
 
     /// - Parameter begin: is given what to call when it has ended.
     func wait(for begin: (@escaping () -> Void) -> Void?) {
@@ -150,6 +150,6 @@ private final class Countdown {
     /// Nothing else is waited for.
     func finish() {
         outstanding -= 1
-        if outstanding == 0 { then() }
+        if outstanding == 0 { completion() }
     }
 }

@@ -44,7 +44,7 @@ public final class PartitionHost {
         remover = PartitionRemover(resources, roster, mover, compactor)
         roles = ReplicaRoles(resources, topics)
         opener.opened = roles.assign
-        resources.host.endCompaction = { [unowned self] in compactor.end($0.key, then: $1) }
+        resources.host.endCompaction = { [unowned self] in compactor.end($0.key, completion: $1) }
         resources.host.move = { [unowned self] in mover.move($0, to: $1) }
         resources.host.keptStartMoved = { [unowned self] in events?.logStartMoved($0) }
         resources.host.foundDamage = { [unowned self] in events?.foundDamage(in: $0) }
@@ -129,7 +129,7 @@ public final class PartitionHost {
         return ProducedPartition(index: partition, isWaiting: options.acks != 0)
     }
 
-    /// Runs `query` on the partition's shard, also if its log is not open there, and then runs `then` on this shard
+    /// Runs `query` on the partition's shard, also if its log is not open there, and then runs `completion` on this shard
     /// with the reply, at once or later.
     ///
     /// - Parameter mustLead: whether only the partition's leader can reply.
@@ -137,11 +137,11 @@ public final class PartitionHost {
         _ shard: ShardIndex, _ topicID: UUID, _ partition: Int32, mustLead: Bool = true,
         _ query:
             @escaping @Sendable (Result<HostedPartition, NotServed>, @escaping (Reply) -> Void) -> Void,
-        then: @escaping (Reply) -> Void
+        completion: @escaping (Reply) -> Void
     ) {
         peers.call(
             shard, { host, reply in query(host.topics.served(topicID, partition, mustLead: mustLead), reply) },
-            then: then)
+            completion: completion)
     }
 
     // MARK: What others need to know
@@ -161,7 +161,7 @@ extension ProduceOptions {
     public func report(_ outcome: ProducedPartition, from host: PartitionHost) {
         guard acks != 0 || outcome.error != .none else { return }
         let notify = { @Sendable (home: PartitionHost) -> Void in
-            home.events?.appended(token, outcome, expectsResponse: acks != 0)
+            home.events?.appended(token, outcome: outcome, expectsResponse: acks != 0)
         }
         if token.shard == host.peers.index { notify(host) } else { host.peers.send(token.shard, notify) }
     }

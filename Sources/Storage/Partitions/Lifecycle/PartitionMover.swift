@@ -272,7 +272,7 @@ final class PartitionMover {
         }
     }
 
-    private func remove(_ copy: FutureLog) { resources.runOnPool({ try? copy.abandon() }, then: { _ in }) }
+    private func remove(_ copy: FutureLog) { resources.runOnPool({ try? copy.abandon() }, completion: { _ in }) }
 }
 
 extension FutureLog {

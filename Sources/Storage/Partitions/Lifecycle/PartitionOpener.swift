@@ -161,8 +161,8 @@ final class PartitionOpener {
 
     /// Opens the log of a partition that was closed for a move.
     ///
-    /// - Parameter then: is called after each attempt.
-    func open(_ opening: LogOpening, then: @escaping () -> Void) {
+    /// - Parameter completion: is called after each attempt.
+    func open(_ opening: LogOpening, completion: @escaping () -> Void) {
         let environment = resources.environment
         let now = resources.loop.wallClockMs
         resources.runOnPool({ opening.run(environment, now: now) }) { [self] log in
@@ -170,9 +170,9 @@ final class PartitionOpener {
             // the queue.
             register(log) { [weak self] partition in
                 partition.enter(.exchanging)
-                self?.open(opening, then: then)
+                self?.open(opening, completion: completion)
             }
-            then()
+            completion()
         }
     }
 

@@ -6,21 +6,21 @@ import MartletCollections
 final class FollowedBatches {
     private struct Waiter {
         let endOffset: Int64
-        let then: (_ isStored: Bool) -> Void
+        let completion: (_ isStored: Bool) -> Void
     }
 
     private var waiting = Deque<Waiter>()
 
-    func wait(for endOffset: Int64, _ then: @escaping (_ isStored: Bool) -> Void) {
-        waiting.append(Waiter(endOffset: endOffset, then: then))
+    func wait(for endOffset: Int64, _ completion: @escaping (_ isStored: Bool) -> Void) {
+        waiting.append(Waiter(endOffset: endOffset, completion: completion))
     }
 
     /// Runs the callbacks whose batches end at or before `offset`.
     func stored(upTo offset: Int64) {
-        while !waiting.isEmpty, waiting[0].endOffset <= offset { waiting.popFirst()?.then(true) }
+        while !waiting.isEmpty, waiting[0].endOffset <= offset { waiting.popFirst()?.completion(true) }
     }
 
-    func failAll() { while let first = waiting.popFirst() { first.then(false) } }
+    func failAll() { while let first = waiting.popFirst() { first.completion(false) } }
 }
 
 extension Log {

@@ -101,9 +101,9 @@ public struct MirrorAppender {
     }
 
     /// Sets the start of an empty log to `offset`. Followers do the same when they find that they cannot fetch.
-    public func begin(at offset: Int64, then: @escaping (Bool) -> Void) {
+    public func begin(at offset: Int64, completion: @escaping (Bool) -> Void) {
         precondition(log.logStartOffset == log.logEndOffset, "no record of a leader is taken back")
-        PartitionTruncation(hosted, .beginning(offset), resources, then).begin()
+        PartitionTruncation(hosted, .beginning(offset), resources, completion).begin()
     }
 
     /// Deletes the records before `offset`, as far as they are committed.

@@ -56,14 +56,14 @@ public struct PartitionFollower {
     ///
     /// - Parameters:
     ///   - records: whole batches, perhaps with the beginning of another one behind them. They must stay valid until
-    ///     the end of the tick. Without any, `then` runs when all that the log has is durable.
+    ///     the end of the tick. Without any, `completion` runs when all that the log has is durable.
     ///   - fetchOffset: the offset that the leader was asked for. It has no record between that and the first batch.
-    ///   - then: runs once if this succeeds: with true when all of it is durable, with false if it could not be stored.
+    ///   - completion: runs once if this succeeds: with true when all of it is durable, with false if it could not be stored.
     ///     It may run before this returns.
     /// - Throws: if this replica is not a follower or accepts no writes now, or a batch is damaged or does not fit the
     ///   log.
     public func follow(
-        records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, then: @escaping (Bool) -> Void
+        records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, completion: @escaping (Bool) -> Void
     ) throws(FollowRefusal) {
         guard case .follower = replica.role, replica.failure == nil, !resources.disk.isFailed(hosted.directory),
             !hosted.status.isDraining
@@ -94,14 +94,14 @@ public struct PartitionFollower {
             // The fetch was sent again.
             case .duplicate: break
             case .rejected(.beginsBeforeEmptyLog):
-                return followAnew(from: batch.header.baseOffset, Array(records), then)
+                return followAnew(from: batch.header.baseOffset, Array(records), completion)
             case .rejected(.storage): throw .unavailable
             case .rejected: throw .corrupt
             }
             previousEndOffset = batch.header.nextOffset
         }
         ReplicationThrottle(hosted: hosted).received(records.count)
-        hosted.following.wait(for: log.logEndOffset, then)
+        hosted.following.wait(for: log.logEndOffset, completion)
         // Normally the end of a write or sync does this, but none is pending.
         if log.acknowledgeableOffset >= log.logEndOffset {
             resources.loop.perform { hosted.following.stored(upTo: log.followedOffset) }
@@ -111,13 +111,13 @@ public struct PartitionFollower {
 
     /// The leader has deleted the first records of a batch, and the log begins inside that batch: it has to begin with
     /// it. As in Kafka the same bytes are appended then, since the leader refuses a fetch from before its log's start.
-    private func followAnew(from offset: Int64, _ records: [UInt8], _ then: @escaping (Bool) -> Void) {
+    private func followAnew(from offset: Int64, _ records: [UInt8], _ completion: @escaping (Bool) -> Void) {
         restart(at: offset) { isDone in
-            guard isDone else { return then(false) }
+            guard isDone else { return completion(false) }
             let memory = resources.outcomes.allocate(records.count)
             memory.copyBytes(from: records)
-            do throws(FollowRefusal) { try follow(records: memory, fetchOffset: offset, then: then) } catch {
-                then(false)
+            do throws(FollowRefusal) { try follow(records: memory, fetchOffset: offset, completion: completion) } catch {
+                completion(false)
             }
         }
     }
@@ -144,15 +144,15 @@ public struct PartitionFollower {
     /// If a newer leader epoch begins before the log can be cut, the log stays as it is: it has to be compared with the
     /// new leader's.
     ///
-    /// - Parameter then: receives whether the log ends at or before `offset` now; false where the partition was closed,
+    /// - Parameter completion: receives whether the log ends at or before `offset` now; false where the partition was closed,
     ///   or its log directory has failed.
-    public func truncate(to offset: Int64, then: @escaping (Bool) -> Void) {
-        PartitionTruncation(hosted, .end(offset), resources, then).begin()
+    public func truncate(to offset: Int64, completion: @escaping (Bool) -> Void) {
+        PartitionTruncation(hosted, .end(offset), resources, completion).begin()
     }
 
     /// Drops everything; the log is empty then and begins at `offset`. For a follower whose leader has nothing older.
     /// Otherwise as `truncate`.
-    public func restart(at offset: Int64, then: @escaping (Bool) -> Void) {
-        PartitionTruncation(hosted, .beginning(offset), resources, then).begin()
+    public func restart(at offset: Int64, completion: @escaping (Bool) -> Void) {
+        PartitionTruncation(hosted, .beginning(offset), resources, completion).begin()
     }
 }

@@ -56,12 +56,12 @@ public struct PartitionReader {
         return hosted.checkLeaderEpoch(epoch) ?? (hosted.replica.isLeader || !mustLead ? nil : .notLeaderOrFollower)
     }
 
-    /// Reads the partition, and calls `then` at once unless that needs the disk.
+    /// Reads the partition, and calls `completion` at once unless that needs the disk.
     ///
     /// - Parameter rack: as for `read(into:rack:)`.
-    public func read(rack: Name? = nil, then: @escaping (FetchedPartition) -> Void) {
+    public func read(rack: Name? = nil, completion: @escaping (FetchedPartition) -> Void) {
         var fetched = FetchedPartition(index: wanted.index)
-        if let pending = read(into: &fetched, rack: rack) { pending.finish(then: then) } else { then(fetched) }
+        if let pending = read(into: &fetched, rack: rack) { pending.finish(completion: completion) } else { completion(fetched) }
     }
 
     /// Fills in a result that is still empty. It is built in place, since copies would cost more than the read.
@@ -167,13 +167,13 @@ public struct PartitionReader {
         if hosted.replica.hasInSyncCandidate { resources.outcomes.changing.append(hosted) }
     }
 
-    fileprivate func finish(_ query: LogQueryResult<LogReadOutcome>, then: @escaping (FetchedPartition) -> Void) {
-        if case .ready(.bytes(let read)) = query { return load(read, then: then) }
+    fileprivate func finish(_ query: LogQueryResult<LogReadOutcome>, completion: @escaping (FetchedPartition) -> Void) {
+        if case .ready(.bytes(let read)) = query { return load(read, completion: completion) }
         hosted.consult(query) { result in
             switch result {
-            case .success(.bytes(let read)) where !isCached(read): load(read, then: then)
-            case .success(let outcome): then(fetched(outcome))
-            case .failure(let error): then(failed(error))
+            case .success(.bytes(let read)) where !isCached(read): load(read, completion: completion)
+            case .success(let outcome): completion(fetched(outcome))
+            case .failure(let error): completion(failed(error))
             }
         }
     }
@@ -182,11 +182,11 @@ public struct PartitionReader {
     private func isCached(_ read: LogRead) -> Bool { log.isRecent(read) || (try? read.isCached()) ?? false }
 
     /// Reads uncached records on the blocking pool, so that writing the response does not wait for the disk.
-    private func load(_ read: LogRead, then: @escaping (FetchedPartition) -> Void) {
+    private func load(_ read: LogRead, completion: @escaping (FetchedPartition) -> Void) {
         // The segment may be deleted meanwhile, and with it the list of its aborted transactions.
         let committed = options.readsCommitted ? fetched(.bytes(read)) : nil
         hosted.resources.runOnPool({ FileError.caught(read.load) }) { error in
-            then(error.map(failed) ?? committed ?? fetched(.bytes(read)))
+            completion(error.map(failed) ?? committed ?? fetched(.bytes(read)))
         }
     }
 
@@ -270,6 +270,6 @@ public final class PendingRead {
         self.query = query
     }
 
-    /// Reads on the blocking pool. `then` is never called at once.
-    public func finish(then: @escaping (FetchedPartition) -> Void) { reader.finish(query, then: then) }
+    /// Reads on the blocking pool. `completion` is never called at once.
+    public func finish(completion: @escaping (FetchedPartition) -> Void) { reader.finish(query, completion: completion) }
 }

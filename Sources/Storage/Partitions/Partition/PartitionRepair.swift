@@ -36,25 +36,25 @@ public struct PartitionRepair {
     public func setExpected(_ isExpected: Bool) { hosted.status.repair = isExpected ? .copying : .none }
 
     /// Stores another replica's response to a fetch from `repair.nextOffset`. If that was the last part, the log has
-    /// the records when `then` runs.
+    /// the records when `completion` runs.
     ///
-    /// - Parameter then: gets how far the repair is now; nil if it has failed, and its file is gone.
-    public func append(_ records: [UInt8], into repair: SegmentRepair, then: @escaping (SegmentRepair?) -> Void) {
+    /// - Parameter completion: gets how far the repair is now; nil if it has failed, and its file is gone.
+    public func append(_ records: [UInt8], into repair: SegmentRepair, completion: @escaping (SegmentRepair?) -> Void) {
         // The directory may belong to another topic by now.
-        guard !hosted.replica.isClosed else { return then(nil) }
+        guard !hosted.replica.isClosed else { return completion(nil) }
         resources.runOnPool({ () -> SegmentRepair? in
             var repair = repair
             return (try? records.withUnsafeBytes { try repair.store($0) }) == true ? repair : nil
         }) { next in
-            let fail = { resources.runOnPool({ repair.abandon() }) { then(nil) } }
+            let fail = { resources.runOnPool({ repair.abandon() }) { completion(nil) } }
             guard let next else { return fail() }
-            guard next.isComplete else { return then(next) }
-            replace(by: next) { $0 ? then(next) : fail() }
+            guard next.isComplete else { return completion(next) }
+            replace(by: next) { $0 ? completion(next) : fail() }
         }
     }
 
-    private func replace(by repair: SegmentRepair, then: @escaping (Bool) -> Void) {
-        guard hosted.status.move == .none, !hosted.replica.isClosed else { return then(false) }
+    private func replace(by repair: SegmentRepair, completion: @escaping (Bool) -> Void) {
+        guard hosted.status.move == .none, !hosted.replica.isClosed else { return completion(false) }
         enter(.replacing)
         resources.host.endCompaction(hosted) {
             PartitionTruncation(hosted, .repaired(repair), resources) { isReplaced in
@@ -64,7 +64,7 @@ public struct PartitionRepair {
                         "corrupt records were replaced by those of another replica: check the disk",
                         metadata: metadata(repair.offsets))
                 }
-                then(isReplaced)
+                completion(isReplaced)
             }.begin()
         }
     }

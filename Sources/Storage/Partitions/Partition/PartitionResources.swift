@@ -46,9 +46,9 @@ final class PartitionResources {
         members = ClusterMembers(node: environment.nodeID, incarnationID: environment.incarnationID)
     }
 
-    /// Runs `job` on the blocking pool and `then` here with its result.
-    func runOnPool<Result: Sendable>(_ job: @escaping @Sendable () -> Result, then: @escaping (Result) -> Void) {
-        loop.run(patientlyOn: environment.pool, job: job, then: then)
+    /// Runs `job` on the blocking pool and `completion` here with its result.
+    func runOnPool<Result: Sendable>(_ job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void) {
+        loop.run(patientlyOn: environment.pool, job: job, completion: completion)
     }
 
     private static let log = Logger(label: "log")

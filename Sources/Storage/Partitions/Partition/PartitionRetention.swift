@@ -91,23 +91,23 @@ public struct PartitionRetention {
         public let error: ErrorCode
     }
 
-    /// DeleteRecords: raises the log start. `then` runs when a restart would find it, and so would all replicas
+    /// DeleteRecords: raises the log start. `completion` runs when a restart would find it, and so would all replicas
     /// that may be elected.
     ///
     /// - Parameter offset: the new start; -1 stands for the high watermark.
-    public func deleteRecords(before offset: Int64, timeout: Interval, then: @escaping (Result<Int64, Refusal>) -> Void)
+    public func deleteRecords(before offset: Int64, timeout: Interval, completion: @escaping (Result<Int64, Refusal>) -> Void)
     {
         let policy = log.configuration.cleanupPolicy
         if policy.contains(.compact) && !policy.contains(.delete) || hosted.isReadOnly {
-            return then(.failure(Refusal(error: .policyViolation)))
+            return completion(.failure(Refusal(error: .policyViolation)))
         }
         let wanted = offset == -1 ? hosted.replica.highWatermark : offset
         guard wanted >= 0, wanted <= hosted.replica.highWatermark else {
-            return then(.failure(Refusal(error: .offsetOutOfRange)))
+            return completion(.failure(Refusal(error: .offsetOutOfRange)))
         }
         let deadline = resources.loop.now + timeout
         raiseStart(to: wanted) { result in
-            if case .success(let start) = result { awaitFollowers(start, until: deadline, then) } else { then(result) }
+            if case .success(let start) = result { awaitFollowers(start, until: deadline, completion) } else { completion(result) }
         }
     }
 
@@ -124,34 +124,34 @@ public struct PartitionRetention {
         }
     }
 
-    /// `then` runs when a restart would find the new start.
-    func raiseStart(to offset: Int64, then: @escaping (Result<Int64, Refusal>) -> Void) {
+    /// `completion` runs when a restart would find the new start.
+    func raiseStart(to offset: Int64, completion: @escaping (Result<Int64, Refusal>) -> Void) {
         if log.deleteRecords(before: offset) {
             hosted.replica.logStartMoved()
             enforce(.deletedRecords)
             resources.disk.requestSync(hosted)
         } else if offset <= hosted.beginning.keptStart {
-            return then(.success(log.logStartOffset))
+            return completion(.success(log.logStartOffset))
         }
-        storeStart(log.logStartOffset, attempts: PartitionRetention.storeAttempts, then)
+        storeStart(log.logStartOffset, attempts: PartitionRetention.storeAttempts, completion)
     }
 
     /// A follower that does not know the new start would serve the records again as a leader.
     private func awaitFollowers(
-        _ start: Int64, until deadline: MonotonicTime, _ then: @escaping (Result<Int64, Refusal>) -> Void
+        _ start: Int64, until deadline: MonotonicTime, _ completion: @escaping (Result<Int64, Refusal>) -> Void
     ) {
         guard let leadership = hosted.replica.leadership, !hosted.replica.isClosed else {
-            return then(.failure(Refusal(error: .notLeaderOrFollower)))
+            return completion(.failure(Refusal(error: .notLeaderOrFollower)))
         }
-        if leadership.haveFollowersDeleted(before: start) { return then(.success(start)) }
-        guard resources.loop.now < deadline else { return then(.failure(Refusal(error: .requestTimedOut))) }
+        if leadership.haveFollowersDeleted(before: start) { return completion(.success(start)) }
+        guard resources.loop.now < deadline else { return completion(.failure(Refusal(error: .requestTimedOut))) }
         resources.loop.schedule(after: PartitionRetention.followerInterval) {
-            awaitFollowers(start, until: deadline, then)
+            awaitFollowers(start, until: deadline, completion)
         }
     }
 
-    private func storeStart(_ start: Int64, attempts: Int, _ then: @escaping (Result<Int64, Refusal>) -> Void) {
-        guard !hosted.replica.isClosed else { return then(.failure(Refusal(error: .notLeaderOrFollower))) }
+    private func storeStart(_ start: Int64, attempts: Int, _ completion: @escaping (Result<Int64, Refusal>) -> Void) {
+        guard !hosted.replica.isClosed else { return completion(.failure(Refusal(error: .notLeaderOrFollower))) }
         let checkpoint = hosted.checkpoint
         let truncations = hosted.status.truncations
         resources.keep(checkpoint) { isKept in
@@ -161,21 +161,21 @@ public struct PartitionRetention {
                     hosted.beginning.keptStart = max(hosted.beginning.keptStart, checkpoint.logStartOffset)
                     resources.host.keptStartMoved(hosted)
                 }
-                return then(.success(start))
+                return completion(.success(start))
             }
-            guard attempts > 1 else { return then(.failure(Refusal(error: .kafkaStorageError))) }
+            guard attempts > 1 else { return completion(.failure(Refusal(error: .kafkaStorageError))) }
             resources.freeSpace(in: hosted.directory)
             resources.loop.schedule(after: PartitionRetention.retryInterval) {
-                storeStart(start, attempts: attempts - 1, then)
+                storeStart(start, attempts: attempts - 1, completion)
             }
         }
     }
 }
 
 extension PartitionResources {
-    /// Stores a checkpoint at once; `then` receives whether it is durable.
-    func keep(_ checkpoint: LogCheckpoint, then: @escaping (Bool) -> Void) {
-        let reply = loop.expect(then)
+    /// Stores a checkpoint at once; `completion` receives whether it is durable.
+    func keep(_ checkpoint: LogCheckpoint, completion: @escaping (Bool) -> Void) {
+        let reply = loop.expect(completion)
         directoryManager(of: checkpoint.directory).mailbox.post(.keep(checkpoint, reply: reply))
     }
 }

@@ -29,16 +29,16 @@ final class PartitionTruncation {
     private let resources: PartitionResources
     /// The leader epoch in which the log was compared with the leader's.
     private let leaderEpoch: LeaderEpoch
-    private let then: (Bool) -> Void
+    private let completion: (Bool) -> Void
 
     init(
-        _ hosted: HostedPartition, _ target: Target, _ resources: PartitionResources, _ then: @escaping (Bool) -> Void
+        _ hosted: HostedPartition, _ target: Target, _ resources: PartitionResources, _ completion: @escaping (Bool) -> Void
     ) {
         self.hosted = hosted
         self.target = target
         self.resources = resources
         leaderEpoch = hosted.replica.leaderEpoch
-        self.then = then
+        self.completion = completion
     }
 
     private var log: Log { hosted.log }
@@ -48,11 +48,11 @@ final class PartitionTruncation {
     // MARK: Waiting
 
     func begin() {
-        guard isPossible else { return then(false) }
+        guard isPossible else { return completion(false) }
         // The broker may lead now, and have taken records that must not be cut.
-        guard hosted.replica.leaderEpoch == leaderEpoch || !dropsRecords else { return then(true) }
+        guard hosted.replica.leaderEpoch == leaderEpoch || !dropsRecords else { return completion(true) }
         if log.isCompacting { return resources.host.endCompaction(hosted) { [self] in begin() } }
-        if case .end(let offset) = target, offset >= log.logEndOffset, log.hasLoggedWrites { return then(true) }
+        if case .end(let offset) = target, offset >= log.logEndOffset, log.hasLoggedWrites { return completion(true) }
         guard log.isIdle, hosted.beginning.deletions.isEmpty else {
             resources.disk.requestRelease(hosted)
             resources.loop.schedule(after: PartitionTruncation.restInterval) { [self] in begin() }
@@ -62,10 +62,10 @@ final class PartitionTruncation {
         case .beginning(let offset): restart(at: offset)
         case .repaired(let repair):
             guard let replacement = log.beginReplacement(by: repair, now: resources.loop.wallClockMs) else {
-                return then(false)
+                return completion(false)
             }
             prepare(replacement)
-        case .end(let offset) where offset >= log.logEndOffset: then(true)
+        case .end(let offset) where offset >= log.logEndOffset: completion(true)
         case .end(let offset): findCut(before: offset)
         }
     }
@@ -75,7 +75,7 @@ final class PartitionTruncation {
             switch found {
             case .failure(let error):
                 resources.disk.fail(hosted, with: error)
-                then(false)
+                completion(false)
             case .success(let cut):
                 // The response may have taken a while.
                 guard isPossible, log.isIdle, hosted.beginning.deletions.isEmpty,
@@ -123,13 +123,13 @@ final class PartitionTruncation {
         guard isPossible else { return abandon() }
         resources.keep(hosted.checkpoint) { [self] isKept in
             guard isKept else { return retry { [self] in store(truncation) } }
-            run({ () throws(FileError) in try truncation.perform() }, then: end)
+            run({ () throws(FileError) in try truncation.perform() }, completion: end)
         }
     }
 
     /// Runs a step on the pool, and retries as long as it fails for lack of space.
     private func run<Value: Sendable>(
-        _ step: @escaping @Sendable () throws(FileError) -> Value, then next: @escaping (Value) -> Void
+        _ step: @escaping @Sendable () throws(FileError) -> Value, completion next: @escaping (Value) -> Void
     ) {
         guard isPossible else { return abandon() }
         resources.runOnPool({ () -> Result<Value, FileError> in
@@ -137,7 +137,7 @@ final class PartitionTruncation {
         }) { [self] outcome in
             switch outcome {
             case .success(let value): next(value)
-            case .failure(let error) where error.isTransient: retry { [self] in run(step, then: next) }
+            case .failure(let error) where error.isTransient: retry { [self] in run(step, completion: next) }
             case .failure(let error):
                 if isPossible { resources.disk.fail(hosted, with: error) }
                 abandon()
@@ -184,7 +184,7 @@ final class PartitionTruncation {
 
     private func finish(_ isTruncated: Bool) {
         if isTruncated, dropsRecords { hosted.replica.logWasCut() }
-        then(isTruncated)
+        completion(isTruncated)
         let queries = hosted.status.postponedQueries
         hosted.status.postponedQueries = []
         for query in queries { query() }

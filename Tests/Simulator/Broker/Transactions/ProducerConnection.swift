@@ -18,7 +18,7 @@ final class ProducerConnection: ConnectionHandler {
     private var connection: Connection?
     private var pipeline = RequestPipeline<TransactionStep>()
     private var unsent: [UInt8] = []
-    private var waiters: [(timer: DeadlineToken, then: (Outcome) -> Void)] = []
+    private var waiters: [(timer: DeadlineToken, completion: (Outcome) -> Void)] = []
     private(set) var hasEnded = false
 
     var isIdle: Bool { connection != nil && !hasEnded && waiters.isEmpty }
@@ -36,10 +36,10 @@ final class ProducerConnection: ConnectionHandler {
         }
     }
 
-    func send(_ request: ClientRequest<TransactionStep>, then: @escaping (Outcome) -> Void) {
-        guard !hasEnded else { return then(.notSent) }
+    func send(_ request: ClientRequest<TransactionStep>, completion: @escaping (Outcome) -> Void) {
+        guard !hasEnded else { return completion(.notSent) }
         world.attempt { _ in unsent += try pipeline.frame(request) }
-        waiters.append((loop.schedule(after: ProducerConnection.patience) { [self] in close() }, then))
+        waiters.append((loop.schedule(after: ProducerConnection.patience) { [self] in close() }, completion))
         flush()
     }
 
@@ -63,7 +63,7 @@ final class ProducerConnection: ConnectionHandler {
     private func finishOldest(_ outcome: Outcome) {
         let waiter = waiters.removeFirst()
         loop.cancel(waiter.timer)
-        waiter.then(outcome)
+        waiter.completion(outcome)
     }
 
     func received(_ frame: UnsafeMutableRawBufferPointer) -> FrameDisposition {

@@ -84,10 +84,10 @@ import Testing
     }
 
     /// Asks until Kafka's broker has heard from its controller of the topic.
-    private func find(_ topic: String, _ session: Session, then: @escaping (ClusterMetadata.Topic) -> Void) {
+    private func find(_ topic: String, _ session: Session, completion: @escaping (ClusterMetadata.Topic) -> Void) {
         session.client.describeCluster { [self] cluster in
-            if let found = (try? cluster.get())?.topics[topic] { return then(found) }
-            if !session.isDone { find(topic, session, then: then) }
+            if let found = (try? cluster.get())?.topics[topic] { return completion(found) }
+            if !session.isDone { find(topic, session, completion: completion) }
         }
     }
 

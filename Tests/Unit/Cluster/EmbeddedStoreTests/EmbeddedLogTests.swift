@@ -167,7 +167,7 @@ private final class HeldJobs: StoreJobs {
     private var held: [() -> Void] = []
     var count: Int { held.count }
 
-    func run<Result: Sendable>(_ job: @escaping @Sendable () -> Result, then completion: @escaping (Result) -> Void) {
+    func run<Result: Sendable>(_ job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void) {
         held.append { completion(job()) }
     }
 

@@ -26,26 +26,26 @@ final class GatewayBroker {
         log.follow(follower.receive, caughtUp: caughtUp)
     }
 
-    /// Runs `then` when the follower has every entry. An empty proposal is overtaken by the first entry that was missing, not the last.
-    func catchUp(then: @escaping () -> Void) {
+    /// Runs `completion` when the follower has every entry. An empty proposal is overtaken by the first entry that was missing, not the last.
+    func catchUp(completion: @escaping () -> Void) {
         log.propose([], behind: follower.newestEntry, now: 0) { [self] outcome in
-            if outcome == .overtaken { catchUp(then: then) } else { then() }
+            if outcome == .overtaken { catchUp(completion: completion) } else { completion() }
         }
     }
 
     /// Stores these values one after the other. A decision that was overtaken is made again.
-    func store(_ values: [String], then: @escaping () -> Void) {
-        guard let value = values.first else { return then() }
+    func store(_ values: [String], completion: @escaping () -> Void) {
+        guard let value = values.first else { return completion() }
         let record = MetadataRecord.configuration(ConfigurationRecord(resource: .topic("t"), key: "k", value: value))
         log.propose([record], behind: follower.newestEntry, now: eventLoop.wallClockMs) { [self] outcome in
             switch outcome {
-            case .overtaken: store(values, then: then)
+            case .overtaken: store(values, completion: completion)
             case .stored:
                 stored.append(value)
-                store(Array(values.dropFirst()), then: then)
+                store(Array(values.dropFirst()), completion: completion)
             case .refused, .failed:
                 Issue.record("\(value.prefix(20)): \(outcome)")
-                then()
+                completion()
             }
         }
     }

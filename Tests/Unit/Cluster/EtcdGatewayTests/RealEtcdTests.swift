@@ -134,7 +134,7 @@ import Testing
                         try FileManager.default.copyItem(atPath: server.folder, toPath: backup)
                         try server.start()
                     } catch { Issue.record("\(error)") }
-                    broker?.store(["2"], then: restore)
+                    broker?.store(["2"], completion: restore)
                 }
             }
         }

@@ -22,8 +22,8 @@ import Testing
             for action in due { action() }
         }
 
-        func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
-            etcd.run(transaction) { [self] result in responses.append { then(result) } }
+        func run(_ transaction: EtcdTransaction, completion: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
+            etcd.run(transaction) { [self] result in responses.append { completion(result) } }
         }
 
         func watch(_ prefix: String, from revision: Int64, receive: @escaping (EtcdWatchReport) -> Void)
@@ -32,11 +32,11 @@ import Testing
             etcd.watch(prefix, from: revision, receive: receive)
         }
 
-        func makeLease(seconds: Int, then: @escaping (Result<Int64, EtcdError>) -> Void) {}
-        func renewLease(_ lease: Int64, then: @escaping (Result<Int, EtcdError>) -> Void) {}
+        func makeLease(seconds: Int, completion: @escaping (Result<Int64, EtcdError>) -> Void) {}
+        func renewLease(_ lease: Int64, completion: @escaping (Result<Int, EtcdError>) -> Void) {}
         func endLease(_ lease: Int64) {}
         func compact(before revision: Int64) {}
-        func readUsage(then: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {}
+        func readUsage(completion: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {}
         func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void) { timers.append(action) }
     }
 

@@ -15,20 +15,20 @@ import Testing
 
         init(usage: EtcdUsage) { self.usage = usage }
 
-        func run(_ transaction: EtcdTransaction, then: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
+        func run(_ transaction: EtcdTransaction, completion: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
             let reads = transaction.operations.filter { if case .read = $0 { true } else { false } }
-            then(.success(EtcdResponse(revision: 1, conditionsHeld: true, reads: reads.map { _ in [] })))
+            completion(.success(EtcdResponse(revision: 1, conditionsHeld: true, reads: reads.map { _ in [] })))
         }
 
         func watch(
             _ prefix: String, from revision: Int64, receive: @escaping (EtcdWatchReport) -> Void
         ) -> any EtcdWatch { Watch() }
 
-        func makeLease(seconds: Int, then: @escaping (Result<Int64, EtcdError>) -> Void) { then(.success(1)) }
-        func renewLease(_ lease: Int64, then: @escaping (Result<Int, EtcdError>) -> Void) { then(.success(4)) }
+        func makeLease(seconds: Int, completion: @escaping (Result<Int64, EtcdError>) -> Void) { completion(.success(1)) }
+        func renewLease(_ lease: Int64, completion: @escaping (Result<Int, EtcdError>) -> Void) { completion(.success(4)) }
         func endLease(_ lease: Int64) {}
         func compact(before revision: Int64) {}
-        func readUsage(then: @escaping (Result<EtcdUsage, EtcdError>) -> Void) { then(.success(usage)) }
+        func readUsage(completion: @escaping (Result<EtcdUsage, EtcdError>) -> Void) { completion(.success(usage)) }
         func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void) {}
     }
 

@@ -22,7 +22,7 @@ import Testing
     private func export(_ id: Int, _ cluster: SimulatedCluster) throws -> BrokerExport {
         var input = ConfigurationInput()
         input.arguments = [.init(key: "log.dirs", value: "/data")]
-        let broker = StoppedBroker(try BrokerConfiguration(input), try #require(cluster.disks[id]))
+        let broker = StoppedBroker(try BrokerConfiguration(input), fileSystem: try #require(cluster.disks[id]))
         return try BrokerExport(broker.export { Issue.record("\($0)") }.encoded)
     }
 

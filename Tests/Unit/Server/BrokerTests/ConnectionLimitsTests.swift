@@ -14,7 +14,7 @@ import Testing
             .init(key: "martlet.http.listeners", value: "127.0.0.1:9644"),
             .init(key: "martlet.registry.listeners", value: "127.0.0.1:8081"),
         ]
-        let shares = DescriptorShares(limit: limit, try BrokerConfiguration(input))
+        let shares = DescriptorShares(limit: limit, configuration: try BrokerConfiguration(input))
         let http = 2 * (shares.http.connections + shares.http.spareConnections)
         #expect(shares.logs == limit / 2)
         #expect(shares.connections >= limit / 5)

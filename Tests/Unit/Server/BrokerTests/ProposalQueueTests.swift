@@ -20,10 +20,10 @@ import Testing
     }
 
     /// Adds a decision that takes the next ten producer ids.
-    private func takeTen(_ then: @escaping (_ from: Int64, _ isStored: Bool) -> Void) {
+    private func takeTen(_ completion: @escaping (_ from: Int64, _ isStored: Bool) -> Void) {
         queue.add { image in
             let first = image.nextProducerId
-            return Decision(records: [ProposalQueueTests.producerIDs(first + 10)]) { then(first, $0) }
+            return Decision(records: [ProposalQueueTests.producerIDs(first + 10)]) { completion(first, $0) }
         }
     }
 
@@ -89,7 +89,7 @@ import Testing
 
 /// A metadata log whose outcomes a test decides.
 private final class ScriptedLog: MetadataLog {
-    private(set) var proposed: [(records: [MetadataRecord], then: (ProposalOutcome) -> Void)] = []
+    private(set) var proposed: [(records: [MetadataRecord], completion: (ProposalOutcome) -> Void)] = []
     private var deliver: (MetadataDelivery) -> Void = { _ in }
     private var position = MetadataPosition.start
     private var count: UInt64 = 0
@@ -103,10 +103,10 @@ private final class ScriptedLog: MetadataLog {
 
     func propose(
         _ records: [MetadataRecord], behind predecessor: ProposalID, now: Int64,
-        then: @escaping (ProposalOutcome) -> Void
+        completion: @escaping (ProposalOutcome) -> Void
     ) {
         #expect(predecessor == id(count), "decided over an old image")
-        proposed.append((records, then))
+        proposed.append((records, completion))
     }
 
     private func id(_ number: UInt64) -> ProposalID { number == 0 ? .none : ProposalID(UUID(high: 1, low: number)) }
@@ -118,7 +118,7 @@ private final class ScriptedLog: MetadataLog {
         deliver(.entries([MetadataEntry(id: id(count), predecessor: id(count - 1), batch: batch)]))
     }
 
-    func respond(_ outcome: ProposalOutcome) { proposed.removeFirst().then(outcome) }
+    func respond(_ outcome: ProposalOutcome) { proposed.removeFirst().completion(outcome) }
 
     /// Stores the pending proposal. Returns false if there is none.
     @discardableResult
@@ -135,13 +135,13 @@ private final class ScriptedLog: MetadataLog {
         respond(.overtaken)
     }
 
-    func eraseHistory(before offset: Int64, keeping image: ClusterImage, now: Int64, then: @escaping (String?) -> Void)
+    func eraseHistory(before offset: Int64, keeping image: ClusterImage, now: Int64, completion: @escaping (String?) -> Void)
     {
         erasures.append(offset)
-        then(erasureProblem)
+        completion(erasureProblem)
     }
 
     func wantsSnapshot(now: Int64) -> Bool { false }
-    func writeSnapshot(of image: ClusterImage, now: Int64, then: @escaping (String?) -> Void) { then(nil) }
-    func close(now: Int64, then: @escaping (String?) -> Void) { then(nil) }
+    func writeSnapshot(of image: ClusterImage, now: Int64, completion: @escaping (String?) -> Void) { completion(nil) }
+    func close(now: Int64, completion: @escaping (String?) -> Void) { completion(nil) }
 }

@@ -47,7 +47,7 @@ private final class Messages: Sendable {
 }
 
 private final class Subscriber: PartitionSubscriber {
-    var subscriberPlace = 0
+    var subscriberIndex = 0
     var newestBytes = 0
 
     func partitionMoved(bytes: Int) { newestBytes = bytes }

@@ -36,7 +36,7 @@ import Testing
             let memory = hosted.resources.outcomes.allocate(response.count)
             memory.copyBytes(from: response)
             do {
-                try hosted.follower.follow(records: memory, fetchOffset: fetchOffset, then: reply)
+                try hosted.follower.follow(records: memory, fetchOffset: fetchOffset, completion: reply)
             } catch {
                 reply(false)
             }

@@ -32,20 +32,20 @@ import Testing
 
     @Test func theLogGoesOnBehindTheCut() throws {
         try append(30)
-        let isCut: Bool = try host.wait { hosted, reply in hosted.follower.truncate(to: 12, then: reply) }
+        let isCut: Bool = try host.wait { hosted, reply in hosted.follower.truncate(to: 12, completion: reply) }
         #expect(isCut)
         #expect(try offsets() == 0..<12)
         #expect(try checkpoint(.recoveryPoint) == 12)
         try append(3)
         #expect(try offsets() == 0..<15)
-        let hasNothingToCut: Bool = try host.wait { hosted, reply in hosted.follower.truncate(to: 100, then: reply) }
+        let hasNothingToCut: Bool = try host.wait { hosted, reply in hosted.follower.truncate(to: 100, completion: reply) }
         #expect(hasNothingToCut)
         #expect(try offsets() == 0..<15)
     }
 
     @Test func theLogBeginsAnew() throws {
         try append(30)
-        let isEmpty: Bool = try host.wait { hosted, reply in hosted.follower.restart(at: 500, then: reply) }
+        let isEmpty: Bool = try host.wait { hosted, reply in hosted.follower.restart(at: 500, completion: reply) }
         #expect(isEmpty)
         #expect(try offsets() == 500..<500)
         #expect(try checkpoint(.recoveryPoint) == 500)
@@ -55,7 +55,7 @@ import Testing
 
     /// The leader has deleted the first records of the batch that it sends.
     @Test func aFollowerBeginsWithAWholeBatch() throws {
-        let isEmpty: Bool = try host.wait { hosted, reply in hosted.follower.restart(at: 15, then: reply) }
+        let isEmpty: Bool = try host.wait { hosted, reply in hosted.follower.restart(at: 15, completion: reply) }
         #expect(isEmpty)
         let isStored: Bool = try host.wait { hosted, reply in
             _ = hosted.apply(ReplicaAssignment(role: .follower(of: 2), leaderEpoch: 0))
@@ -63,7 +63,7 @@ import Testing
             memory.copyBytes(from: HostThread.batch(of: 10))
             do {
                 try MutableRecordBatchView(memory).assign(baseOffset: 10, partitionLeaderEpoch: 0)
-                try hosted.follower.follow(records: memory, fetchOffset: 15, then: reply)
+                try hosted.follower.follow(records: memory, fetchOffset: 15, completion: reply)
             } catch {
                 reply(false)
             }
@@ -90,7 +90,7 @@ import Testing
         let isDone: Bool = try host.wait { hosted, reply in
             _ = hosted.apply(ReplicaAssignment(role: .follower(of: 2), leaderEpoch: 7))
             let isWritten = HostThread.fill(hosted.log, batches: 1) {
-                hosted.follower.truncate(to: 12, then: reply)
+                hosted.follower.truncate(to: 12, completion: reply)
                 #expect(!hosted.log.isTruncating)
                 _ = hosted.apply(ReplicaAssignment(role: .leader, leaderEpoch: 8))
             }
@@ -103,7 +103,7 @@ import Testing
     @Test func aClosedPartitionIsLeftAlone() throws {
         try append(30)
         let isCut: Bool = try host.wait { hosted, reply in
-            hosted.follower.truncate(to: 12, then: reply)
+            hosted.follower.truncate(to: 12, completion: reply)
             hosted.close()
         }
         #expect(!isCut)

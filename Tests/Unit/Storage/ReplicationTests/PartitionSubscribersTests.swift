@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct PartitionSubscribersTests {
     private final class Subscriber: PartitionSubscriber {
-        var subscriberPlace = 0
+        var subscriberIndex = 0
         func partitionMoved(bytes: Int) {}
         func partitionClosed() {}
     }

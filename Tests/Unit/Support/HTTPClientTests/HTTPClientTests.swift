@@ -131,7 +131,7 @@ import Testing
                     exchange?.cancel()
                     stream.finish()
                     done()
-                }, then: { Issue.record("the stream has ended: \($0)") })
+                }, completion: { Issue.record("the stream has ended: \($0)") })
         }
     }
 }

@@ -14,8 +14,8 @@ import Testing
             var watch: DescriptorWatch?
             var reported: [DescriptorWatch.Events] = []
             /// Lets some ticks pass in which an event could be reported.
-            func rest(_ ticks: Int, then: @escaping () -> Void) {
-                eventLoop.perform { if ticks == 0 { then() } else { rest(ticks - 1, then: then) } }
+            func rest(_ ticks: Int, completion: @escaping () -> Void) {
+                eventLoop.perform { if ticks == 0 { completion() } else { rest(ticks - 1, completion: completion) } }
             }
             watch = try? eventLoop.watch(reader, for: []) { events in
                 reported.append(events)

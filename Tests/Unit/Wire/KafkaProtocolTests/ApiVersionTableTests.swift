@@ -34,9 +34,9 @@ struct ApiVersionTableTests {
 struct ErrorCodeTests {
     @Test func names() {
         #expect(
-            ErrorCode.unknownServerError == -1 && "\(ErrorCode.unknownServerError)" == "UNKNOWN_SERVER_ERROR")
-        #expect(ErrorCode.none == 0 && "\(ErrorCode.none)" == "NONE")
-        #expect(ErrorCode.rebootstrapRequired == 129)
+            ErrorCode.unknownServerError.rawValue == -1 && "\(ErrorCode.unknownServerError)" == "UNKNOWN_SERVER_ERROR")
+        #expect(ErrorCode.none.rawValue == 0 && "\(ErrorCode.none)" == "NONE")
+        #expect(ErrorCode.rebootstrapRequired.rawValue == 129)
         #expect("\(ErrorCode.shareSessionLimitReached)" == "SHARE_SESSION_LIMIT_REACHED")
         #expect("\(ErrorCode(rawValue: 134))" == "134" && "\(ErrorCode(rawValue: -2))" == "-2")
         #expect("\(ErrorCode(rawValue: .min))" == "-32768" && "\(ErrorCode(rawValue: .max))" == "32767")

@@ -27,7 +27,7 @@ extension Diagnosis {
     private mutating func examineDescriptors(
         _ machine: MachineFacts, _ configuration: BrokerConfiguration, _ partitionCount: Int
     ) {
-        let shares = DescriptorShares(limit: machine.openFiles, configuration)
+        let shares = DescriptorShares(limit: machine.openFiles, configuration: configuration)
         let wanted = configuration.network.maximumConnections
         let raise = "'ulimit -Hn 1048576' in the shell that starts it, or LimitNOFILE=1048576 in its systemd unit"
         if shares.connections < wanted {

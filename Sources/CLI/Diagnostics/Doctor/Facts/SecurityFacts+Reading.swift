@@ -14,7 +14,7 @@ extension SecurityFacts {
         facts.openData = SecurityFolder.refusal(of: configuration)
         for listener in configuration.tlsListeners {
             do {
-                let tls = try ListenerTLS(listener, configuration.settings)
+                let tls = try ListenerTLS(listener, settings: configuration.settings)
                 facts.weakCipherSuites.append((listener.name, tls.context.weakCipherSuites))
                 facts.certificates += tls.context.identities.flatMap { [$0.certificate] + $0.intermediates }
                 facts.authorities += (try? tls.settings.authorities()) ?? []

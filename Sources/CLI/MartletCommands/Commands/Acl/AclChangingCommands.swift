@@ -143,7 +143,7 @@ struct AclSuggestCommand: ParsableCommand {
 
 extension ClusterSession {
     /// Adds rules and prints them, or fails the command.
-    fileprivate func add(_ rules: [AclBinding], _ output: OutputOptions, then: @escaping () -> Void) {
+    fileprivate func add(_ rules: [AclBinding], _ output: OutputOptions, completion: @escaping () -> Void) {
         admin.acls.create(
             rules,
             report: {
@@ -151,6 +151,6 @@ extension ClusterSession {
                     self.write(output.choose("added: \(rule.text.printable)\n", result: "added", of: rule.json))
                 }
             },
-            completion: orFail(then))
+            completion: orFail(completion))
     }
 }

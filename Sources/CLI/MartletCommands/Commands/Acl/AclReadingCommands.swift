@@ -103,13 +103,13 @@ struct AclExplainCommand: ParsableCommand {
 
 extension ClusterSession {
     /// Reads the policy, or fails the command.
-    func readPolicy(then: @escaping (AccessPolicy) -> Void) {
+    func readPolicy(completion: @escaping (AccessPolicy) -> Void) {
         call(admin.acls.policy) { [self] policy in
             if !policy.isOfMartlet {
                 terminal.writeError(
                     "note: the broker's settings are not known, so super users and subjects are left out\n")
             }
-            then(policy)
+            completion(policy)
         }
     }
 }

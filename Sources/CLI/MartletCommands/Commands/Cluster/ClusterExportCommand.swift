@@ -40,7 +40,7 @@ struct ClusterExportCommand: ParsableCommand {
         guard try ExportFile(file).isReplaceable() else {
             throw ValidationError("\(file) exists, and is no export of a broker: choose another name")
         }
-        let stopped = StoppedBroker(try BrokerConfiguration(try broker.configurationInput()), fileSystem)
+        let stopped = StoppedBroker(try BrokerConfiguration(try broker.configurationInput()), fileSystem: fileSystem)
         let export = try stopped.export { terminal.writeError("warning: \($0)\n") }
         try fileSystem.replacePrivate(file, with: export.encoded)
         let metadata = export.copy.map { "the metadata up to record \($0.newest.position.offset)" }

@@ -48,7 +48,7 @@ struct ReassignmentRun {
     }
 
     private static func warnOfFewReplicas(
-        _ plan: ReassignmentPlan, _ session: ClusterSession, then: @escaping () -> Void
+        _ plan: ReassignmentPlan, _ session: ClusterSession, completion: @escaping () -> Void
     ) {
         session.admin.reassignments.shortages(after: plan) { shortages in
             for shortage in shortages {
@@ -60,7 +60,7 @@ struct ReassignmentRun {
 
                     """)
             }
-            then()
+            completion()
         }
     }
 

@@ -88,9 +88,9 @@ struct ImportCommand: ParsableCommand {
     /// One by one, because a broker that refuses one setting of a request refuses all.
     private func set(
         _ changes: ArraySlice<(owner: SettingsOwner, setting: SettingOverride)>, _ session: ClusterSession,
-        then: @escaping () -> Void
+        completion: @escaping () -> Void
     ) {
-        guard let (owner, setting) = changes.first else { return then() }
+        guard let (owner, setting) = changes.first else { return completion() }
         session.admin.settings.alter(of: owner, [setting]) { result in
             switch result {
             case .success: session.write(setting.report(for: owner, output))
@@ -100,7 +100,7 @@ struct ImportCommand: ParsableCommand {
                         "\(setting.name) is not set: \(error)".printable + "\n", result: "failed",
                         ["name": .string(setting.name), "error": .string("\(error)")]))
             }
-            set(changes.dropFirst(), session, then: then)
+            set(changes.dropFirst(), session, completion: completion)
         }
     }
 

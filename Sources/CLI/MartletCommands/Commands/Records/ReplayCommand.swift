@@ -66,7 +66,7 @@ struct ReplayCommand: ParsableCommand {
         }
     }
 
-    private func select(_ session: ClusterSession, then: @escaping (RecordSelection) -> Void) {
+    private func select(_ session: ClusterSession, completion: @escaping (RecordSelection) -> Void) {
         let numbers = partition.isEmpty ? Array(offsets.keys) : partition
         let end = until?.position(nowMs: session.eventLoop.wallClockMs) ?? .latest
         let selection = PartitionSelection(topic: source, partitions: numbers.isEmpty ? nil : numbers)
@@ -75,7 +75,7 @@ struct ReplayCommand: ParsableCommand {
             ReadingBounds.lookUp(partitions, from: from, until: end, isolationLevel: isolation.level, session) {
                 var records = RecordSelection(topic: source, topicID: id, ranges: $0.ranges, unavailable: [])
                 records.setLeaderEpochs(from: session.client.metadata)
-                then(records)
+                completion(records)
             }
         }
     }

@@ -5,8 +5,8 @@ import Runtime
 
 extension ClusterSession {
     /// Finds the open transactions of the chosen partitions, and which of them hang. An error ends the command.
-    func survey(_ scope: PartitionOptions, then: @escaping (TransactionSurvey) -> Void) {
-        admin.transactions.survey(topic: scope.topic, partition: scope.partition, completion: orFail(then))
+    func survey(_ scope: PartitionOptions, completion: @escaping (TransactionSurvey) -> Void) {
+        admin.transactions.survey(topic: scope.topic, partition: scope.partition, completion: orFail(completion))
     }
 
     /// Prints rows of a survey, and how to abort those that hang.

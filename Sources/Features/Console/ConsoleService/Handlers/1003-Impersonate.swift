@@ -11,8 +11,8 @@ import Runtime
 ///
 /// A refusal closes the connection, so that no request that follows is served with the broker's permissions.
 enum ImpersonateHandler {
-    static func handle(_ context: RequestContext, console: ConsoleManager) throws {
-        guard context.may(.clusterAction, .cluster) else {
+    static func handle(_ context: RequestContext, console: ConsoleAPIService) throws {
+        guard context.may(.clusterAction, on: .cluster) else {
             context.session.close("only brokers act for users")
             return
         }

@@ -17,7 +17,7 @@ struct ConsoleAuthenticator {
 
     /// Checks the request's credentials or, if it has none, its session cookie.
     ///
-    /// Credentials that fail are refused also where anonymous requests are admitted.
+    /// On a secured broker, credentials that fail are refused even where anonymous requests are admitted.
     ///
     /// - Parameter signer: nil if the cluster has no key yet.
     func identify(_ request: APIRequest, signer: TokenSigner?, completion: @escaping (Outcome) -> Void) {
@@ -40,7 +40,7 @@ struct ConsoleAuthenticator {
                 return completion(.success(identity))
             }
         } catch {
-            checker.auditFailure(of: credentials, from: request.peer, error.detail)
+            checker.auditFailure(of: credentials, from: request.peer, reason: error.detail)
             return completion(.failure(error))
         }
         checker.check(credentials, from: request.peer) { outcome in

@@ -31,7 +31,7 @@ final class ConsoleWorker {
     let loop: EventLoop
     let context: BrokerContext
     /// Runs a closure on shard 0.
-    let manager: Peers<ConsoleManager>.Sender
+    let manager: Peers<ConsoleAPIService>.Sender
     /// Connects to other brokers, as this broker.
     let sockets: SocketClientLoop
     private let connectionLimit: Int
@@ -41,7 +41,7 @@ final class ConsoleWorker {
     private var unreportedTimes: [Principal: Interval] = [:]
 
     static func start(
-        _ role: Role, context: BrokerContext, connectionLimit: Int, manager: @escaping Peers<ConsoleManager>.Sender
+        _ role: Role, context: BrokerContext, connectionLimit: Int, manager: @escaping Peers<ConsoleAPIService>.Sender
     ) throws -> (EventLoopHandle, Mailbox<Job>) {
         var options = EventLoopOptions()
         options.keptInputBytes = 8 << 20
@@ -54,13 +54,13 @@ final class ConsoleWorker {
     }
 
     private init(
-        loop: EventLoop, context: BrokerContext, connectionLimit: Int, manager: @escaping Peers<ConsoleManager>.Sender
+        loop: EventLoop, context: BrokerContext, connectionLimit: Int, manager: @escaping Peers<ConsoleAPIService>.Sender
     ) {
         self.loop = loop
         self.context = context
         self.connectionLimit = connectionLimit
         self.manager = manager
-        sockets = SocketClientLoop(loop, context)
+        sockets = SocketClientLoop(loop, context: context)
         loop.repeat(every: .seconds(1)) { [self] in
             for pool in pools.values { pool.expire() }
         }

@@ -12,10 +12,10 @@ import Partitions
 /// encoding; 9 member epochs (KIP-848) and their errors. Version 5 removed the retention time; 10 replaced topic names
 /// by IDs.
 package enum OffsetCommitHandler {
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         var body = try context.decode(
             OffsetCommitRequest.self, maximumElements: context.limits.partitions)
-        guard context.may(.read, .group(body.groupId)) else {
+        guard context.may(.read, on: .group(body.groupId)) else {
             let respond: (OffsetCommitResponse) -> Void = context.session.beginCommit(context.request)
             return respond(.refusal(of: body, .groupAuthorizationFailed))
         }
@@ -49,7 +49,7 @@ package enum OffsetCommitHandler {
         var (topics, refused) = (body.topics.filter { !$0.partitions.isEmpty }, OffsetCommitResponse())
         refused.topics = topics.removeRefused { topic in
             if context.version >= 10, topic.name.isEmpty { return .init(topic, .unknownTopicId) }
-            return context.may(.read, .topic(topic.name)) ? nil : .init(topic, .topicAuthorizationFailed)
+            return context.may(.read, on: .topic(topic.name)) ? nil : .init(topic, .topicAuthorizationFailed)
         }
         let (known, missing) = topics.split(by: context.topics)
         refused.topics += missing.map { .init($0, .unknownTopicOrPartition) }

@@ -15,7 +15,7 @@ enum OffsetFetchHandler {
     private typealias Group = OffsetFetchRequest.OffsetFetchRequestGroup
     private typealias Row = OffsetFetchResponse.OffsetFetchResponseGroup
 
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         let body = try context.decode(
             OffsetFetchRequest.self, maximumElements: context.limits.partitions + context.limits.topics)
         let version = context.version
@@ -41,16 +41,16 @@ enum OffsetFetchHandler {
     }
 
     private static func fetch(
-        _ group: Group, requiresStable: Bool, _ manager: GroupManager, then: @escaping (Row) -> Void
+        _ group: Group, requiresStable: Bool, _ manager: GroupCoordinatorService, completion: @escaping (Row) -> Void
     ) {
         // Monitoring fetches thousands of groups at once, and a command costs more than its lookup.
         if case .success(let coordinator) = manager.groups.coordinator(of: group.groupId),
             let row = coordinator.readCommitted({ $0.fetch(group, requiresStable: requiresStable) })
         {
-            return then(row)
+            return completion(row)
         }
         manager.call(group.groupId, .fetchOffsets(group, requiresStable: requiresStable)) { outcome in
-            then(outcome.settled({ if case .fetchOffsets(let row) = $0 { row } else { nil } }, { failed(group, $0) }))
+            completion(outcome.settled({ if case .fetchOffsets(let row) = $0 { row } else { nil } }, { failed(group, $0) }))
         }
     }
 
@@ -86,7 +86,7 @@ enum OffsetFetchHandler {
         }
         return topics.removeRefused { topic in
             let isUnknown = usesIDs && topic.name.isEmpty
-            guard isUnknown || !context.may(.describe, .topic(topic.name)) else { return nil }
+            guard isUnknown || !context.may(.describe, on: .topic(topic.name)) else { return nil }
             var row = OffsetFetchResponse.OffsetFetchResponseTopics()
             (row.name, row.topicId) = (topic.name, topic.topicId)
             row.partitions = topic.partitionIndexes.map {

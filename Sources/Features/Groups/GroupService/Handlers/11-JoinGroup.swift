@@ -10,7 +10,7 @@ import Metadata
 ///
 /// The response is sent when the new generation begins.
 enum JoinGroupHandler {
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         let body = try context.decode(
             JoinGroupRequest.self, maximumElements: RequestLimits.settings,
             maximumBytes: RequestLimits.groupBytes(context.topics))

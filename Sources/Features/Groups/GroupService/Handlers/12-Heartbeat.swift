@@ -6,7 +6,7 @@ import Metadata
 
 /// Heartbeat, versions 0 to 4. Version 1 added the throttle time; 3 static members; 4 flexible encoding.
 enum HeartbeatHandler {
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         let body = try context.decode(HeartbeatRequest.self)
         context.respond(
             via: manager, group: body.groupId, .heartbeat(body, context.client), needs: .read,

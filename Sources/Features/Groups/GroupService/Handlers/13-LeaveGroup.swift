@@ -7,7 +7,7 @@ import Metadata
 /// LeaveGroup, versions 0 to 5. Version 1 added the throttle time; 3 several members at once; 4 flexible encoding; 5
 /// reasons.
 enum LeaveGroupHandler {
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         let body = try context.decode(LeaveGroupRequest.self, maximumElements: RequestLimits.settings)
         context.respond(
             via: manager, group: body.groupId, .leaveGroup(body, context.client), needs: .read,

@@ -9,7 +9,7 @@ import Metadata
 ///
 /// The response is sent when the assignment of the group's leader is stored.
 enum SyncGroupHandler {
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         let body = try context.decode(
             SyncGroupRequest.self, maximumElements: RequestLimits.settings,
             maximumBytes: RequestLimits.groupBytes(context.topics))

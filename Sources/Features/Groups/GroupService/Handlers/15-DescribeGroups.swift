@@ -20,7 +20,7 @@ enum DescribeGroupsHandler {
         case history(GroupExplanation?)
     }
 
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         let body = try context.decode(
             DescribeGroupsRequest.self, maximumElements: context.limits.topics)
         let client = context.client

@@ -7,7 +7,7 @@ import Metadata
 
 /// DeleteGroups, versions 0 to 2. Version 1 added the throttle time; 2 flexible encoding.
 enum DeleteGroupsHandler {
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         let body = try context.decode(
             DeleteGroupsRequest.self, maximumElements: context.limits.topics)
         let groups = body.groupsNames.lastOfEach { Name($0) }

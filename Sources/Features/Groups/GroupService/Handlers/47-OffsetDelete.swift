@@ -7,11 +7,11 @@ import Metadata
 
 /// OffsetDelete, version 0.
 enum OffsetDeleteHandler {
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         var body = try context.decode(
             OffsetDeleteRequest.self, maximumElements: context.limits.partitions)
         var refused: [OffsetDeleteResponse.OffsetDeleteResponseTopic] = body.topics.removeRefused {
-            context.may(.read, .topic($0.name)) ? nil : .init($0, .topicAuthorizationFailed)
+            context.may(.read, on: .topic($0.name)) ? nil : .init($0, .topicAuthorizationFailed)
         }
         let (known, missing) = body.topics.split(by: context.topics)
         body.topics = known

@@ -11,14 +11,14 @@ import Runtime
 /// ConsumerGroupHeartbeat, versions 0 and 1. Version 1 added regular expressions, and member IDs that clients generate
 /// (KIP-848, KIP-1082).
 enum ConsumerGroupHeartbeatHandler {
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         // The request has the partitions that the member owns, and the topics that it subscribes to, which need not
         // exist.
         let limits = context.limits
         let body = try context.decode(
             ConsumerGroupHeartbeatRequest.self, maximumElements: limits.partitions + limits.topics)
         let denial =
-            context.denial(.read, .group(body.groupId))
+            context.denial(of: .read, on: .group(body.groupId))
             ?? context.denial(ofTopics: body.subscribedTopicNames ?? [])
         if let denial { return context.respond(ConsumerGroupHeartbeatResponse(denial)) }
         let respond: (ConsumerGroupHeartbeatResponse) -> Void = context.respondLater()

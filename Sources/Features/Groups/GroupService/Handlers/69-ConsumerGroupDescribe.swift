@@ -8,7 +8,7 @@ import Metadata
 
 /// ConsumerGroupDescribe, versions 0 and 1. Version 1 added the type of each member.
 enum ConsumerGroupDescribeHandler {
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         let body = try context.decode(
             ConsumerGroupDescribeRequest.self, maximumElements: context.limits.topics)
         context.describe(

@@ -8,9 +8,9 @@ import Metadata
 
 /// ShareGroupHeartbeat, version 1 (KIP-932).
 enum ShareGroupHeartbeatHandler {
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         let body = try context.decode(ShareGroupHeartbeatRequest.self, maximumElements: context.limits.topics)
-        if let denial = context.denial(.read, .group(body.groupId))
+        if let denial = context.denial(of: .read, on: .group(body.groupId))
             ?? context.denial(ofTopics: body.subscribedTopicNames ?? [])
         {
             return context.respond(ShareGroupHeartbeatResponse(denial))

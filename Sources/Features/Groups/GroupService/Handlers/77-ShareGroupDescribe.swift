@@ -5,7 +5,7 @@ import KafkaProtocol
 
 /// ShareGroupDescribe, version 1 (KIP-932).
 enum ShareGroupDescribeHandler {
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         let body = try context.decode(ShareGroupDescribeRequest.self, maximumElements: context.limits.topics)
         context.describe(
             body.groupIds, via: manager, GroupOperation.describeShareGroup,

@@ -9,10 +9,10 @@ import Metadata
 
 /// StreamsGroupHeartbeat, version 0 (KIP-1071). It creates missing internal topics, with the rights and the quota of its client.
 enum StreamsGroupHeartbeatHandler {
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         let body = try context.decode(
             StreamsGroupHeartbeatRequest.self, maximumElements: context.limits.partitions + context.limits.topics)
-        if let denial = context.denial(.read, .group(body.groupId))
+        if let denial = context.denial(of: .read, on: .group(body.groupId))
             ?? context.denial(ofTopics: Set(body.subscribedTopicNames ?? []))
         {
             return context.respond(StreamsGroupHeartbeatResponse(denial))
@@ -34,24 +34,24 @@ enum StreamsGroupHeartbeatHandler {
 
     private static func create(
         _ topics: [CreateTopicsRequest.CreatableTopic], within limit: MutationLimit?, _ context: RequestContext,
-        then: @escaping ([String]) -> Void
+        completion: @escaping ([String]) -> Void
     ) {
         var request = CreateTopicsRequest()
         request.topics = topics
         let denied = request.topics.removeRefused {
-            context.may(.create, .topic($0.name), orOnCluster: .create)
+            context.may(.create, on: .topic($0.name), orOnCluster: .create)
                 ? nil : "\($0.name) (this needs the right Create)"
         }
-        guard !request.topics.isEmpty else { return then(denied) }
+        guard !request.topics.isEmpty else { return completion(denied) }
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
         context.shard.controllerChannel.decide(within: limit) { [request] controller, random, permits in
             controller.createTopics(request, using: &random, permits: permits)
-        } then: { response, change in
+        } completion: { response, change in
             audit({ change.auditTexts }, change.isConfirmed)
             let failed = response.topics.filter {
                 ![.none, .topicAlreadyExists].contains($0.errorCode)
             }
-            then(denied + failed.map { "\($0.name) (\($0.errorMessage?.prefix(1_000) ?? ""))" })
+            completion(denied + failed.map { "\($0.name) (\($0.errorMessage?.prefix(1_000) ?? ""))" })
         }
     }
 }

@@ -4,7 +4,7 @@ import KafkaMessages
 
 /// StreamsGroupDescribe, version 0 (KIP-1071).
 enum StreamsGroupDescribeHandler {
-    static func handle(_ context: RequestContext, _ manager: GroupManager) throws {
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         let body = try context.decode(StreamsGroupDescribeRequest.self, maximumElements: context.limits.topics)
         context.describe(
             body.groupIds, via: manager, GroupOperation.describeStreamsGroup,

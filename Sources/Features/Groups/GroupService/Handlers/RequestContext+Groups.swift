@@ -26,14 +26,14 @@ extension RequestContext {
     ///   - response: makes the response from the coordinator's reply; nil if that is the reply to another command.
     ///   - failed: makes the response if the client lacks the right, or there is no coordinator.
     func respond<Response: KafkaResponse>(
-        via manager: GroupManager, group: String, _ command: GroupOperation, needs operation: AclOperation,
+        via manager: GroupCoordinatorService, group: String, _ command: GroupOperation, needs operation: AclOperation,
         waitsForMembers: Bool = false, response: @escaping (GroupReply) -> Response?,
         failed: @escaping (ErrorCode) -> Response
     ) {
-        guard may(operation, .group(group)) else { return self.respond(failed(.groupAuthorizationFailed)) }
+        guard may(operation, on: .group(group)) else { return self.respond(failed(.groupAuthorizationFailed)) }
         let respond: (Response) -> Void = respondLater()
         manager.call(group, command) { outcome in
-            if waitsForMembers, !sees(operation, .group(group)) { return respond(failed(.groupAuthorizationFailed)) }
+            if waitsForMembers, !sees(operation, on: .group(group)) { return respond(failed(.groupAuthorizationFailed)) }
             respond(outcome.settled(response, failed))
         }
     }
@@ -45,7 +45,7 @@ extension RequestContext {
     ///     command.
     ///   - failed: makes the row of a group to which the client lacks the right, or that has no coordinator.
     func respond<Row, Response: KafkaResponse>(
-        via manager: GroupManager, groups commands: [(group: String, command: GroupOperation)],
+        via manager: GroupCoordinatorService, groups commands: [(group: String, command: GroupOperation)],
         needs operation: AclOperation,
         row: @escaping (GroupReply) -> Row?, failed: @escaping (String, ErrorCode) -> Row,
         response: @escaping ([Row]) -> Response
@@ -74,7 +74,7 @@ extension RequestContext {
         let respond: (Response) -> Void = respondLater()
         let rows = ResultCollector<Row>(count: items.count) { respond(response($0)) }
         forEachInSlices(items) { index, item in
-            if may(operation, .group(group(item))) {
+            if may(operation, on: .group(group(item))) {
                 makeRow(item) { rows.put($0, at: index) }
             } else {
                 rows.put(failed(item, .groupAuthorizationFailed), at: index)
@@ -114,7 +114,7 @@ protocol ModernGroupDescription: Outcome {
 
 extension RequestContext {
     func describe<Response: KafkaResponse, Row: ModernGroupDescription>(
-        _ groups: [String], via manager: GroupManager, _ command: (String) -> GroupOperation, withOperations: Bool,
+        _ groups: [String], via manager: GroupCoordinatorService, _ command: (String) -> GroupOperation, withOperations: Bool,
         messages: [ErrorCode: String] = [:],
         into rows: WritableKeyPath<Response, [Row]>
     ) {
@@ -137,6 +137,6 @@ extension RequestContext {
 
     /// nil if the client may describe all of them.
     func denial(ofTopics topics: some Sequence<String>) -> ControllerError? {
-        topics.compactMap { denial(.describe, .topic($0)) }.first
+        topics.compactMap { denial(of: .describe, on: .topic($0)) }.first
     }
 }

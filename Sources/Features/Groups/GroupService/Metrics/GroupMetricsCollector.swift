@@ -12,7 +12,7 @@ final class GroupMetricsCollector {
 
     private let loop: EventLoop
     private let pool: BlockingPool
-    private let peers: Peers<GroupManager>
+    private let peers: Peers<GroupCoordinatorService>
     private var recordTimes = RecordTimes()
 
     private struct Plan: Sendable {
@@ -29,47 +29,47 @@ final class GroupMetricsCollector {
         }
     }
 
-    init(_ loop: EventLoop, _ pool: BlockingPool, _ peers: Peers<GroupManager>) {
+    init(_ loop: EventLoop, _ pool: BlockingPool, _ peers: Peers<GroupCoordinatorService>) {
         (self.loop, self.pool, self.peers) = (loop, pool, peers)
     }
 
-    func collect(then: @escaping Reply) {
+    func collect(completion: @escaping Reply) {
         let deadline = loop.now + GroupMetricsCollector.timeout
-        peers.callAll({ $0.report() }, then: { [self] in plan($0, until: deadline, then) })
+        peers.callAll({ $0.report() }, completion: { [self] in plan($0, until: deadline, completion) })
     }
 
-    private func plan(_ reports: [GroupsReport], until deadline: MonotonicTime, _ then: @escaping Reply) {
-        guard reports.contains(where: { !$0.groups.isEmpty }) else { return finish(reports, [], then) }
+    private func plan(_ reports: [GroupsReport], until deadline: MonotonicTime, _ completion: @escaping Reply) {
+        guard reports.contains(where: { !$0.groups.isEmpty }) else { return finish(reports, [], completion) }
         let times = recordTimes
         do {
             try loop.run(
-                on: pool, job: { Plan(reports, times) }, then: { [self] in lookUp($0, reports, until: deadline, then) })
+                on: pool, job: { Plan(reports, times) }, completion: { [self] in lookUp($0, reports, until: deadline, completion) })
         } catch {
-            then(.failure(MetricsUnavailable(reason: "The broker is too busy: \(error).")))
+            completion(.failure(MetricsUnavailable(reason: "The broker is too busy: \(error).")))
         }
     }
 
-    private func lookUp(_ plan: Plan, _ reports: [GroupsReport], until deadline: MonotonicTime, _ then: @escaping Reply)
+    private func lookUp(_ plan: Plan, _ reports: [GroupsReport], until deadline: MonotonicTime, _ completion: @escaping Reply)
     {
-        guard loop.now < deadline else { return finish(reports, plan.lags, then) }
+        guard loop.now < deadline else { return finish(reports, plan.lags, completion) }
         recordTimes = plan.times
         let shards = plan.lookups.indices.filter { !plan.lookups[$0].isEmpty }
         let round = Awaited<Void>(
-            on: loop, within: deadline - loop.now, else: {}, then: { [self] _ in finish(reports, plan.lags, then) })
+            on: loop, within: deadline - loop.now, else: {}, completion: { [self] _ in finish(reports, plan.lags, completion) })
         let results = ResultCollector<Void>(count: shards.count) { _ in round.finish(()) }
         for (place, shard) in shards.enumerated() {
             let places = plan.lookups[shard]
             peers.call(
-                ShardIndex(shard), { $0.findRecordTimes(at: places, then: $1) },
-                then: { [self] (found: [GroupLag.Place: Int64]) in
+                ShardIndex(shard), { $0.findRecordTimes(at: places, completion: $1) },
+                completion: { [self] (found: [GroupLag.Place: Int64]) in
                     if !round.isFinished { recordTimes.store(found) }
                     results.put((), at: place)
                 })
         }
     }
 
-    private func finish(_ reports: [GroupsReport], _ lags: [GroupLag], _ then: Reply) {
+    private func finish(_ reports: [GroupsReport], _ lags: [GroupLag], _ completion: Reply) {
         let metrics = GroupMetrics(shards: reports, lags: lags, recordTimes: recordTimes, now: loop.wallClockMs)
-        then(.success(MetricsSection(metrics.write)))
+        completion(.success(MetricsSection(metrics.write)))
     }
 }

@@ -9,7 +9,7 @@ import Mirroring
 
 /// ManageMirrors, version 0: Martlet's own API for the commands of mirrors.
 enum ManageMirrorsHandler {
-    static func handle(_ context: RequestContext, mirrors: MirrorManager) throws {
+    static func handle(_ context: RequestContext, mirrors: MirroringService) throws {
         // Only the action is read before the permission is checked. Decoding may take forty times the memory of the
         // request, and a user without the permission must not be able to cause that.
         var cursor = ByteCursor(UnsafeRawBufferPointer(context.request.body))
@@ -18,7 +18,7 @@ enum ManageMirrorsHandler {
             context.respond(ManageMirrorsResponse(refusal))
             return
         }
-        if let denial = context.denial(permission(for: action), .cluster) {
+        if let denial = context.denial(of: permission(for: action), on: .cluster) {
             context.respond(ManageMirrorsResponse(denial))
             return
         }
@@ -66,7 +66,7 @@ enum ManageMirrorsHandler {
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
         context.shard.controllerChannel.decide { controller, _ in
             controller.changeMirror(command)
-        } then: { reply, change in
+        } completion: { reply, change in
             audit({ change.auditTexts }, change.isConfirmed)
             if let reply {
                 respond(ManageMirrorsResponse(reply))

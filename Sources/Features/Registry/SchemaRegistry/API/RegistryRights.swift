@@ -24,7 +24,7 @@ public enum RegistryResource: Sendable {
 /// What the sender of a request may do. Asked on any thread.
 public protocol RegistryRights: Sendable {
     /// For what a request names. The request fails if the response is no.
-    func may(_ action: RegistryAction, _ resource: RegistryResource) -> Bool
+    func may(_ action: RegistryAction, on resource: RegistryResource) -> Bool
     /// Whether it may be read, for what is left out of a response otherwise.
     func sees(_ resource: RegistryResource) -> Bool
 }
@@ -58,7 +58,7 @@ extension RegistryCall {
     }
 
     func require(_ action: RegistryAction, _ subject: SubjectName) throws(RegistryError) {
-        guard rights?.may(action, RegistryResource(subject)) == false else { return }
+        guard rights?.may(action, on: RegistryResource(subject)) == false else { return }
         let name = subject.isContext ? "the registry as a whole" : "the subject '\(subject)'"
         throw RegistryError(.forbidden, "The user is not allowed to \(action.rawValue) \(name).")
     }

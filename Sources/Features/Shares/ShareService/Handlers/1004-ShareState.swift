@@ -7,8 +7,8 @@ import Runtime
 
 /// ShareState, version 0: Martlet's own API between brokers. See `ShareRouter`.
 enum ShareStateHandler {
-    static func handle(_ context: RequestContext, _ manager: ShareManager) throws {
-        let isAllowed = context.may(.clusterAction, .cluster)
+    static func handle(_ context: RequestContext, service: ShareGroupService) throws {
+        let isAllowed = context.may(.clusterAction, on: .cluster)
         let body = try context.decode(
             ShareStateRequest.self, maximumElements: 1_000, maximumBytes: isAllowed ? .max : nil)
         let respond: (ShareStateResponse) -> Void = context.respondLater()
@@ -20,7 +20,7 @@ enum ShareStateHandler {
                 results.put(ShareStateResult(errorCode: .clusterAuthorizationFailed), at: index)
                 continue
             }
-            manager.environment.router.serve(operation) { results.put($0, at: index) }
+            service.environment.router.serve(operation) { results.put($0, at: index) }
         }
     }
 }

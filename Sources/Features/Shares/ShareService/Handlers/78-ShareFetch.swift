@@ -17,17 +17,17 @@ enum ShareFetchHandler {
         case recordLimit
     }
 
-    static func handle(_ context: RequestContext, _ manager: ShareManager) throws {
+    static func handle(_ context: RequestContext, service: ShareGroupService) throws {
         let body = try context.decode(ShareFetchRequest.self, maximumElements: context.limits.acknowledgements)
         let reply = context.reply
         do throws(ShareError) {
             let request = try makeRequest(from: body, context: context)
-            try ShareOperation.start(request, context: context, manager: manager) { rows in
+            try ShareOperation.start(request, context: context, service: service) { rows in
                 var response = makeResponse(from: rows, context: context)
-                response.acquisitionLockTimeoutMs = manager.lockTimeoutMs(of: request.group)
+                response.acquisitionLockTimeoutMs = service.lockTimeoutMs(of: request.group)
                 let sentBytes = rows.reduce(0) { $0 + $1.records.batches.count }
                 let throttle = FetchingClient(context).countSent(bytes: sentBytes)
-                context.session.respond(reply, response, throttle: throttle)
+                context.session.respond(to: reply, with: response, throttle: throttle)
             }
         } catch {
             context.respond(Response(errorCode: error.code))
@@ -74,7 +74,7 @@ enum ShareFetchHandler {
             var topic = Response.ShareFetchableTopicResponse(topicId: topicID)
             for row in rows {
                 topic.partitions.append(makePartition(from: row, of: context.topics[topicID], hints: &hints))
-                FetchingClient(context).countFetch(of: topicID, bytes: row.records.batches.count, row.records.error)
+                FetchingClient(context).countFetch(of: topicID, bytes: row.records.batches.count, error: row.records.error)
             }
             response.responses.append(topic)
         }
@@ -111,7 +111,7 @@ extension LeaderHints {
         id: Int32, epoch: Int32
     ) {
         guard Self.areDue(after: error) else { return (id: 0, epoch: 0) }
-        guard let leader = leader(of: partition, topic, because: error) else { return (id: -1, epoch: -1) }
+        guard let leader = leader(of: partition, in: topic, because: error) else { return (id: -1, epoch: -1) }
         return (id: leader.leaderId, epoch: leader.leaderEpoch)
     }
 }

@@ -9,15 +9,15 @@ import ShareDelivery
 enum ShareAcknowledgeHandler {
     private typealias Response = ShareAcknowledgeResponse
 
-    static func handle(_ context: RequestContext, _ manager: ShareManager) throws {
+    static func handle(_ context: RequestContext, service: ShareGroupService) throws {
         let body = try context.decode(ShareAcknowledgeRequest.self, maximumElements: context.limits.acknowledgements)
         let request = makeRequest(from: body)
         let reply = context.reply
         do throws(ShareError) {
-            try ShareOperation.start(request, context: context, manager: manager) { rows in
+            try ShareOperation.start(request, context: context, service: service) { rows in
                 var response = makeResponse(from: rows, context: context)
-                response.acquisitionLockTimeoutMs = manager.lockTimeoutMs(of: request.group)
-                context.session.respond(reply, response)
+                response.acquisitionLockTimeoutMs = service.lockTimeoutMs(of: request.group)
+                context.session.respond(to: reply, with: response)
             }
         } catch {
             context.respond(Response(errorCode: error.code))

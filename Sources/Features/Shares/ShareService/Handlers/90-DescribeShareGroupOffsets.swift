@@ -25,7 +25,7 @@ struct DescribeShareGroupOffsetsHandler {
     private let states: ShareStates
     private let includesDetails: Bool
 
-    static func handle(_ context: RequestContext, _ manager: ShareManager) throws {
+    static func handle(_ context: RequestContext, service: ShareGroupService) throws {
         let body = try context.decode(
             DescribeShareGroupOffsetsRequest.self, maximumElements: context.limits.partitions + context.limits.topics)
         let respond: (Response) -> Void = context.respondLater()
@@ -33,13 +33,13 @@ struct DescribeShareGroupOffsetsHandler {
         let described = ResultCollector<Group>(count: groups.count) { respond(Response(groups: $0)) }
         context.forEachInSlices(groups) { index, group in
             let id = group.groupId
-            readStates(of: id, context: context, manager: manager) { outcome in
+            readStates(of: id, context: context, service: service) { outcome in
                 switch outcome {
                 case .failure(let error):
                     described.put(Group(groupId: id, errorCode: error.code, errorMessage: error.message), at: index)
                 case .success(let states):
                     let handler = Self(
-                        context: context, router: manager.environment.router, group: id, states: states,
+                        context: context, router: service.environment.router, group: id, states: states,
                         includesDetails: body.includeDetails)
                     handler.describeTopics(group.topics ?? handler.visibleTopics) { topics in
                         described.put(Group(groupId: id, topics: topics), at: index)
@@ -50,21 +50,21 @@ struct DescribeShareGroupOffsetsHandler {
     }
 
     private static func readStates(
-        of group: String, context: RequestContext, manager: ShareManager,
+        of group: String, context: RequestContext, service: ShareGroupService,
         completion: @escaping (Result<ShareStates, ControllerError>) -> Void
     ) {
-        if let denial = context.denial(.describe, .group(group)) { return completion(.failure(denial)) }
+        if let denial = context.denial(of: .describe, on: .group(group)) { return completion(.failure(denial)) }
         guard !group.isEmpty else {
             return completion(.failure(ControllerError(.invalidGroupId, "The group id is empty.")))
         }
-        manager.callCoordinator(of: group, with: .read, completion: completion)
+        service.callCoordinator(of: group, with: .read, completion: completion)
     }
 
     /// The topics in which the group has states and that the client may see, for a request that names none.
     private var visibleTopics: [RequestedTopic] {
         var visible: [RequestedTopic] = []
         for (id, keys) in Dictionary(grouping: states.keys, by: \.topic) {
-            guard let topic = context.topics[id], context.sees(.describe, .topic(topic.name)) else { continue }
+            guard let topic = context.topics[id], context.sees(.describe, on: .topic(topic.name)) else { continue }
             visible.append(RequestedTopic(topicName: topic.name, partitions: keys.map(\.partition)))
         }
         return visible.sorted { $0.topicName < $1.topicName }
@@ -74,7 +74,7 @@ struct DescribeShareGroupOffsetsHandler {
     private func describeTopics(_ requested: [RequestedTopic], completion: @escaping ([Topic]) -> Void) {
         let names = requested.map(\.topicName).lastOfEach { $0 }
         let entriesByName = Dictionary(grouping: requested, by: \.topicName)
-        let described = ResultCollector<Topic>(count: names.count, then: completion)
+        let described = ResultCollector<Topic>(count: names.count, completion: completion)
         context.forEachInSlices(names) { index, name in
             let partitions = Set(entriesByName[name, default: []].flatMap(\.partitions))
             describeTopic(name, partitions: partitions.sorted()) { described.put($0, at: index) }
@@ -82,7 +82,7 @@ struct DescribeShareGroupOffsetsHandler {
     }
 
     private func describeTopic(_ name: String, partitions: [Int32], completion: @escaping (Topic) -> Void) {
-        let denial = context.denial(.describe, .topic(name))
+        let denial = context.denial(of: .describe, on: .topic(name))
         let entry = denial == nil ? context.topics[name] : nil
         let topicID = entry?.id ?? .zero
         let rows = ResultCollector<Row>(count: partitions.count) {

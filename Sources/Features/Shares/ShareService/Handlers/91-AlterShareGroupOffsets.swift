@@ -15,13 +15,13 @@ enum AlterShareGroupOffsetsHandler {
     private typealias Topic = Response.AlterShareGroupOffsetsResponseTopic
     private typealias Row = Response.AlterShareGroupOffsetsResponsePartition
 
-    static func handle(_ context: RequestContext, _ manager: ShareManager) throws {
+    static func handle(_ context: RequestContext, service: ShareGroupService) throws {
         let body = try context.decode(AlterShareGroupOffsetsRequest.self, maximumElements: context.limits.partitions)
-        if let denial = context.denial(.read, .group(body.groupId)) { return context.respond(Response(denial)) }
+        if let denial = context.denial(of: .read, on: .group(body.groupId)) { return context.respond(Response(denial)) }
         var response = Response()
         var offsets: [TopicIDPartition: Int64] = [:]
         for topic in body.topics {
-            let denial = context.denial(.read, .topic(topic.topicName))
+            let denial = context.denial(of: .read, on: .topic(topic.topicName))
             let entry = denial == nil ? context.topics[topic.topicName] : nil
             let topicID = entry?.id ?? .zero
             var rows: [Row] = []
@@ -39,13 +39,13 @@ enum AlterShareGroupOffsetsHandler {
         }
         let respond: (Response) -> Void = context.respondLater()
         let resets = ResultCollector<ShareReset>(count: offsets.count) { [response] resets in
-            manager.changeOffsets(of: body.groupId, by: .alter(resets)) { error in
+            service.changeOffsets(of: body.groupId, by: .alter(resets)) { error in
                 respond(error == nil ? response : Response(error))
             }
         }
         context.forEachInSlices(Array(offsets)) { index, entry in
             let reset = ShareReset(partition: entry.key, offset: entry.value)
-            addLogHistory(to: reset, of: Name(body.groupId), via: manager.environment.router) {
+            addLogHistory(to: reset, of: Name(body.groupId), via: service.environment.router) {
                 resets.put($0, at: index)
             }
         }

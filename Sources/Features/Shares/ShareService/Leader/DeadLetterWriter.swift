@@ -172,7 +172,7 @@ extension ShareEnvironment {
         }
         guard bytes.withUnsafeBytes(Self.isOnePlainBatch) else { return completion(.corruptMessage) }
         if let refusal = hosted.appender.refusal { return completion(refusal) }
-        writer.commit(Buffer(bytes), to: hosted, then: completion)
+        writer.commit(Buffer(bytes), to: hosted, completion: completion)
     }
 
     /// Whether the bytes, which another broker may have sent, are a batch such as `DeadLetters` builds.
@@ -212,7 +212,7 @@ extension ShareEnvironment {
             name: name, numPartitions: -1, replicationFactor: -1, configs: [optIn])
         let request = CreateTopicsRequest(topics: [topic])
         // Nothing waits for the outcome: this attempt fails, and a later one finds the topic.
-        controller.decide(within: nil, { $0.createTopics(request, using: &$1, permits: $2) }, then: { _, _ in })
+        controller.decide(within: nil, { $0.createTopics(request, using: &$1, permits: $2) }, completion: { _, _ in })
     }
 
     private func mayBeDeadLetterTopic(_ name: String) -> Bool {

@@ -28,7 +28,7 @@ final class SharePartition: PartitionSubscriber {
     /// The deliveries, while `storage` is in the state `claimed`.
     private(set) var records: InFlightRecords?
     var storage = Storage()
-    var subscriberPlace = 0
+    var subscriberIndex = 0
     /// The size of the last batch that was read, to estimate how many bytes the next fetch needs.
     var lastBatch = (bytes: 1 << 10, records: 1)
     private var contenders = ShareContenders<ShareFetchID>()

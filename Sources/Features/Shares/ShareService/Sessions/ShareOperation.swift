@@ -48,7 +48,7 @@ final class ShareOperation {
         var isWaiting = false
     }
 
-    private let manager: ShareManager
+    private let service: ShareGroupService
     private let context: RequestContext
     private let session: ShareSession
     private let respond: ([Row]) -> Void
@@ -59,7 +59,7 @@ final class ShareOperation {
     /// One for the fetch, even if there is none, and one for each partition's acknowledgements.
     private var unfinishedParts = 1
     private var timer: DeadlineToken?
-    /// Whether the client may read a topic, so that each is authorized and audited only once.
+    /// Whether the client may read a topic, so that each is audited only once.
     private var readable: [UUID: Bool] = [:]
 
     /// Applies the request to its session, and begins to serve it.
@@ -67,18 +67,18 @@ final class ShareOperation {
     /// - Parameter respond: sends the response. It runs once, perhaps before this returns.
     /// - Throws: if the whole request is refused. `respond` does not run then.
     static func start(
-        _ request: ShareRequest, context: RequestContext, manager: ShareManager, respond: @escaping ([Row]) -> Void
+        _ request: ShareRequest, context: RequestContext, service: ShareGroupService, respond: @escaping ([Row]) -> Void
     ) throws(ShareError) {
-        guard context.may(.read, .group(request.group.text)) else { throw ShareError(.groupAuthorizationFailed) }
+        guard context.may(.read, on: .group(request.group.text)) else { throw ShareError(.groupAuthorizationFailed) }
         guard (1...ShareGroupHeartbeatRequest.longestMemberID).contains(request.member.text.utf8.count) else {
             throw ShareError(.invalidRequest)
         }
-        let (session, hasNewPartitions) = try manager.sessions.resolve(request, context: context)
+        let (session, hasNewPartitions) = try service.sessions.resolve(request, context: context)
         context.session.beginBusy()
-        let operation = ShareOperation(manager: manager, context: context, session: session, respond: respond)
+        let operation = ShareOperation(service: service, context: context, session: session, respond: respond)
         // The acknowledgements come first, since closing the session releases what the member still holds.
         operation.acknowledge(request)
-        if request.closesSession { manager.sessions.close(session) }
+        if request.closesSession { service.sessions.close(session) }
         if let fetch = request.fetch, !fetch.demand.isMet, !session.isClosed {
             operation.beginFetch(fetch, hasNewPartitions: hasNewPartitions, listsAllPartitions: request.opensSession)
         } else {
@@ -87,9 +87,9 @@ final class ShareOperation {
     }
 
     private init(
-        manager: ShareManager, context: RequestContext, session: ShareSession, respond: @escaping ([Row]) -> Void
+        service: ShareGroupService, context: RequestContext, session: ShareSession, respond: @escaping ([Row]) -> Void
     ) {
-        self.manager = manager
+        self.service = service
         self.context = context
         self.session = session
         self.respond = respond
@@ -121,7 +121,7 @@ final class ShareOperation {
     /// Returns the shard that leads a partition, if the client may read it.
     private func authorizedShard(of key: PartitionKey) throws(ShareError) -> ShardIndex {
         guard let topic = context.topics[key.topicID] else { throw ShareError(.unknownTopicId) }
-        if readable[topic.id] == nil { readable[topic.id] = context.may(.read, .topic(topic.name)) }
+        if readable[topic.id] == nil { readable[topic.id] = context.may(.read, on: .topic(topic.name)) }
         guard readable[topic.id] == true else { throw ShareError(.topicAuthorizationFailed) }
         guard let route = topic.route(key.partition) else { throw ShareError(.unknownTopicOrPartition) }
         guard route.leader == context.topics.nodeID else { throw ShareError(.notLeaderOrFollower) }
@@ -154,9 +154,9 @@ final class ShareOperation {
     private func send(_ runs: [AcknowledgementRun], of key: PartitionKey, to shard: ShardIndex) {
         unfinishedParts += 1
         let member = session.member
-        manager.peers.call(shard) { leader, reply in
+        service.peers.call(shard) { leader, reply in
             leader.host.acknowledge(runs, in: key, by: member, completion: reply)
-        } then: { [self] (error: ShareError?) in
+        } completion: { [self] (error: ShareError?) in
             self[key].acknowledgeError = error
             finishPart()
         }
@@ -165,7 +165,7 @@ final class ShareOperation {
     // MARK: Fetching
 
     private func beginFetch(_ fetch: ShareRequest.Fetch, hasNewPartitions: Bool, listsAllPartitions: Bool) {
-        let id = manager.makeFetchID()
+        let id = service.makeFetchID()
         order = ShareFetchOrder(
             id: id, member: session.member, demand: fetch.demand, remainingBytes: fetch.maxBytes,
             hasNewPartitions: hasNewPartitions, skipsGaps: fetch.skipsGaps)
@@ -188,7 +188,7 @@ final class ShareOperation {
         }
 
         phase = .inRound(next: mayWait ? .wait : .finish)
-        manager.operations[id.number] = self
+        service.operations[id.number] = self
         FetchingClient(context).onInterruption { [self] in endWait() }
         if mayWait {
             timer = context.shard.loop.schedule(after: fetch.maxWait) { [self] in endWait() }
@@ -207,9 +207,9 @@ final class ShareOperation {
             return
         }
         order.partitions = shards[index].keys
-        manager.peers.call(shards[index].shard) { [order] leader, reply in
+        service.peers.call(shards[index].shard) { [order] leader, reply in
             leader.host.fetch(order, completion: reply)
-        } then: { [self] (results: [SharedRecords]) in
+        } completion: { [self] (results: [SharedRecords]) in
             visitEnded(at: index, results: results)
         }
     }
@@ -231,10 +231,10 @@ final class ShareOperation {
     /// refusal of the group is left to the next request: an error of the whole response would hide the outcome of this
     /// one's acknowledgements.
     private func checkPermissionsAgain() -> Bool {
-        guard context.sees(.read, .group(session.member.group.text)) else { return false }
+        guard context.sees(.read, on: .group(session.member.group.text)) else { return false }
         var revoked: Set<UUID> = []
         for (id, wasReadable) in readable where wasReadable {
-            guard let topic = context.topics[id], !context.sees(.read, .topic(topic.name)) else { continue }
+            guard let topic = context.topics[id], !context.sees(.read, on: .topic(topic.name)) else { continue }
             revoked.insert(id)
         }
         guard !revoked.isEmpty else { return true }
@@ -257,10 +257,10 @@ final class ShareOperation {
     private func finishFetch() {
         guard let order else { preconditionFailure("only a fetch waits") }
         phase = .fetched
-        manager.operations[order.id.number] = nil
+        service.operations[order.id.number] = nil
         if let timer = timer.take() { context.shard.loop.cancel(timer) }
         for partitions in shards where partitions.isWaiting {
-            manager.environment.run(on: partitions.shard) { leader in
+            service.environment.run(on: partitions.shard) { leader in
                 leader.host.endWait(order.id, of: order.member.group, in: partitions.keys)
             }
         }
@@ -276,7 +276,7 @@ final class ShareOperation {
             if isMemberGone { withdrawAcquisitions() }
             session.fetchesUnderWay -= 1
             // A session that was closed during this fetch has put off the release of its records.
-            if session.isClosed { manager.sessions.close(session) }
+            if session.isClosed { service.sessions.close(session) }
         }
         respond(rows.values.sorted { $0.key.partition < $1.key.partition })
         context.session.finishBusy()
@@ -289,7 +289,7 @@ final class ShareOperation {
             for key in partitions.keys {
                 guard let acquisition = rows[key]?.records.acquisition else { continue }
                 self[key].records = SharedRecords(key: key)
-                manager.environment.run(on: partitions.shard) { leader in
+                service.environment.run(on: partitions.shard) { leader in
                     leader.host.withdraw(acquisition, of: group, in: key)
                 }
             }

@@ -11,13 +11,13 @@ import TransactionCoordinator
 /// InitProducerId, versions 0 to 5. Version 2 added flexible encoding; 3 the producer's present ID and epoch (KIP-360);
 /// 4 the error PRODUCER_FENCED; 5 the error TRANSACTION_ABORTABLE.
 enum InitProducerIdHandler {
-    static func handle(_ context: RequestContext, _ transactions: TransactionManager) throws {
+    static func handle(_ context: RequestContext, transactions: TransactionCoordinatorService) throws {
         let body = try context.decode(InitProducerIdRequest.self)
         guard let id = body.transactionalId else {
             handleIdempotent(context)
             return
         }
-        if let denial = context.denial(.write, .transactionalID(id)) {
+        if let denial = context.denial(of: .write, on: .transactionalID(id)) {
             context.respond(response(.refused(denial.code)))
             return
         }
@@ -36,7 +36,7 @@ enum InitProducerIdHandler {
 
     /// Gives a new id to a producer without transactions, which needs no coordinator.
     private static func handleIdempotent(_ context: RequestContext) {
-        guard context.access.mayWriteAnyTopic || context.may(.idempotentWrite, .cluster) else {
+        guard context.access.mayWriteAnyTopic || context.may(.idempotentWrite, on: .cluster) else {
             context.respond(response(.refused(.clusterAuthorizationFailed)))
             return
         }

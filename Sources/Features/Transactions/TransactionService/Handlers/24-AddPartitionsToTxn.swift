@@ -18,7 +18,7 @@ enum AddPartitionsToTxnHandler {
     /// How often one request may add to the same transaction. Each time, all its partitions are stored anew.
     private static let maximumAdds = 32
 
-    static func handle(_ context: RequestContext, _ transactions: TransactionManager) throws {
+    static func handle(_ context: RequestContext, transactions: TransactionCoordinatorService) throws {
         let body = try context.decode(AddPartitionsToTxnRequest.self, maximumElements: context.limits.transactions)
         let topics = body.v3AndBelowTopics + body.transactions.flatMap(\.topics)
         try context.limits.check(topics) { ($0.name, $0.partitions.count) }
@@ -30,7 +30,7 @@ enum AddPartitionsToTxnHandler {
     }
 
     private static func handleProducer(
-        _ body: AddPartitionsToTxnRequest, context: RequestContext, transactions: TransactionManager
+        _ body: AddPartitionsToTxnRequest, context: RequestContext, transactions: TransactionCoordinatorService
     ) {
         let producer = ProducerIDAndEpoch(id: body.v3AndBelowProducerId, epoch: body.v3AndBelowProducerEpoch)
         let partitions = PartitionSet(body.v3AndBelowTopics.map { ($0.name, $0.partitions) })
@@ -38,11 +38,11 @@ enum AddPartitionsToTxnHandler {
         func response(error: (TopicPartition) -> ErrorCode) -> Response {
             Response(resultsByTopicV3AndBelow: results(for: body.v3AndBelowTopics, error: error))
         }
-        if let denial = context.denial(.write, .transactionalID(command.id.text)) {
+        if let denial = context.denial(of: .write, on: .transactionalID(command.id.text)) {
             context.respond(response { _ in denial.code })
             return
         }
-        let denied = Set(partitions.topics.map(\.name).filter { !context.may(.write, .topic($0.text)) })
+        let denied = Set(partitions.topics.map(\.name).filter { !context.may(.write, on: .topic($0.text)) })
         guard denied.isEmpty else {
             // Either all partitions are added, or none.
             let refusal = response { requested in
@@ -59,9 +59,9 @@ enum AddPartitionsToTxnHandler {
     }
 
     private static func handleLeader(
-        _ body: AddPartitionsToTxnRequest, context: RequestContext, transactions: TransactionManager
+        _ body: AddPartitionsToTxnRequest, context: RequestContext, transactions: TransactionCoordinatorService
     ) {
-        if let denial = context.denial(.clusterAction, .cluster) {
+        if let denial = context.denial(of: .clusterAction, on: .cluster) {
             context.respond(Response(errorCode: denial.code))
             return
         }

@@ -11,10 +11,10 @@ import TransactionCoordinator
 /// AddOffsetsToTxn, versions 0 to 4: adds the partition in which a group's offsets are stored. Version 2 added the
 /// error PRODUCER_FENCED; 3 flexible encoding; 4 the error TRANSACTION_ABORTABLE.
 enum AddOffsetsToTxnHandler {
-    static func handle(_ context: RequestContext, _ transactions: TransactionManager) throws {
+    static func handle(_ context: RequestContext, transactions: TransactionCoordinatorService) throws {
         let body = try context.decode(AddOffsetsToTxnRequest.self)
-        if let denial = context.denial(.write, .transactionalID(body.transactionalId))
-            ?? context.denial(.read, .group(body.groupId))
+        if let denial = context.denial(of: .write, on: .transactionalID(body.transactionalId))
+            ?? context.denial(of: .read, on: .group(body.groupId))
         {
             context.respond(response(.refused(denial.code)))
             return

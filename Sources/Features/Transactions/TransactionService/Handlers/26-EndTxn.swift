@@ -13,9 +13,9 @@ import TransactionCoordinator
 ///
 /// The response leaves when the outcome is stored. The markers follow.
 enum EndTxnHandler {
-    static func handle(_ context: RequestContext, _ transactions: TransactionManager) throws {
+    static func handle(_ context: RequestContext, transactions: TransactionCoordinatorService) throws {
         let body = try context.decode(EndTxnRequest.self)
-        if let denial = context.denial(.write, .transactionalID(body.transactionalId)) {
+        if let denial = context.denial(of: .write, on: .transactionalID(body.transactionalId)) {
             context.respond(EndTxnResponse(errorCode: denial.code))
             return
         }

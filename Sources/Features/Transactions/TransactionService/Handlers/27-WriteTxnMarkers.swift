@@ -11,7 +11,7 @@ import TransactionCoordinator
 /// WriteTxnMarkers, versions 1 and 2: from the coordinators of other brokers, and from tools that abort a hanging
 /// transaction. Version 2 added the transaction version (KIP-1228).
 enum WriteTxnMarkersHandler {
-    static func handle(_ context: RequestContext, _ transactions: TransactionManager) throws {
+    static func handle(_ context: RequestContext, transactions: TransactionCoordinatorService) throws {
         // Each partition may come with a leader epoch.
         let limit = context.limits.transactions
         let body = try context.decode(WriteTxnMarkersRequest.self, maximumElements: 2 * limit)
@@ -20,7 +20,7 @@ enum WriteTxnMarkersHandler {
             for topic in marker.topics { rows += 1 + topic.partitionIndexes.count }
         }
         guard rows <= limit else { throw DecodeError.tooManyElements }
-        guard context.may(.clusterAction, .cluster, orOnCluster: .alter) else {
+        guard context.may(.clusterAction, on: .cluster, orOnCluster: .alter) else {
             context.respond(WriteTxnMarkersResponse(to: body, error: .clusterAuthorizationFailed))
             return
         }

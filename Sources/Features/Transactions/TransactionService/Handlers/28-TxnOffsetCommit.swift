@@ -12,15 +12,15 @@ import TransactionCoordinator
 /// TxnOffsetCommit, versions 0 to 5. Version 2 added leader epochs; 3 flexible encoding and the member on whose behalf
 /// the producer commits (KIP-447); 4 the error TRANSACTION_ABORTABLE. Version 5 needs no AddOffsetsToTxn (KIP-890).
 enum TxnOffsetCommitHandler {
-    static func handle(_ context: RequestContext, _ transactions: TransactionManager) throws {
+    static func handle(_ context: RequestContext, transactions: TransactionCoordinatorService) throws {
         let body = try context.decode(TxnOffsetCommitRequest.self, maximumElements: context.limits.partitions)
         let claim = TransactionClaim(
             id: Name(body.transactionalId),
             producer: ProducerIDAndEpoch(id: body.producerId, epoch: body.producerEpoch),
             version: context.version >= 5 ? .two : .one)
         var commit = OffsetCommitRequest(body)
-        if let denial = context.denial(.write, .transactionalID(body.transactionalId))
-            ?? context.denial(.read, .group(body.groupId))
+        if let denial = context.denial(of: .write, on: .transactionalID(body.transactionalId))
+            ?? context.denial(of: .read, on: .group(body.groupId))
         {
             context.respond(TxnOffsetCommitResponse(.refusal(of: commit, denial.code)))
             return

@@ -14,7 +14,7 @@ import TransactionCoordinator
 enum DescribeTransactionsHandler {
     private typealias Row = DescribeTransactionsResponse.TransactionState
 
-    static func handle(_ context: RequestContext, _ transactions: TransactionManager) throws {
+    static func handle(_ context: RequestContext, transactions: TransactionCoordinatorService) throws {
         let body = try context.decode(DescribeTransactionsRequest.self, maximumElements: RequestLimits.transactionalIDs)
         let ids = body.transactionalIds.withFewRepeats
         let respond: (DescribeTransactionsResponse) -> Void = context.respondLater()
@@ -23,7 +23,7 @@ enum DescribeTransactionsHandler {
         }
         let isVisible = context.access.visibility(of: .topic)
         context.forEachInSlices(ids) { index, id in
-            if let denial = context.denial(.describe, .transactionalID(id)) {
+            if let denial = context.denial(of: .describe, on: .transactionalID(id)) {
                 collector.put(Row(errorCode: denial.code, transactionalId: id), at: index)
                 return
             }

@@ -13,7 +13,7 @@ enum ListTransactionsHandler {
     /// The most steps that a pattern may need for all ids: seconds in the worst case, milliseconds for a usual one.
     private static let maximumSteps = 1 << 29
 
-    static func handle(_ context: RequestContext, _ transactions: TransactionManager) throws {
+    static func handle(_ context: RequestContext, transactions: TransactionCoordinatorService) throws {
         let body = try context.decode(ListTransactionsRequest.self, maximumElements: RequestLimits.producerIDs)
         guard body.stateFilters.count <= RequestLimits.filters else { throw DecodeError.tooManyElements }
         let filter = TransactionFilter(body)
@@ -34,7 +34,7 @@ enum ListTransactionsHandler {
                     let visible = rows.filter { isVisible($0.transactionalId) }
                     return response(visible, filter: filter, pattern: pattern)
                 },
-                then: respond)
+                completion: respond)
         }
     }
 

@@ -11,7 +11,7 @@ extension RequestContext {
     ///   - sender: the producer, for a request of transaction version 1, whose connection must not be stale.
     ///   - fencedVersion: the first version of the API whose clients know PRODUCER_FENCED.
     func respond<Response: KafkaResponse>(
-        via transactions: TransactionManager, command: TransactionCommand, from sender: ProducerIDAndEpoch?,
+        via transactions: TransactionCoordinatorService, command: TransactionCommand, from sender: ProducerIDAndEpoch?,
         knowsFencedFrom fencedVersion: Int16,
         response: @escaping (TransactionReply) -> Response
     ) {
@@ -33,7 +33,7 @@ extension RequestContext {
         }
     }
 
-    /// Responds to a request that `TransactionManager.isStale` has refused, and closes its connection.
+    /// Responds to a request that `TransactionCoordinatorService.isStale` has refused, and closes its connection.
     func respondStale(_ response: some KafkaResponse) {
         respond(response)
         session.close("the producer has a newer connection")

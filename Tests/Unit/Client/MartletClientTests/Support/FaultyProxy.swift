@@ -55,12 +55,12 @@ final class FaultyProxy: Sendable {
 
     func interfere(_ decide: @escaping @Sendable (ApiKey?, [UInt8]) -> Action) { rule.change { $0.decide = decide } }
 
-    /// Does this to the next response of an API, and then calls `then`.
-    func once(_ key: ApiKey, _ action: Action, then: @escaping @Sendable () -> Void = {}) {
+    /// Does this to the next response of an API, and then calls `completion`.
+    func once(_ key: ApiKey, _ action: Action, completion: @escaping @Sendable () -> Void = {}) {
         let isDue = Locked(true)
         interfere { found, frame in
             guard found == key, isDue.change({ exchange(&$0, with: false) }) else { return .send(frame) }
-            then()
+            completion()
             return action
         }
     }

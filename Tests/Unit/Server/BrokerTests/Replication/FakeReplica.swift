@@ -83,7 +83,7 @@ final class FakeReplica: FollowedPartition {
     }
 
     func follow(
-        records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, then: @escaping (Bool) -> Void
+        records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, completion: @escaping (Bool) -> Void
     ) throws(FollowRefusal) {
         if damagedResponses > 0 {
             damagedResponses -= 1
@@ -96,8 +96,8 @@ final class FakeReplica: FollowedPartition {
             if offset >= log.end { log.records.append(FakeRecord(epoch: epoch, value: value)) }
             offset += 1
         }
-        guard durableOffset < log.end else { return loop.post { then(true) } }
-        waiting.append(then)
+        guard durableOffset < log.end else { return loop.post { completion(true) } }
+        waiting.append(completion)
         if !isDiskStuck { loop.post { self.finish() } }
     }
 
@@ -106,28 +106,28 @@ final class FakeReplica: FollowedPartition {
         durableOffset = log.end
         let finished = waiting
         waiting = []
-        for then in finished { then(true) }
+        for completion in finished { completion(true) }
     }
 
     func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64) {
         self.highWatermark = max(self.highWatermark, min(highWatermark, log.end))
     }
 
-    func truncate(to offset: Int64, then: @escaping (Bool) -> Void) {
+    func truncate(to offset: Int64, completion: @escaping (Bool) -> Void) {
         cuts.append(offset)
         loop.post { [self] in
             log.records.removeLast(Int(log.end - offset))
             durableOffset = log.end
-            then(true)
+            completion(true)
         }
     }
 
-    func restart(at offset: Int64, then: @escaping (Bool) -> Void) {
+    func restart(at offset: Int64, completion: @escaping (Bool) -> Void) {
         cuts.append(offset)
         loop.post { [self] in
             log = FakeLog(start: offset)
             durableOffset = offset
-            then(true)
+            completion(true)
         }
     }
 }

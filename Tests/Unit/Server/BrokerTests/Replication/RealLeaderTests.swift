@@ -36,7 +36,7 @@ import Testing
         func end(ofLeaderEpoch epoch: LeaderEpoch) -> (epoch: LeaderEpoch, endOffset: Int64)? { nil }
 
         func follow(
-            records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, then: @escaping (Bool) -> Void
+            records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, completion: @escaping (Bool) -> Void
         ) throws(FollowRefusal) {
             var rest = UnsafeRawBufferPointer(records)
             while let header = try? RecordBatchHeader(rest), header.totalSize <= rest.count {
@@ -45,14 +45,14 @@ import Testing
                 rest = UnsafeRawBufferPointer(rebasing: rest[header.totalSize...])
             }
             loop.perform { [self] in
-                then(true)
+                completion(true)
                 if !baseOffsets.isEmpty { stored(id.partition, baseOffsets) }
             }
         }
 
         func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64) {}
-        func truncate(to offset: Int64, then: @escaping (Bool) -> Void) { then(false) }
-        func restart(at offset: Int64, then: @escaping (Bool) -> Void) { then(false) }
+        func truncate(to offset: Int64, completion: @escaping (Bool) -> Void) { completion(false) }
+        func restart(at offset: Int64, completion: @escaping (Bool) -> Void) { completion(false) }
     }
 
     private static func position(_ offset: Int64) -> FollowPosition {

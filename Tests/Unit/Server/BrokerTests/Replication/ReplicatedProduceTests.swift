@@ -24,12 +24,12 @@ import Testing
     private static func send(
         _ connection: BrokerConnection, _ loop: any ClientLoop, _ key: ApiKey, _ versions: ClosedRange<Int16>,
         _ encode: @escaping (inout ByteWriter, Int16) throws(EncodeError) -> Void,
-        then: @escaping (ReceivedResponse?) -> Void
+        completion: @escaping (ReceivedResponse?) -> Void
     ) {
         connection.send(
             OutgoingRequest(
                 apiKey: key, versions: versions, deadline: loop.now + .seconds(30), encode: encode,
-                complete: { then(try? $0.get()) }))
+                complete: { completion(try? $0.get()) }))
     }
 
     private static func produce(_ connection: BrokerConnection, _ loop: any ClientLoop, _ responses: Responses) {
@@ -41,7 +41,7 @@ import Testing
             batch.withUnsafeBytes { request.partition(0, records: $0, into: &writer) }
             request.endTopic(into: &writer)
             request.end(into: &writer)
-        } then: { received in
+        } completion: { received in
             let response = received.flatMap { try? ProduceResponseView($0.body, version: $0.version) }
             for topic in response.map({ Array($0.topics) }) ?? [] {
                 for partition in topic.partitions { responses.add(partition.errorCode) }
@@ -120,7 +120,7 @@ import Testing
                 ReplicatedProduceTests.send(connection, loop, .createTopics, 5...7) {
                     (writer, version) throws(EncodeError) in
                     try request.encode(into: &writer, version: version)
-                } then: { _ in
+                } completion: { _ in
                     ReplicatedProduceTests.produce(connection, loop, responses)
                 }
             }

@@ -8,7 +8,7 @@ import Replication
 import Runtime
 
 /// Measures the rates of a shard's topics and connections, and reports them with the sizes of its logs.
-package final class UsageMonitor: ShardService {
+package final class UsageService: ShardService {
     /// One shard's part of a response to DescribeUsage.
     struct Report: Sendable {
         /// In the order of the request, with only what the shard has measured.
@@ -19,12 +19,12 @@ package final class UsageMonitor: ShardService {
         var directoryBytes: [Int64] = []
     }
 
-    let peers: Peers<UsageMonitor>
+    let peers: Peers<UsageService>
     private unowned let shard: ShardContext
     private var traffic = TrafficSampler()
     private var lastSample: MonotonicTime
 
-    package init(_ shard: ShardContext, _: Void, _ peers: Peers<UsageMonitor>) {
+    package init(shard: ShardContext, shared _: Void, peers: Peers<UsageService>) {
         self.shard = shard
         self.peers = peers
         lastSample = shard.loop.now

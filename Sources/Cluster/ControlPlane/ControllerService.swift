@@ -4,8 +4,8 @@ import Runtime
 
 /// The APIs that describe and change the metadata. Their handlers have no state: they read the shard's image, and send decisions
 /// to the `ControlThread`.
-package final class ControlApis: ShardService {
-    package init(_: ShardContext, _: Void, _: Peers<ControlApis>) {}
+package final class ControllerService: ShardService {
+    package init(shard _: ShardContext, shared _: Void, peers _: Peers<ControllerService>) {}
 
     package var apis: [ServedApi] {
         [

@@ -10,7 +10,7 @@ import Runtime
 import SchemaRegistry
 
 /// One shard's way to the schema registry, which shard 0 has.
-package final class SchemaManager: ShardService {
+package final class SchemaRegistryService: ShardService {
     package struct Shared: Sendable {
         let workers: RegistryWorkers
         /// nil if the registry has no listeners.
@@ -27,7 +27,7 @@ package final class SchemaManager: ShardService {
     private let host: PartitionHost
     private let decisions: PartitionWriter
     private let controllerChannel: ControllerChannel
-    private let peers: Peers<SchemaManager>
+    private let peers: Peers<SchemaRegistryService>
     /// Set on shard 0, if the registry has listeners.
     private var authenticator: RegistryAuthenticator?
     /// Set on shard 0, if the HTTP server may serve lookups from an image of its own.
@@ -42,19 +42,19 @@ package final class SchemaManager: ShardService {
     }
 
     package static func startHTTP(
-        _ shared: Shared, _ context: BrokerContext, _ security: HTTPSecurity, _ limits: HTTPLimits
+        _ shared: Shared, context: BrokerContext, security: HTTPSecurity, limits: HTTPLimits
     ) throws(StartupError) -> HTTPServer? {
         try shared.http?.start(on: context.configuration.registryListeners, security, limits)
     }
 
-    package init(_ shard: ShardContext, _ shared: Shared, _ peers: Peers<SchemaManager>) {
+    package init(shard: ShardContext, shared: Shared, peers: Peers<SchemaRegistryService>) {
         (view, host, decisions, controllerChannel) = (
             shard.view, shard.partitions, shard.writer, shard.controllerChannel
         )
         (self.shared, access, self.peers) = (shared, shard.environment.access, peers)
         self.shard = shard
-        validator = ProduceValidator(loop: shard.loop, workers: shared.workers) { time, then in
-            peers.call(0, { $0.registry.reader.catchUp(within: time, then: $1) }, then: then)
+        validator = ProduceValidator(loop: shard.loop, workers: shared.workers) { time, completion in
+            peers.call(0, { $0.registry.reader.catchUp(within: time, completion: $1) }, completion: completion)
         }
         shard.batches.validator = validator
     }
@@ -65,7 +65,7 @@ package final class SchemaManager: ShardService {
 
     package func brokerStarted(logins: LoginManager) {
         guard let http = shared.http else { return }
-        let (configuration, post) = (view.context.configuration, peers.sender(0))
+        let (configuration, post) = (view.configurationAtStart, peers.sender(0))
         if configuration.admitsAnonymous, !configuration.settings.hasAuthorizer {
             self.http = http
             http.publish(registry.reader.replay?.image)
@@ -75,15 +75,15 @@ package final class SchemaManager: ShardService {
             isMetadataCurrent: { [unowned shard] in shard.connections?.admits == true },
             post: { work in post { work($0.access) } })
         http.open { operation, caller, respond in
-            post { $0.authenticator?.serve(operation, of: caller, then: respond) }
+            post { $0.authenticator?.serve(operation, of: caller, completion: respond) }
         }
     }
 
     /// Catches up with the leader for at most a second. Only for shard 0.
-    package func view(for requester: Requester, _ client: AuditedClient, then: @escaping (RegistryView) -> Void) {
+    package func view(for requester: Requester, _ client: AuditedClient, completion: @escaping (RegistryView) -> Void) {
         let rights = CallerRights(requester, client, access, post: peers.map { $0.access }.sender(0))
         let finish = { [parser = workers.parser] (image: RegistryImage?) in
-            then(
+            completion(
                 RegistryView(image: image ?? RegistryImage(), parser: parser, rights: rights, isAvailable: image != nil)
             )
         }
@@ -93,8 +93,8 @@ package final class SchemaManager: ShardService {
     }
 
     /// As `RegistryServer.serve(forwarded:then:)`, from any shard.
-    func serve(forwarded operation: RegistryOperation, then: @escaping (RegistryResponse?) -> Void) {
-        peers.call(0, { $0.registry.serve(forwarded: operation, then: $1) }, then: then)
+    func serve(forwarded operation: RegistryOperation, completion: @escaping (RegistryResponse?) -> Void) {
+        peers.call(0, { $0.registry.serve(forwarded: operation, completion: $1) }, completion: completion)
     }
 
     package func metadataChanged(_: ClusterDelta) { if !hasEnded { server?.reader.metadataChanged() } }
@@ -104,8 +104,8 @@ package final class SchemaManager: ShardService {
         server?.reader.end()
     }
 
-    package func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
-        peers.callAll({ $0.report() }, then: { then(.success(MetricsSection($0.write))) })
+    package func collectMetrics(completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
+        peers.callAll({ $0.report() }, completion: { completion(.success(MetricsSection($0.write))) })
     }
 
     private func report() -> RegistryReport {
@@ -126,12 +126,12 @@ package final class SchemaManager: ShardService {
             peers.sendToOthers { $0.validator.image = image }
         }
         let writer = RegistryWriter(loop: loop, reader, workers, host.topics, controllerChannel) {
-            [peers] batch, offset, leader, then in
+            [peers] batch, offset, leader, completion in
             peers.call(
                 leader.shard,
                 { [term = leader.term] manager, reply in
-                    ConditionalAppend(batch, at: offset, in: term, manager.host.topics, manager.decisions, then: reply)
-                }, then: then)
+                    ConditionalAppend(batch, at: offset, in: term, manager.host.topics, manager.decisions, completion: reply)
+                }, completion: completion)
         }
         let started = RegistryServer(loop: loop, workers, reader, writer)
         server = started

@@ -10,7 +10,7 @@ import Runtime
 import TransactionCoordinator
 
 /// The parts of one shard that serve transactions: as their coordinator, and as the leader of their partitions.
-package final class TransactionManager: ShardService {
+package final class TransactionCoordinatorService: ShardService {
     let host: TransactionHost
     let appender: TransactionalAppender
     let markers: MarkerWriter
@@ -20,16 +20,16 @@ package final class TransactionManager: ShardService {
     private let view: ClusterView
     private let loop: EventLoop
     private let topics: TopicTable
-    private let peers: Peers<TransactionManager>
+    private let peers: Peers<TransactionCoordinatorService>
     /// Covers the connections of all shards: a shard announces each new one to the others before it responds on it.
     private var fence = ConnectionFence()
     private var staleRequests = 0
     private var warnings = LogLimiter(interval: 10_000)
 
-    package init(_ shard: ShardContext, _: Void, _ peers: Peers<TransactionManager>) {
+    package init(shard: ShardContext, shared _: Void, peers: Peers<TransactionCoordinatorService>) {
         let partitions = shard.partitions
         let writer = shard.writer
-        let groupService = shard.service(GroupManager.self)
+        let groupService = shard.service(GroupCoordinatorService.self)
         view = shard.view
         loop = shard.loop
         topics = shard.topics
@@ -129,10 +129,10 @@ package final class TransactionManager: ShardService {
             ])
     }
 
-    package func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
+    package func collectMetrics(completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
         peers.callAll(
             { service in service.report() },
-            then: { reports in then(.success(MetricsSection(reports.write))) })
+            completion: { reports in completion(.success(MetricsSection(reports.write))) })
     }
 
     private func report() -> TransactionsReport {
@@ -143,9 +143,9 @@ package final class TransactionManager: ShardService {
     }
 }
 
-extension TransactionManager: TransactionalProduceHandler {
+extension TransactionCoordinatorService: TransactionalProduceHandler {
     package func append(
-        _ records: UnsafeMutableRawBufferPointer, id: Name, _ options: ProduceOptions, to partition: Int32,
+        _ records: UnsafeMutableRawBufferPointer, id: Name, options: ProduceOptions, to partition: Int32,
         of topic: TopicEntry, from session: ClientSession
     ) -> TransactionalAppend {
         guard let batch = TransactionalAppender.Batch(records, id: id, options: options) else { return .unhandled }

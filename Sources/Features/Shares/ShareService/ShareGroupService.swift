@@ -1,3 +1,4 @@
+import ShareDelivery
 import BrokerCore
 import Bytes
 import Controller
@@ -11,12 +12,12 @@ import Partitions
 import Runtime
 
 /// The parts of one shard that serve share groups: for its connections, and as the leader of partitions.
-package final class ShareManager: ShardService {
+package final class ShareGroupService: ShardService {
     /// Spreads the loading of idle states over time, since a restart gives every partition a new leader epoch.
     private static let comparisonsPerRound = 1_000
 
-    let peers: Peers<ShareManager>
-    let groups: GroupManager
+    let peers: Peers<ShareGroupService>
+    let groups: GroupCoordinatorService
     let host: ShareHost
     let sessions: ShareSessions
     /// The fetches of this shard's connections that a partition may wake, by their numbers.
@@ -25,9 +26,9 @@ package final class ShareManager: ShardService {
 
     package static func makeShared(_: BrokerContext) -> ShareSessionCounts { ShareSessionCounts() }
 
-    package init(_ shard: ShardContext, _ counts: ShareSessionCounts, _ peers: Peers<ShareManager>) {
+    package init(shard: ShardContext, shared counts: ShareSessionCounts, peers: Peers<ShareGroupService>) {
         self.peers = peers
-        groups = shard.service(GroupManager.self)
+        groups = shard.service(GroupCoordinatorService.self)
         host = ShareHost(ShareEnvironment(shard: shard, peers: peers))
         sessions = ShareSessions(counts: counts, environment: host.environment)
         shard.environment.closeObservers.append { [sessions] in sessions.connectionClosed($0) }
@@ -66,8 +67,8 @@ package final class ShareManager: ShardService {
         for operation in operations.values { operation.endWait() }
     }
 
-    package func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
-        peers.callAll({ $0.report() }, then: { then(.success(MetricsSection($0.write))) })
+    package func collectMetrics(completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
+        peers.callAll({ $0.report() }, completion: { completion(.success(MetricsSection($0.write))) })
     }
 
     /// Calls the coordinator of a group, which has to be on this broker.

@@ -13,16 +13,16 @@ import Replication
 import Runtime
 
 /// The group coordinators of one shard. Passes commands to the coordinators of all shards.
-package final class GroupManager: ShardService {
+package final class GroupCoordinatorService: ShardService {
     private let loop: EventLoop
     private let view: ClusterView
-    private let peers: Peers<GroupManager>
+    private let peers: Peers<GroupCoordinatorService>
     package let writer: PartitionWriter
     package let groups: CoordinatorRegistry<GroupMachine>
     private let topics: TopicTable
     private var series: GroupSeries
     /// Only shard 0 uses it.
-    private lazy var metrics = GroupMetricsCollector(loop, view.context.pool, peers)
+    private lazy var metrics = GroupMetricsCollector(loop, view.pool, peers)
     private let notices = GroupNoticeLogger()
     private lazy var loads = CoordinatorLoadLog(on: loop) { [notices] partitions, groups, duration in
         notices.log.logger.info(
@@ -33,12 +33,12 @@ package final class GroupManager: ShardService {
     /// it receives.
     private var groupRules: GroupRules
 
-    package init(_ shard: ShardContext, _: Void, _ peers: Peers<GroupManager>) {
+    package init(shard: ShardContext, shared _: Void, peers: Peers<GroupCoordinatorService>) {
         (loop, view, topics, writer) = (shard.loop, shard.view, shard.topics, shard.writer)
         self.peers = peers
         groupRules = view.groupRules
-        groups = CoordinatorRegistry(.groups, shard.partitions, writer)
-        series = GroupSeries(view.context.configuration.observability, shardCount: view.context.shardCount)
+        groups = CoordinatorRegistry(topic: .groups, host: shard.partitions, writer: writer)
+        series = GroupSeries(view.configurationAtStart.observability, shardCount: view.context.shardCount)
         groups.loadEnded = { [unowned self] in logLoaded() }
         loop.repeat(every: .milliseconds(200)) { [unowned self] in self.notices.settle(at: self.loop.nowMs) }
     }
@@ -67,7 +67,7 @@ package final class GroupManager: ShardService {
     // MARK: Partitions
 
     package func becameLeader(_ hosted: HostedPartition) {
-        groups.becameLeader(hosted, makeMachine(for: hosted.id.partition), count: \.groupCount)
+        groups.becameLeader(hosted, machine: makeMachine(for: hosted.id.partition), count: \.groupCount)
     }
 
     private func makeMachine(for partition: Int32) -> GroupMachine {
@@ -108,8 +108,8 @@ package final class GroupManager: ShardService {
 
     // MARK: Metrics
 
-    package func collectMetrics(then: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
-        metrics.collect(then: then)
+    package func collectMetrics(completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
+        metrics.collect(completion: completion)
     }
 
     func report() -> GroupsReport {
@@ -122,34 +122,34 @@ package final class GroupManager: ShardService {
     }
 
     /// As `RecordTimeSearch`, in the partitions of this shard.
-    func findRecordTimes(at places: [GroupLag.Place], then: @escaping ([GroupLag.Place: Int64]) -> Void) {
-        RecordTimeSearch(loop, topics, places, then).goOn()
+    func findRecordTimes(at places: [GroupLag.Place], completion: @escaping ([GroupLag.Place: Int64]) -> Void) {
+        RecordTimeSearch(loop, topics, places, completion).goOn()
     }
 
     // MARK: Commands
 
-    /// Submits a command to a group's coordinator, on any shard. `then` runs once, on this shard. An invalid request is
+    /// Submits a command to a group's coordinator, on any shard. `completion` runs once, on this shard. An invalid request is
     /// refused without reaching the coordinator.
     package func call(
-        _ group: String, _ command: GroupOperation, then: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
+        _ group: String, _ command: GroupOperation, completion: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
     ) {
-        guard let refusal = command.refusal(by: groupRules) else { return route(group, command, then: then) }
-        then(.success(refusal.reply))
+        guard let refusal = command.refusal(by: groupRules) else { return route(group, command, completion: completion) }
+        completion(.success(refusal.reply))
         if refusal.isRemembered { route(group, .refused(refusal)) { _ in } }
     }
 
     private func route(
-        _ group: String, _ command: GroupOperation, then: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
+        _ group: String, _ command: GroupOperation, completion: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
     ) {
-        peers.call(groups.shard(of: group), { $0.groups.call(group, command, then: $1) }, then: then)
+        peers.call(groups.shard(of: group), { $0.groups.call(group, command, completion: $1) }, completion: completion)
     }
 
     /// Lists groups with the coordinators of all shards. The list of a shard is nil if one of its coordinators is still
     /// loading.
     func list(
-        _ request: ListGroupsRequest, then: @escaping ([[ListGroupsResponse.ListedGroup]?]) -> Void
+        _ request: ListGroupsRequest, completion: @escaping ([[ListGroupsResponse.ListedGroup]?]) -> Void
     ) {
-        peers.callAll({ $0.groups.machines?.flatMap { $0.list(request) } }, then: then)
+        peers.callAll({ $0.groups.machines?.flatMap { $0.list(request) } }, completion: completion)
     }
 }
 

@@ -14,17 +14,17 @@ import Replication
 import Runtime
 
 /// The mirrored partitions that one shard leads, from their first fetch to their first own record.
-package final class MirrorManager: ShardService {
+package final class MirroringService: ShardService {
     private static let maintenanceInterval = Interval.milliseconds(250)
 
     let view: ClusterView
     let host: PartitionHost
     let writer: PartitionWriter
-    let groups: GroupManager
+    let groups: GroupCoordinatorService
     let controllerChannel: ControllerChannel
-    let schemas: SchemaManager
+    let schemas: SchemaRegistryService
     let audit: AuditLogger
-    let peers: Peers<MirrorManager>
+    let peers: Peers<MirroringService>
     private(set) var partitions: [PartitionKey: MirroredPartition] = [:]
     private let sessions: SessionEnvironment
     /// One for each running mirror that has partitions here, by the mirror's name.
@@ -37,13 +37,13 @@ package final class MirrorManager: ShardService {
     /// Made when the first mirror needs it, because its loop takes part in every tick.
     private(set) lazy var environment = makeEnvironment()
 
-    package init(_ shard: ShardContext, _: Void, _ peers: Peers<MirrorManager>) {
+    package init(shard: ShardContext, shared _: Void, peers: Peers<MirroringService>) {
         view = shard.view
         host = shard.partitions
         writer = shard.writer
         controllerChannel = shard.controllerChannel
-        groups = shard.service(GroupManager.self)
-        schemas = shard.service(SchemaManager.self)
+        groups = shard.service(GroupCoordinatorService.self)
+        schemas = shard.service(SchemaRegistryService.self)
         audit = shard.environment.access.audit
         self.peers = peers
         sessions = shard.environment
@@ -55,12 +55,12 @@ package final class MirrorManager: ShardService {
 
     private func makeEnvironment() -> MirrorFetcher.Environment {
         let checkpoints = MirrorCheckpoints(loop: loop, controllerChannel: controllerChannel)
-        let verifier = MirrorVerifier(loop: loop, pool: view.context.pool, checkpoints: checkpoints)
+        let verifier = MirrorVerifier(loop: loop, pool: view.pool, checkpoints: checkpoints)
         verifier.onAdvance = { [unowned self] partition in
             fetchers[partition.topic.mirror]?.scheduleStep()
         }
         return .init(
-            links: SocketClientLoop(loop, view.context), writer: writer, checkpoints: checkpoints,
+            links: SocketClientLoop(loop, context: view.context), writer: writer, checkpoints: checkpoints,
             verifier: verifier)
     }
 
@@ -69,7 +69,7 @@ package final class MirrorManager: ShardService {
     /// Has shard 0 serve a command that changes no metadata.
     func serve(_ command: MirrorCommand, completion: @escaping (ManageMirrorsResponse) -> Void) {
         peers.call(
-            0, { manager, reply in manager.startedSupervisor().serve(command, completion: reply) }, then: completion)
+            0, { manager, reply in manager.startedSupervisor().serve(command, completion: reply) }, completion: completion)
     }
 
     private func startedSupervisor() -> MirrorSupervisor {
@@ -112,10 +112,10 @@ package final class MirrorManager: ShardService {
         regroup()
     }
 
-    package func collectMetrics(then completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
+    package func collectMetrics(completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
         peers.callAll { manager in
             manager.report()
-        } then: { reports in
+        } completion: { reports in
             completion(.success(MetricsSection(reports.write)))
         }
     }

@@ -14,23 +14,23 @@ import SASL
 /// Admits the requests of the HTTP API on shard 0, and hands them to worker threads, which start at their first use.
 ///
 /// The other shards only serve Impersonate. The module's README lists all checks of a request in their order.
-package final class ConsoleManager: ShardService {
+package final class ConsoleAPIService: ShardService {
     private typealias Worker = Mailbox<ConsoleWorker.Job>
 
     /// A Kafka connection pauses for at most this long. A user who is further over its quota gets no costly work done.
     private static let longestThrottleMs: Int64 = 1_000
 
     private unowned let shard: ShardContext
-    private let peers: Peers<ConsoleManager>
-    private lazy var policy = RequestPolicy(shard.view.context.configuration)
-    private lazy var listeners = InterBrokerListeners(shard.view.context.configuration).names
+    private let peers: Peers<ConsoleAPIService>
+    private lazy var policy = RequestPolicy(shard.view.configurationAtStart)
+    private lazy var listeners = InterBrokerListeners(shard.view.configurationAtStart).names
     /// Set from the broker's start until it stops.
     private var authenticator: ConsoleAuthenticator?
     private var connectionLimit = 0
     private var workers: [ConsoleWorker.Role: Worker] = [:]
     private var cachedSigner: (secret: [UInt8], signer: TokenSigner)?
 
-    package init(_ shard: ShardContext, _: Void, _ peers: Peers<ConsoleManager>) {
+    package init(shard: ShardContext, shared _: Void, peers: Peers<ConsoleAPIService>) {
         self.shard = shard
         self.peers = peers
     }
@@ -39,7 +39,7 @@ package final class ConsoleManager: ShardService {
 
     package func brokerStarted(logins: LoginManager) {
         let checker = HTTPAuthenticator(
-            shard.loop, logins, shard.environment.access.audit, listener: Access.httpListener)
+            loop: shard.loop, logins: logins, audit: shard.environment.access.audit, listener: Access.httpListener)
         authenticator = ConsoleAuthenticator(policy: policy, checker: checker, view: shard.view, loop: shard.loop)
     }
 
@@ -55,7 +55,7 @@ package final class ConsoleManager: ShardService {
     var signer: TokenSigner? {
         if let stored = shard.view.image.accounts.secret {
             // A configured key is mixed in, so that a copy of the metadata is not enough to forge tokens.
-            let configuredKey = shard.view.context.configuration.sasl.delegationTokens.secretKey ?? []
+            let configuredKey = shard.view.configurationAtStart.sasl.delegationTokens.secretKey ?? []
             return signer(for: Array(stored.prefix(Accounts.secretBytes)), configuredKey: configuredKey)
         }
         guard !policy.isSecured else { return nil }
@@ -103,7 +103,7 @@ package final class ConsoleManager: ShardService {
             guard request.endpoint.kind.usesSchemas, case .success(var caller) = outcome else {
                 return completion(outcome)
             }
-            shard.service(SchemaManager.self).view(for: caller.requester, caller.audited) { registry in
+            shard.service(SchemaRegistryService.self).view(for: caller.requester, caller.audited) { registry in
                 caller.registry = registry
                 completion(.success(caller))
             }
@@ -142,7 +142,7 @@ package final class ConsoleManager: ShardService {
         guard signer == nil else { return completion() }
         shard.controllerChannel.decide { controller, random in
             controller.createSecret(using: &random)
-        } then: { (_: Void?, _) in
+        } completion: { (_: Void?, _) in
             completion()
         }
     }
@@ -212,7 +212,7 @@ package final class ConsoleManager: ShardService {
         guard authenticator != nil else { return }
         var info = ListenerInfo(name: listener, securityProtocol: .plaintext)
         info.user = user
-        shard.connections?.handOver(connection, info)
+        shard.connections?.handOver(connection, on: info)
     }
 
     private func worker(for role: ConsoleWorker.Role) throws -> Worker {
