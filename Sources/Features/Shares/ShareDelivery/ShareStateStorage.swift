@@ -355,5 +355,3 @@ public struct ShareStateStorage<Waiter> {
         return due
     }
 }
-
-extension ShareStateStorage.Effect: Equatable where Waiter: Equatable {}

@@ -9,6 +9,7 @@ import KafkaProtocol
 import Metadata
 import Partitions
 import Runtime
+import ShareDelivery
 
 /// The parts of one shard that serve share groups: for its connections, and as the leader of partitions.
 package final class ShareManager: ShardService {

@@ -193,7 +193,7 @@ final class SharePartition: PartitionSubscriber {
     ///
     /// Any change can leave such records: one that was deleted while it was locked is skipped only after its release.
     private func finishUndeliverableRecords() {
-        guard let deleted = records?.skipDeleted(below: hosted.log.logStartOffset) else { return }
+        let deleted = records?.skipDeleted(below: hosted.log.logStartOffset) ?? 0
         environment.counts.deleted += deleted
 
         guard deadLetterWriter.state == .idle, records?.hasArchivingRecords == true else { return }
@@ -205,7 +205,7 @@ final class SharePartition: PartitionSubscriber {
         }
     }
 
-    /// Moves the timer forward to the next end of a lock or a pause. A timer that is too early is left to run out.
+    /// Sets the timer to the next end of a lock or a pause. A timer that is too early is left to run out.
     private func scheduleTimer() {
         guard let deadline = records?.nextDeadline(after: now) else { return }
         if let timer {

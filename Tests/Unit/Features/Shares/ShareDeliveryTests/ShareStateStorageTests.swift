@@ -5,6 +5,11 @@ import ShareDelivery
 import TestSupport
 import Testing
 
+/// Generated messages are not `Equatable`, so effects are compared as text.
+extension ShareStateStorage.Effect: Equatable {
+    public static func == (left: Self, right: Self) -> Bool { "\(left)" == "\(right)" }
+}
+
 final class ShareStateStorageTests {
     private typealias Effect = ShareStateStorage<Int>.Effect
 
@@ -37,7 +42,7 @@ final class ShareStateStorageTests {
 
     @discardableResult
     private func write() -> SharePartitionValue {
-        #expect([.waitingForTickEnd, .backingOff].contains(storage.writeState))
+        #expect(storage.writeState == .waitingForTickEnd || storage.writeState == .backingOff)
         for case .sendWrite(let value) in storage.beginWrite(of: records, log: log, now: 0, wall: 0) { return value }
         Issue.record("nothing is sent")
         return SharePartitionValue()
