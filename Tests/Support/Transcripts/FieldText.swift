@@ -33,7 +33,7 @@ public struct FieldText: Sendable {
             guard let label = child.label, !hidden.contains(label) else { return nil }
             let text = text(child.value)
             guard text != standard[label] || always.contains(label) else { return nil }
-            if label == "errorCode", let code = child.value as? Int16 { return ErrorCode(rawValue: code).description }
+            if label == "errorCode", let code = child.value as? ErrorCode { return code.description }
             return "\(label)=\(text)"
         }
         return shown.joined(separator: " ")
