@@ -8,6 +8,7 @@ extension ByteWriter {
         if compact {
             writeUnsignedVarint(UInt32(truncatingIfNeeded: text.count) + 1)
         } else {
+            // Unlike a plain `write`, this form gets inlined.
             writeFields(atMost: 2) { $0.write(Int16(truncatingIfNeeded: text.count)) }
         }
         write(text)
@@ -24,6 +25,7 @@ extension ByteWriter {
         if compact {
             writeUnsignedVarint(UInt32(truncatingIfNeeded: length) + 1)
         } else {
+            // Unlike a plain `write`, this form gets inlined.
             writeFields(atMost: 4) { $0.write(Int32(truncatingIfNeeded: length)) }
         }
     }

@@ -116,6 +116,7 @@ public struct ProduceResponseWriter {
         throttleTimeMs: Int32 = 0, nodeEndpoints: [NodeEndpoint] = [], into writer: inout ByteWriter
     ) throws(EncodeError) {
         precondition(topicsLeft == 0, "fewer topics than announced")
+        // Unlike a plain `write`, this form gets inlined.
         writer.writeFields(atMost: 4) { $0.write(throttleTimeMs) }
         if version >= 10 {
             try writer.writeTagged(nodeEndpoints, version: version)
