@@ -52,8 +52,7 @@ extension DiskScheduler {
                 let isReserved = log.reserveSpaceForBuffer()
                 guard isReserved else { continue }
                 let route = queue.assignRoute(to: client, log: log, hasBufferSpace: true, now: shard.now)
-                // A write that stays staged is routed again in `segmentWritten`, under the conditions of that moment.
-                if route == .buffered { chosen.append(client) }
+                if route == .buffered { chosen.append(client) } else { log.keepDirectRoute() }
             }
             guard !chosen.isEmpty else { continue }
             let entries = queue.add(chosen)

@@ -210,7 +210,8 @@ public final class DiskScheduler {
 
     /// Completes a write that is in its segment's file, and sends it on to the write-ahead log or to a sync round.
     ///
-    /// Its route is chosen only now, because the log may have failed or been retired while the pool was writing.
+    /// Unless it was offered buffer space, its route is chosen only now: the log may have failed or been retired while
+    /// the pool was writing.
     func segmentWritten(_ client: any DiskClient, offsets: Range<Int64>, bytes: Int, buffers: [Buffer]?) {
         let log = client.log
         var isLogged = false

@@ -61,12 +61,13 @@ final class WriteAheadQueue {
 
     // MARK: Writes
 
-    /// Has the route of the client's next write chosen. If it uses the write-ahead log, the client counts as one with
-    /// logged writes from now on, and `add` must follow.
+    /// Has the route of the client's next write chosen, once. If it uses the write-ahead log, the client counts as one
+    /// with logged writes from now on, and `add` must follow.
     ///
     /// - Parameter log: the client's. Passing it saves a call and a retain for each write.
     func assignRoute(to client: any DiskClient, log: Log, hasBufferSpace: Bool, now: MonotonicTime) -> WriteRoute {
         let write = log.nextWrite
+        if write.hasDirectRoute { return .direct }
         if case .loggable = write.kind { recentLogs.recordWrite(to: ObjectIdentifier(log), now: now) }
         let conditions = WriteRoute.Conditions(
             hasBufferSpace: hasBufferSpace, areManyLogsWritten: recentLogs.areMany(now: now),

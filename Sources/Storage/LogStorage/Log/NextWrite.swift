@@ -21,6 +21,8 @@ public struct NextWrite {
     public let followsUnloggedWrite: Bool
     /// Whether the write-ahead log has earlier writes of this log that are not released.
     public let followsLoggedWrite: Bool
+    /// Whether `Log.keepDirectRoute` was called for it.
+    public let hasDirectRoute: Bool
 }
 
 extension Log {
@@ -28,8 +30,12 @@ extension Log {
     public var nextWrite: NextWrite {
         NextWrite(
             kind: nextWriteKind, byteCount: nextWriteBytes, followsUnloggedWrite: hasUnloggedWrites,
-            followsLoggedWrite: hasLoggedWrites)
+            followsLoggedWrite: hasLoggedWrites, hasDirectRoute: !staged.isEmpty && staged[0].hasDirectRoute)
     }
+
+    /// Remembers that the next write was given the direct route before it is made. That route is safe for any batch, so
+    /// it also holds for those that join the write later.
+    public func keepDirectRoute() { staged[0].hasDirectRoute = true }
 
     var nextWriteKind: NextWrite.Kind {
         guard !staged.isEmpty, failure == nil else { return .unavailable }

@@ -13,6 +13,7 @@ struct StagedWrite {
     var byteCount: Int64 = 0
     /// Whether offsets are missing in front of one of the batches.
     var hasGap = false
+    var hasDirectRoute = false
     var replacedProducers: [(id: Int64, entry: ProducerEntry?)] = []
     /// Copies of the first `pieces`, one buffer for each, made because they had to outlive their tick.
     var kept: [Buffer] = []
