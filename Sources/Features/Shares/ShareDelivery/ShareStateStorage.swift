@@ -155,9 +155,11 @@ public struct ShareStateStorage<Waiter> {
         return [.findStartOffset]
     }
 
+    /// Sends the claim, unless the partition was closed during the search. A claim would then fence its successor.
     public mutating func startOffsetFound(_ offset: Int64) -> [Effect] {
+        guard state != .closed else { return [] }
         startOffset = offset
-        if state != .closed { state = .claiming }
+        state = .claiming
         return [.sendClaim(startOffset: offset, createsGroup: createsGroup)]
     }
 

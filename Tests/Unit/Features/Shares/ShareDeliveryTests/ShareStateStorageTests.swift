@@ -68,6 +68,12 @@ final class ShareStateStorageTests {
         #expect(storage.claim(createsGroup: false) == [.findStartOffset])
     }
 
+    @Test func aSearchThatEndsAfterClosingClaimsNothing() {
+        _ = storage.claim(createsGroup: false)
+        _ = storage.close()
+        #expect(storage.startOffsetFound(3).isEmpty)
+    }
+
     @Test func fetchesLearnOfAGroupOfAnotherKind() {
         beginClaim(createsGroup: true)
         #expect(endClaim(error: .groupIdNotFound).first == .wakeFetches)
