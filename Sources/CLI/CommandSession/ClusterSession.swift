@@ -109,7 +109,9 @@ package final class ClusterSession {
     }
 
     /// Makes a call, and continues with its result. An error ends the command.
-    package func call<Value>(_ call: (@escaping AdminCompletion<Value>) -> Void, _ completion: @escaping (Value) -> Void) {
+    package func call<Value>(
+        _ call: (@escaping AdminCompletion<Value>) -> Void, _ completion: @escaping (Value) -> Void
+    ) {
         call(orFail(completion))
     }
 

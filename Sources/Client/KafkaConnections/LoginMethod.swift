@@ -100,7 +100,8 @@ package final class CredentialSource {
     package func get(completion: @escaping (Outcome) -> Void) {
         switch method {
         case .password(let credentials): completion(.success(credentials))
-        case .tokenFile(let path): eventLoop.run(patientlyOn: pool, job: { CredentialSource.read(path) }, completion: completion)
+        case .tokenFile(let path):
+            eventLoop.run(patientlyOn: pool, job: { CredentialSource.read(path) }, completion: completion)
         case .tokenEndpoint(let request):
             if let token, eventLoop.now < token.renewal { return completion(.success(.bearer(token: token.text))) }
             waiting.append(completion)

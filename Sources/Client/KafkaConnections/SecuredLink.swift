@@ -76,7 +76,8 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
             let responseBytes = LoginExchange.responseBytes(in: UnsafeRawBufferPointer(frame))
         {
             state = .working
-            securer.eventLoop.run(patientlyOn: securer.pool, job: { exchange.received(responseBytes) }, completion: handle)
+            securer.eventLoop.run(
+                patientlyOn: securer.pool, job: { exchange.received(responseBytes) }, completion: handle)
         } else {
             handler?.linkReceived(frame)
         }

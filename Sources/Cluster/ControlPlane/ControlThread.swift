@@ -30,7 +30,8 @@ package final class ControlThread {
 
     /// Opens the metadata, and stores the first records of a new cluster.
     package static func start(
-        on loop: EventLoop, _ context: BrokerContext, completion: @escaping (Result<ControlThread, StartupError>) -> Void
+        on loop: EventLoop, _ context: BrokerContext,
+        completion: @escaping (Result<ControlThread, StartupError>) -> Void
     ) {
         MetadataOpening.run(context, on: loop) { opened in
             switch opened {

@@ -80,7 +80,8 @@ public final class EmbeddedLog: MetadataLog {
     }
 
     public func eraseHistory(
-        before offset: Int64, keeping image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void
+        before offset: Int64, keeping image: ClusterImage, now: Int64,
+        completion: @escaping (_ problem: String?) -> Void
     ) {
         attempt({ try $0.eraseHistory(keeping: image, now: now) }, completion: completion)
     }

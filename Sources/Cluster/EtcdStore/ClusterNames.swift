@@ -13,7 +13,9 @@ public enum ClusterNames {
         let rest = EtcdKeys(first, upTo: EtcdKeys.under(root).end)
         etcd.run(EtcdTransaction([.read(rest, limit: 1, namesOnly: true)])) { result in
             guard let key = (try? result.get())?.reads.first?.first?.key else { return completion(found) }
-            read(under: root, etcd, after: found + [String(key.dropFirst(root.count).prefix { $0 != "/" })], completion: completion)
+            read(
+                under: root, etcd, after: found + [String(key.dropFirst(root.count).prefix { $0 != "/" })],
+                completion: completion)
         }
     }
 }

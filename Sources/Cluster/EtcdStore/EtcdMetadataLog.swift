@@ -144,13 +144,15 @@ public final class EtcdMetadataLog: MetadataLog {
     }
 
     public func eraseHistory(
-        before offset: Int64, keeping image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void
+        before offset: Int64, keeping image: ClusterImage, now: Int64,
+        completion: @escaping (_ problem: String?) -> Void
     ) {
         writeSnapshot(of: image, erasingBefore: offset, completion: completion)
     }
 
-    private func writeSnapshot(of image: ClusterImage, erasingBefore offset: Int64?, completion: @escaping (String?) -> Void)
-    {
+    private func writeSnapshot(
+        of image: ClusterImage, erasingBefore offset: Int64?, completion: @escaping (String?) -> Void
+    ) {
         if closing != nil || isClosed { return completion("the metadata log is closed") }
         if let problem { return completion("\(problem)") }
         snapshots.write(image, erasingBefore: offset) { [self] problem in

@@ -56,7 +56,8 @@ final class RepeatingClient {
             timers.schedule(afterMilliseconds: spread(wait)) { [self] in
                 guard !isClosed else { return }
                 send(
-                    transaction, attemptsLeft: attemptsLeft - 1, wait: min(wait * 2, RepeatingClient.longestWait), completion)
+                    transaction, attemptsLeft: attemptsLeft - 1, wait: min(wait * 2, RepeatingClient.longestWait),
+                    completion)
             }
         }
     }
@@ -84,14 +85,17 @@ extension RepeatingClient {
 
     /// Reads what `store` has stored. `completion` gets nil if a part is missing or damaged.
     func read(
-        _ parts: StoredParts, under prefix: String, after found: [[UInt8]] = [], completion: @escaping ([UInt8]?) -> Void
+        _ parts: StoredParts, under prefix: String, after found: [[UInt8]] = [],
+        completion: @escaping ([UInt8]?) -> Void
     ) {
         guard found.count < parts.count else {
             let bytes = found.reduce(into: []) { $0 += $1 }
             return completion(parts.matches(bytes) ? bytes : nil)
         }
         run(EtcdTransaction([.read(EtcdKeys(parts.key(found.count, under: prefix)))])) { [self] result in
-            guard case .success(let response) = result, let part = response.reads.first?.first else { return completion(nil) }
+            guard case .success(let response) = result, let part = response.reads.first?.first else {
+                return completion(nil)
+            }
             read(parts, under: prefix, after: found + [part.value], completion: completion)
         }
     }

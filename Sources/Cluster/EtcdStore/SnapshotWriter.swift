@@ -53,7 +53,8 @@ final class SnapshotWriter {
     // MARK: Writing
 
     /// - Parameter offset: if it is given, no entry or snapshot before it is left.
-    func write(_ image: ClusterImage, erasingBefore offset: Int64?, completion: @escaping (_ problem: String?) -> Void) {
+    func write(_ image: ClusterImage, erasingBefore offset: Int64?, completion: @escaping (_ problem: String?) -> Void)
+    {
         let newest = reader.newest
         guard !isBusy, image.position == newest.position, newest != .none else {
             return completion("the snapshot is not one of the newest entry")
@@ -99,7 +100,8 @@ final class SnapshotWriter {
     ///
     /// - Parameter erases: whether all before it is deleted in the same step. A broker that starts from the snapshot cannot tell
     ///   that this is still to be done.
-    private func complete(_ snapshot: StoredSnapshot, erases: Bool, attemptsLeft: Int, completion: @escaping () -> Void) {
+    private func complete(_ snapshot: StoredSnapshot, erases: Bool, attemptsLeft: Int, completion: @escaping () -> Void)
+    {
         guard attemptsLeft > 0 else { return end("the metadata changes too fast") }
         reader.catchUp { [self] in
             let key = reader.keys.snapshot(endingAt: snapshot.newest.endOffset)

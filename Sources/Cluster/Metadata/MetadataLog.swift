@@ -40,7 +40,8 @@ public protocol MetadataLog: AnyObject {
     ///   - image: that of the newest entry, which ends at `offset` or later.
     ///   - completion: gets the reason if they may still be there. The call can be repeated.
     func eraseHistory(
-        before offset: Int64, keeping image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void)
+        before offset: Int64, keeping image: ClusterImage, now: Int64,
+        completion: @escaping (_ problem: String?) -> Void)
 
     /// Closes the log after all earlier calls have been completed. Later proposals are refused.
     ///

@@ -26,7 +26,8 @@ enum BrokerHTTP {
         for service in serviceRoutes { service.add(to: &routes, limits: &limits) }
         let served = (serviceRoutes.map(\.name) + ["metrics and health"]).joined(separator: ", ")
         do {
-            return try security.serve(routes, on: configuration.httpListeners, limits: limits, saying: "\(served) are served")
+            return try security.serve(
+                routes, on: configuration.httpListeners, limits: limits, saying: "\(served) are served")
         } catch {
             throw StartupError(.environment, "\(error)")
         }

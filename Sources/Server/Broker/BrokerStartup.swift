@@ -140,7 +140,7 @@ struct BrokerStartup {
         for (index, directory) in directories.all.enumerated() {
             threads.disks.append(
                 try DiskThreads(
-                    index, of: directory.directory, on: fileSystem.volume(of: directory.path),
+                    index: index, directory: directory.directory, volume: fileSystem.volume(of: directory.path),
                     writeAheadBytes: configuration.logs.writeAheadBytes, pool: pool))
         }
         let limits = shareDescriptors()

@@ -15,7 +15,7 @@ public struct DiskThreads: Sendable {
     ///   - writeAheadBytes: the most that the write-ahead log may take on the disk; 0 for none.
     /// - Throws: if a thread or its event loop cannot be created.
     public init(
-        _ index: Int, of directory: LogDirectory, on volume: any Volume, writeAheadBytes: Int, pool: BlockingPool
+        index: Int, directory: LogDirectory, volume: any Volume, writeAheadBytes: Int, pool: BlockingPool
     ) throws(SystemError) {
         let sync = try SyncThread(directory: index, on: volume)
         self.sync = sync

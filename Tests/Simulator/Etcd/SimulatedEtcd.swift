@@ -108,7 +108,9 @@ private final class SimulatedEtcdClient: EtcdClient {
     ) {
         arriveLater { [self] in
             let now = loop.now.nanoseconds / 1_000_000
-            guard etcd.isReached(from: machine), let response = etcd.run({ body(&$0, now) }) else { return fail(completion) }
+            guard etcd.isReached(from: machine), let response = etcd.run({ body(&$0, now) }) else {
+                return fail(completion)
+            }
             // What etcd has done is not known where only the response is lost.
             later { [self] in if etcd.isReached(from: machine) { completion(response) } else { fail(completion) } }
         }

@@ -14,7 +14,9 @@ extension ClusterSession {
     /// - Parameters:
     ///   - patterns: names, and prefixes with `*` at their end.
     ///   - numbers: the partitions of each topic; empty for all.
-    package func findPartitions(of patterns: [String], numbers: [Int32], completion: @escaping ([TopicPartition]) -> Void) {
+    package func findPartitions(
+        of patterns: [String], numbers: [Int32], completion: @escaping ([TopicPartition]) -> Void
+    ) {
         let names = patterns.contains { $0.hasSuffix("*") } ? nil : Array(Set(patterns))
         call({ client.describeCluster(topics: names, completion: $0) }) { [self] cluster in
             var found: Set<TopicPartition> = []

@@ -81,7 +81,8 @@ package struct OnlineRecovery {
         from broker: Int32, isTrial: Bool, else completion: @escaping AdminCompletion<Outcome>,
         onSuccess: @escaping () -> Void
     ) {
-        client.admin.settings.recoverMetadata(from: broker, isTrial: isTrial, completion: orFail(completion) { onSuccess() })
+        client.admin.settings.recoverMetadata(
+            from: broker, isTrial: isTrial, completion: orFail(completion) { onSuccess() })
     }
 
     private func wait(

@@ -175,7 +175,8 @@ public final class Producer {
     public func send(
         all records: [ProducerRecord], completion: @escaping ([Result<RecordMetadata, ClientError>]) -> Void
     ) {
-        let outcomes = ResultCollector<Result<RecordMetadata, ClientError>>(count: records.count, completion: completion)
+        let outcomes = ResultCollector<Result<RecordMetadata, ClientError>>(
+            count: records.count, completion: completion)
         for (index, record) in records.enumerated() { send(record) { outcomes.put($0, at: index) } }
         flush {}
     }

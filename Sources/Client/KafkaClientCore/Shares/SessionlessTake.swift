@@ -116,7 +116,8 @@ package final class SessionlessTake {
     private func fetch(from leader: Leader, completion: @escaping (Result<Int32, ClientError>) -> Void) {
         // A throttled connection is not read. The fetch would time out here, and acquire records for nobody later.
         if let end = client.shareFetchesThrottledUntil[leader.node], end - client.loop.now > Self.longestWait {
-            return completion(.failure(ClientError(.broker(.throttlingQuotaExceeded), "the quota for reading is used up")))
+            return completion(
+                .failure(ClientError(.broker(.throttlingQuotaExceeded), "the quota for reading is used up")))
         }
         let wait = nextWait
         var request = ShareFetchRequest(group: member.group, member: member.id, adding: leader.partitions)
@@ -140,7 +141,8 @@ package final class SessionlessTake {
     ) {
         client.shareFetchesThrottledUntil[leader.node] = client.loop.now + .milliseconds(Int64(response.throttleTimeMs))
         guard response.errorCode == .none else {
-            return completion(.failure(ClientError(response.errorCode, doing: "reading in share group \(member.group)")))
+            return completion(
+                .failure(ClientError(response.errorCode, doing: "reading in share group \(member.group)")))
         }
         let scratch = CodecScratch()
         var acknowledgements = Acknowledgements()
@@ -154,13 +156,17 @@ package final class SessionlessTake {
                 failure = error
             }
         }
-        if let failure, response.rows.allSatisfy({ $0.row.acquiredRecords.isEmpty }) { return completion(.failure(failure)) }
+        if let failure, response.rows.allSatisfy({ $0.row.acquiredRecords.isEmpty }) {
+            return completion(.failure(failure))
+        }
         if added.isEmpty, !acknowledgements.isEmpty {
             requestedOffsets = Self.maximumRequestedOffsets
         }
         // The next fetch waits for this. Fetches need no write, so they would acquire gaps faster than those are
         // acknowledged, until their locks expire and they get dead letters.
-        send(acknowledgements, to: leader) { [lockMs = response.acquisitionLockTimeoutMs] in completion(.success(lockMs)) }
+        send(acknowledgements, to: leader) { [lockMs = response.acquisitionLockTimeoutMs] in
+            completion(.success(lockMs))
+        }
     }
 
     private func add(_ record: ConsumedRecord, of partition: PartitionKey, deliveryCount: Int16) -> Bool {

@@ -188,7 +188,9 @@ final class ExportRound {
         for (index, (source, exported)) in zip(rest.indices, rest) {
             let (changes, remarks) = source.changes(ofExported: exported, overrides: export.settings.topicOverrides)
             for remark in remarks { export.note(remark) }
-            let next = step(ExportRound.refusingSettings) { [self] in align(rest[(index + 1)...], completion: completion) }
+            let next = step(ExportRound.refusingSettings) { [self] in
+                align(rest[(index + 1)...], completion: completion)
+            }
             let widen = { [self] in
                 guard source.partitionCount > exported.partitionCount else { return next(.success(())) }
                 isComplete = false

@@ -29,7 +29,8 @@ enum CreateDelegationTokenHandler {
         }
         // The right is needed while the rules are only observed too, since the token would outlast that.
         let user = Resource.user(owner.description)
-        guard owner == requester || context.may(.createTokens, on: user) && context.access.has(.createTokens, on: user) else {
+        guard owner == requester || context.may(.createTokens, on: user) && context.access.has(.createTokens, on: user)
+        else {
             return refuse(.delegationTokenAuthorizationFailed)
         }
         // A token logs in as a user, so an owner of another type would become the user of that name.

@@ -32,7 +32,8 @@ enum DescribeDelegationTokenHandler {
 
     /// Also while the rules are only observed, since the token would outlast that.
     private static func isVisible(_ token: DelegationToken, _ context: RequestContext) -> Bool {
-        token.principals.contains(context.principal) || context.access.has(.describe, on: .delegationToken(token.id.text))
+        token.principals.contains(context.principal)
+            || context.access.has(.describe, on: .delegationToken(token.id.text))
             || context.access.has(.describeTokens, on: .user(token.owner.description))
     }
 

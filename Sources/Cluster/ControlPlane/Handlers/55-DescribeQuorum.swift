@@ -20,7 +20,9 @@ enum DescribeQuorumHandler {
 
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(DescribeQuorumRequest.self, maximumElements: RequestLimits.settings)
-        if let denial = context.denial(of: .describe, on: .cluster) { return context.respond(DescribeQuorumResponse(denial)) }
+        if let denial = context.denial(of: .describe, on: .cluster) {
+            return context.respond(DescribeQuorumResponse(denial))
+        }
         var response = DescribeQuorumResponse()
         response.errorMessage = context.view.context.status.troubles.map { "etcd:\($0.name)" }.joined(separator: " ")
         response.topics = body.topics.map { topic in

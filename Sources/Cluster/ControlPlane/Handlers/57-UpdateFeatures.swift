@@ -10,7 +10,9 @@ import Metadata
 enum UpdateFeaturesHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(UpdateFeaturesRequest.self, maximumElements: RequestLimits.settings)
-        if let denial = context.denial(of: .alter, on: .cluster) { return context.respond(UpdateFeaturesResponse(denial)) }
+        if let denial = context.denial(of: .alter, on: .cluster) {
+            return context.respond(UpdateFeaturesResponse(denial))
+        }
         let version = context.version
         context.decide { controller, _ in controller.updateFeatures(body, version: version) }
     }

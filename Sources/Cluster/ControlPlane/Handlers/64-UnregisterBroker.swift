@@ -9,7 +9,9 @@ import Metadata
 enum UnregisterBrokerHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(UnregisterBrokerRequest.self)
-        if let denial = context.denial(of: .alter, on: .cluster) { return context.respond(UnregisterBrokerResponse(denial)) }
+        if let denial = context.denial(of: .alter, on: .cluster) {
+            return context.respond(UnregisterBrokerResponse(denial))
+        }
         context.decide { controller, _ in controller.unregisterBroker(body) }
     }
 }

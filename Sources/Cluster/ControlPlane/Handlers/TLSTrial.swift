@@ -72,7 +72,9 @@ struct TLSTrial: Sendable {
     ) throws(TLSError) {
         let new = try ListenerTLS(listener, settings: after).context.identities.map(\.certificate)
         // The old files may be gone already.
-        guard let old = try? ListenerTLS(listener, settings: before).context.identities.map(\.certificate) else { return }
+        guard let old = try? ListenerTLS(listener, settings: before).context.identities.map(\.certificate) else {
+            return
+        }
         let own = ListenerSettings(after, listener: listener.name)
         func require(_ key: BrokerSetting<Bool>) throws(TLSError) {
             if own[key] { return }

@@ -74,7 +74,8 @@ struct ClusterOpening {
         store.metadataLog.follow(store.follower.receive) {
             store.onStop = nil
             if let failure = store.follower.failure {
-                return completion(.failure(StartupError(.environment, "the metadata in etcd cannot be used: \(failure)")))
+                return completion(
+                    .failure(StartupError(.environment, "the metadata in etcd cannot be used: \(failure)")))
             }
             completion(.success(store))
         }

@@ -30,7 +30,8 @@ struct InterruptedMigrationToEtcd {
     ///   - image: the metadata at the end of the journal.
     ///   - completion: gets the settings of the cluster when etcd has the metadata, however long that takes.
     func finish(
-        _ image: ClusterImage, _ journal: EmbeddedLog, completion: @escaping (Result<ClusterSettings, StartupError>) -> Void
+        _ image: ClusterImage, _ journal: EmbeddedLog,
+        completion: @escaping (Result<ClusterSettings, StartupError>) -> Void
     ) {
         let log = Logger(label: "controller")
         log.info("the metadata of this broker is in etcd", metadata: ["store": "\(successor.address)"])

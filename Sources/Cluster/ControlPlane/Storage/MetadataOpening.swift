@@ -54,7 +54,8 @@ struct MetadataOpening {
         } catch {
             return completion(.failure(StartupError(.environment, "\(error)")))
         }
-        MetadataOpening(context: context, loop: loop, jobs: PoolJobs(loop: loop, pool: pool), completion: completion).start()
+        MetadataOpening(context: context, loop: loop, jobs: PoolJobs(loop: loop, pool: pool), completion: completion)
+            .start()
     }
 
     private func start() {

@@ -53,21 +53,32 @@ final class MovableLog: MetadataLog {
         _ records: [MetadataRecord], behind predecessor: ProposalID, now: Int64,
         completion: @escaping (ProposalOutcome) -> Void
     ) {
-        if isMoving { keepWaiting(completion) } else { log.propose(records, behind: predecessor, now: now, completion: completion) }
+        if isMoving {
+            keepWaiting(completion)
+        } else {
+            log.propose(records, behind: predecessor, now: now, completion: completion)
+        }
     }
 
     func wantsSnapshot(now: Int64) -> Bool { !isMoving && log.wantsSnapshot(now: now) }
 
     func writeSnapshot(of image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void) {
-        if isMoving { completion("the metadata is moving") } else { log.writeSnapshot(of: image, now: now, completion: completion) }
+        if isMoving {
+            completion("the metadata is moving")
+        } else {
+            log.writeSnapshot(of: image, now: now, completion: completion)
+        }
     }
 
     func eraseHistory(
-        before offset: Int64, keeping image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void
+        before offset: Int64, keeping image: ClusterImage, now: Int64,
+        completion: @escaping (_ problem: String?) -> Void
     ) {
         guard !isMoving else { return completion("the metadata is moving") }
         log.eraseHistory(before: offset, keeping: image, now: now, completion: completion)
     }
 
-    func close(now: Int64, completion: @escaping (_ problem: String?) -> Void) { log.close(now: now, completion: completion) }
+    func close(now: Int64, completion: @escaping (_ problem: String?) -> Void) {
+        log.close(now: now, completion: completion)
+    }
 }

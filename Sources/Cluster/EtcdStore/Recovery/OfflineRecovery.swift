@@ -39,7 +39,8 @@ public final class OfflineRecovery {
     ///
     /// - Parameter completion: gets the reason if the log is not recovered.
     public func store(_ plan: RecoveryPlan, completion: @escaping (RecoveryProblem?) -> Void) {
-        MetadataRecovery(client, keys, plan.replacement, if: .endsWith(plan.etcdHead), completion: completion).run(isTrial: false)
+        MetadataRecovery(client, keys, plan.replacement, if: .endsWith(plan.etcdHead), completion: completion).run(
+            isTrial: false)
     }
 
     private func awaitLeases(checksLeft: Int, _ completion: @escaping (Result<EtcdContents, RecoveryProblem>) -> Void) {
@@ -47,11 +48,14 @@ public final class OfflineRecovery {
         let reads = EtcdTransaction([.read(life.alive, namesOnly: true), .read(EtcdKeys(keys.clusterID))])
         client.run(reads, attempts: OfflineRecovery.attempts) { [self] result in
             let response: EtcdResponse
-            do throws(EtcdError) { response = try result.get() } catch { return completion(.failure(.unavailable(error))) }
+            do throws(EtcdError) { response = try result.get() } catch {
+                return completion(.failure(.unavailable(error)))
+            }
             guard response.reads.count == 2 else { return completion(.failure(.unreadable)) }
             let running = response.reads[0].compactMap { life.broker($0.key) }
             if running.isEmpty {
-                return readLog(of: response.reads[1].first.map { String(decoding: $0.value, as: UTF8.self) }, completion)
+                return readLog(
+                    of: response.reads[1].first.map { String(decoding: $0.value, as: UTF8.self) }, completion)
             }
             guard checksLeft > 1 else { return completion(.failure(.running(running.sorted()))) }
             client.timers.schedule(afterMilliseconds: OfflineRecovery.leaseChecks.intervalMs) { [self] in
@@ -60,7 +64,8 @@ public final class OfflineRecovery {
         }
     }
 
-    private func readLog(of clusterID: String?, _ completion: @escaping (Result<EtcdContents, RecoveryProblem>) -> Void) {
+    private func readLog(of clusterID: String?, _ completion: @escaping (Result<EtcdContents, RecoveryProblem>) -> Void)
+    {
         let (reader, follower) = (LogReader(client, keys: keys, remembered: nil), MetadataFollower())
         let end = { [unowned reader] (result: Result<EtcdContents, RecoveryProblem>) in
             guard reader.state != .closed else { return }

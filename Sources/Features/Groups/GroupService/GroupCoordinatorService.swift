@@ -131,15 +131,19 @@ package final class GroupCoordinatorService: ShardService {
     /// Submits a command to a group's coordinator, on any shard. `completion` runs once, on this shard. An invalid request is
     /// refused without reaching the coordinator.
     package func call(
-        _ group: String, _ command: GroupOperation, completion: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
+        _ group: String, _ command: GroupOperation,
+        completion: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
     ) {
-        guard let refusal = command.refusal(by: groupRules) else { return route(group, command, completion: completion) }
+        guard let refusal = command.refusal(by: groupRules) else {
+            return route(group, command, completion: completion)
+        }
         completion(.success(refusal.reply))
         if refusal.isRemembered { route(group, .refused(refusal)) { _ in } }
     }
 
     private func route(
-        _ group: String, _ command: GroupOperation, completion: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
+        _ group: String, _ command: GroupOperation,
+        completion: @escaping (Result<GroupReply, CoordinatorFailure>) -> Void
     ) {
         peers.call(groups.shard(of: group), { $0.groups.call(group, command, completion: $1) }, completion: completion)
     }

@@ -352,7 +352,7 @@ final class MirrorFetcher {
         // A source that is not known to have the same records yet must not make this cluster delete its own.
         let followsDeletions = settings.followsDeletions && partition.mirroring.isFollowing
         if isEmpty || followsDeletions { partition.targetStartOffset = header.logStartOffset }
-        if verdict == .goOn { partition.clearFailures() }
+        if verdict == .proceed { partition.clearFailures() }
         apply(verdict, to: partition, records: records)
     }
 
@@ -373,7 +373,7 @@ final class MirrorFetcher {
         let mirrorAppender = partition.hosted.mirrorAppender
         do throws(FollowRefusal) {
             switch verdict {
-            case .goOn: break
+            case .proceed: break
             case .append:
                 try mirrorAppender.append(records) { bytes, newestTimestamp in
                     trackAppend(bytes: bytes, newestTimestamp: newestTimestamp, to: partition)

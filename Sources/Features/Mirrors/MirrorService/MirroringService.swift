@@ -69,7 +69,8 @@ package final class MirroringService: ShardService {
     /// Has shard 0 serve a command that changes no metadata.
     func serve(_ command: MirrorCommand, completion: @escaping (ManageMirrorsResponse) -> Void) {
         peers.call(
-            0, { manager, reply in manager.startedSupervisor().serve(command, completion: reply) }, completion: completion)
+            0, { manager, reply in manager.startedSupervisor().serve(command, completion: reply) },
+            completion: completion)
     }
 
     private func startedSupervisor() -> MirrorSupervisor {

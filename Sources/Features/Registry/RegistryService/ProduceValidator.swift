@@ -59,7 +59,8 @@ final class ProduceValidator: RecordValidator {
     private func isCurrent(at arrival: MonotonicTime) -> Bool { image != nil && currentAsOf > arrival }
 
     func whenLoaded(_ completion: @escaping () -> Void) {
-        waiting.append(Awaited(on: loop, within: BatchChecker.registryTimeout, else: {}, completion: { _ in completion() }))
+        waiting.append(
+            Awaited(on: loop, within: BatchChecker.registryTimeout, else: {}, completion: { _ in completion() }))
     }
 
     /// Counts a refusal that is sent, and logs it: librdkafka shows its users no reason.

@@ -40,7 +40,9 @@ final class RegistryAuthenticator {
         needsTLS = !configuration.settings[.saslPlainWithoutTls]
     }
 
-    func serve(_ operation: RegistryOperation, of caller: RegistryCaller, completion: @escaping (RegistryResponse) -> Void) {
+    func serve(
+        _ operation: RegistryOperation, of caller: RegistryCaller, completion: @escaping (RegistryResponse) -> Void
+    ) {
         let isSecured = !admitsAnonymous || access.authorizer != nil
         guard !isSecured || isMetadataCurrent() else {
             let reason = "This broker has lost etcd, and cannot check logins and permissions: use another one."
@@ -76,9 +78,11 @@ final class RegistryAuthenticator {
         }
         logins.check(credentials, from: caller.peer) { outcome in
             switch outcome {
-            case .unavailable: completion(.failure(RegistryError(.timedOut, "The login cannot be checked now: try again.")))
+            case .unavailable:
+                completion(.failure(RegistryError(.timedOut, "The login cannot be checked now: try again.")))
             case .refused:
-                completion(.failure(RegistryError(.unauthorized, "Unauthorized: the password or the token is not accepted.")))
+                completion(
+                    .failure(RegistryError(.unauthorized, "Unauthorized: the password or the token is not accepted.")))
             case .accepted(let accepted): completion(.success(accepted.login))
             }
         }

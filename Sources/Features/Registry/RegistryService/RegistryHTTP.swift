@@ -9,7 +9,8 @@ import SchemaRegistry
 /// image, and send every other request to shard 0. If logins matter they get no image, and send all requests.
 final class RegistryHTTP: Sendable {
     typealias Serve =
-        @Sendable (RegistryOperation, RegistryCaller, _ completion: @escaping @Sendable (RegistryResponse) -> Void) -> Void
+        @Sendable (RegistryOperation, RegistryCaller, _ completion: @escaping @Sendable (RegistryResponse) -> Void) ->
+        Void
 
     /// A schema of 1 MiB fits with all its escapes.
     private static let maximumBodyBytes = 4 << 20
@@ -51,7 +52,8 @@ final class RegistryHTTP: Sendable {
     }
 
     private func handle(
-        _ request: RegistryRequest, of caller: RegistryCaller, completion: @escaping @Sendable (RegistryResponse) -> Void
+        _ request: RegistryRequest, of caller: RegistryCaller,
+        completion: @escaping @Sendable (RegistryResponse) -> Void
     ) {
         do throws(RegistryError) {
             let operation = try RegistryOperation(request)

@@ -50,10 +50,13 @@ package final class RegistryServer {
 
     private typealias Respond = (RegistryResponse?) -> Void
 
-    private func admit(_ operation: RegistryOperation, completion: @escaping Respond, _ serve: (@escaping Respond) -> Void) {
+    private func admit(
+        _ operation: RegistryOperation, completion: @escaping Respond, _ serve: (@escaping Respond) -> Void
+    ) {
         let bytes = operation.request.byteCount
         guard pendingBytes + bytes <= RegistryServer.maximumPendingBytes else {
-            return completion(RegistryResponse(RegistryError(.timedOut, "The registry has too many requests: try again.")))
+            return completion(
+                RegistryResponse(RegistryError(.timedOut, "The registry has too many requests: try again.")))
         }
         pendingBytes += bytes
         serve { [self] response in

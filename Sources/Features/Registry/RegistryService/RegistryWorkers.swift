@@ -18,7 +18,8 @@ package struct RegistryWorkers: Sendable {
         _ operation: RegistryOperation, over image: RegistryImage, on loop: EventLoop,
         completion: @escaping (RegistryDecision) -> Void
     ) {
-        loop.run(patientlyOn: requests, job: { [parser] in operation.decide(over: image, parser) }, completion: completion)
+        loop.run(
+            patientlyOn: requests, job: { [parser] in operation.decide(over: image, parser) }, completion: completion)
     }
 
     /// For other work on whole images.
@@ -34,6 +35,7 @@ package struct RegistryWorkers: Sendable {
     ) {
         loop.run(
             patientlyOn: validation,
-            job: { [parser] in Result { () throws(SchemaError) in try parser.parse(version, of: image) } }, completion: completion)
+            job: { [parser] in Result { () throws(SchemaError) in try parser.parse(version, of: image) } },
+            completion: completion)
     }
 }

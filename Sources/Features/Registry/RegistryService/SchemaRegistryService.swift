@@ -130,7 +130,8 @@ package final class SchemaRegistryService: ShardService {
             peers.call(
                 leader.shard,
                 { [term = leader.term] manager, reply in
-                    ConditionalAppend(batch, at: offset, in: term, manager.host.topics, manager.decisions, completion: reply)
+                    ConditionalAppend(
+                        batch, at: offset, in: term, manager.host.topics, manager.decisions, completion: reply)
                 }, completion: completion)
         }
         let started = RegistryServer(loop: loop, workers, reader, writer)

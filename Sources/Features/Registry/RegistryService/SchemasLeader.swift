@@ -114,7 +114,9 @@ final class RemoteSchemasLeader: SchemasLeader {
     private var deadline: MonotonicTime { loop.now + .seconds(5) }
 
     func findStart(completion: @escaping (ErrorCode, Int64) -> Void) {
-        find(.end) { [self] error, _ in if error == .none { find(.start, completion: completion) } else { completion(error, -1) } }
+        find(.end) { [self] error, _ in
+            if error == .none { find(.start, completion: completion) } else { completion(error, -1) }
+        }
     }
 
     private func find(_ place: OffsetSpec, completion: @escaping (ErrorCode, Int64) -> Void) {
@@ -126,7 +128,8 @@ final class RemoteSchemasLeader: SchemasLeader {
     }
 
     func fetch(_ wanted: FetchPartition, completion: @escaping (FetchedSchemas) -> Void) {
-        reading.fetch(PartitionKey(topicID: term.topicID, partition: 0), wanted: wanted, deadline: deadline) { header, bytes in
+        reading.fetch(PartitionKey(topicID: term.topicID, partition: 0), wanted: wanted, deadline: deadline) {
+            header, bytes in
             completion(FetchedSchemas(header: header) { bytes })
         }
     }

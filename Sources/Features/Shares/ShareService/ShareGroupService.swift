@@ -1,4 +1,3 @@
-import ShareDelivery
 import BrokerCore
 import Bytes
 import Controller

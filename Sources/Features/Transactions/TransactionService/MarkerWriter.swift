@@ -55,7 +55,10 @@ final class MarkerWriter {
     /// The decision of the newest committed marker of version 1 that came from another broker.
     private var newestDecisions = RecentlyUsed<PartitionProducer, Decision>(capacity: 98_304)
 
-    init(verification: VerificationGuard, topics: TopicTable, groupService: GroupCoordinatorService, peers: Peers<MarkerWriter>) {
+    init(
+        verification: VerificationGuard, topics: TopicTable, groupService: GroupCoordinatorService,
+        peers: Peers<MarkerWriter>
+    ) {
         self.verification = verification
         self.topics = topics
         self.peers = peers

@@ -87,7 +87,8 @@ enum ListOffsetsHandler {
                 continue
             }
             collector.call(
-                topic: topic.name, partition: partition.partitionIndex, mustLead: false, failed: { failed(partition, with: $0) },
+                topic: topic.name, partition: partition.partitionIndex, mustLead: false,
+                failed: { failed(partition, with: $0) },
                 work: { local, reply in find(partition, in: local, for: reader, completion: reply) })
         }
     }

@@ -110,7 +110,9 @@ final class MetadataHandler {
     }
 
     private func row(named name: String) -> Row {
-        guard context.may(.describe, on: .topic(name)) else { return Row(errorCode: .topicAuthorizationFailed, name: name) }
+        guard context.may(.describe, on: .topic(name)) else {
+            return Row(errorCode: .topicAuthorizationFailed, name: name)
+        }
         if let entry = context.topics[name] { return describe(entry) }
         let isValid = TopicName.problem(with: name) == nil
         if request.allowAutoTopicCreation, context.shard.controllerChannel.autoCreatesTopics {

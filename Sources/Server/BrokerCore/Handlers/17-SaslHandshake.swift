@@ -6,7 +6,9 @@ import KafkaProtocol
 enum SaslHandshakeHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(SaslHandshakeRequest.self)
-        let isHandled = context.authenticator()?.handshake(mechanism: body.mechanism, reply: context.reply, session: context.session) ?? false
+        let isHandled =
+            context.authenticator()?.handshake(
+                mechanism: body.mechanism, reply: context.reply, session: context.session) ?? false
         if !isHandled { context.respond(SaslHandshakeResponse(errorCode: .illegalSaslState)) }
     }
 }

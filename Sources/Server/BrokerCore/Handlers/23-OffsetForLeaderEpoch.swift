@@ -31,7 +31,8 @@ enum OffsetForLeaderEpochHandler {
     ) {
         for wanted in topic.partitions {
             let index = wanted.partition
-            collector.call(topic: topic.topic, partition: index, mustLead: false, failed: { failed(index, with: $0) }) { local, reply in
+            collector.call(topic: topic.topic, partition: index, mustLead: false, failed: { failed(index, with: $0) }) {
+                local, reply in
                 let epoch = LeaderEpoch(wanted.currentLeaderEpoch)
                 if let error = PartitionReader.refusal(by: local, epoch: epoch, mustLead: true) {
                     reply(failed(index, with: error))

@@ -5,7 +5,9 @@ import KafkaProtocol
 enum SaslAuthenticateHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(SaslAuthenticateRequest.self)
-        let isHandled = context.authenticator()?.authenticate(body.authBytes, reply: context.reply, session: context.session) ?? false
+        let isHandled =
+            context.authenticator()?.authenticate(body.authBytes, reply: context.reply, session: context.session)
+            ?? false
         guard !isHandled else { return }
         let message = "SaslAuthenticate request received after successful authentication"
         context.respond(SaslAuthenticateResponse(errorCode: .illegalSaslState, errorMessage: message))

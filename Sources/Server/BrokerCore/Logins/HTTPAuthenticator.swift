@@ -68,12 +68,14 @@ package final class HTTPAuthenticator {
                 loop.schedule(after: .milliseconds(logins.settings.refusalDelayMs)) { completion(.refused) }
             case .success(let identity):
                 let accepted = Accepted(
-                    Login(identity, mechanism: credentials.mechanism), expiryMs: identity.expiryMs, fingerprint: fingerprint)
+                    Login(identity, mechanism: credentials.mechanism), expiryMs: identity.expiryMs,
+                    fingerprint: fingerprint)
                 let leftMs = min((identity.expiryMs ?? .max) - loop.wallClockMs, Self.rememberedFor.milliseconds)
                 if remembered.count >= Self.maximumRemembered { remembered = [:] }
                 remembered[key] = (accepted, loop.now + .milliseconds(leftMs))
                 audit.count(
-                    .loggedIn(mechanism: credentials.mechanism.rawValue), by: client(accepted.login.principal, at: peer))
+                    .loggedIn(mechanism: credentials.mechanism.rawValue), by: client(accepted.login.principal, at: peer)
+                )
                 completion(.accepted(accepted))
             }
         }

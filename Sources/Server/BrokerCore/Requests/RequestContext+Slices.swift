@@ -11,7 +11,7 @@ extension RequestContext {
         let sliceEnd = MonotonicTime.current() + EventLoop.timeSlice
         for index in first..<rows.count {
             guard index == first || MonotonicTime.current() < sliceEnd else {
-                        shard.loop.scheduleInLaterTick {
+                shard.loop.scheduleInLaterTick {
                     guard !session.isClosed else { return }
                     session.usage.resumeTiming()
                     forEachInSlices(rows, from: index, body)

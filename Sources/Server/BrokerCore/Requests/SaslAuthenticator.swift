@@ -187,7 +187,8 @@ final class SaslAuthenticator: RequestServer {
 
     private func send(_ message: [UInt8], lifetimeMs: Int64 = 0, reply: Reply?, session: ClientSession) {
         if let reply {
-            session.respond(to: reply, with: SaslAuthenticateResponse(authBytes: message, sessionLifetimeMs: lifetimeMs))
+            session.respond(
+                to: reply, with: SaslAuthenticateResponse(authBytes: message, sessionLifetimeMs: lifetimeMs))
         } else {
             // Bytes with their length are a frame, and no message is too long for that.
             session.connection.withOutput { try? $0.write(message, compact: false) }

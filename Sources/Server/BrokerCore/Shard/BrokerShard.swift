@@ -54,7 +54,8 @@ package final class BrokerShard {
             environment: environment)
         self.context.createServices(services, mesh: mesh)
         let dispatcher = RequestDispatcher(self.context)
-        connections = ConnectionManager(view: view, environment: environment, dispatcher: dispatcher, peers: mesh.peers { $0.connections })
+        connections = ConnectionManager(
+            view: view, environment: environment, dispatcher: dispatcher, peers: mesh.peers { $0.connections })
         self.context.connections = connections
         partitions.events = self
         environment.endpoint = { [view] id, listener in

@@ -75,7 +75,8 @@ package protocol ServiceRoutes: Sendable {
 extension ShardService {
     package static func makeRoutes(_: BrokerConfiguration, limits: HTTPLimits) -> (any ServiceRoutes)? { nil }
 
-    package static func startHTTP(_: Shared, context _: BrokerContext, security _: HTTPSecurity, limits _: HTTPLimits) throws(StartupError)
+    package static func startHTTP(_: Shared, context _: BrokerContext, security _: HTTPSecurity, limits _: HTTPLimits)
+        throws(StartupError)
         -> HTTPServer?
     { nil }
 

@@ -57,7 +57,8 @@ public final class HostedPartition {
     }
 
     /// Runs a query of the log to completion, on the blocking pool if it needs the disk.
-    public func consult<Value>(_ query: LogQueryResult<Value>, completion: @escaping (Result<Value, FileError>) -> Void) {
+    public func consult<Value>(_ query: LogQueryResult<Value>, completion: @escaping (Result<Value, FileError>) -> Void)
+    {
         switch query {
         case .ready(let value): completion(.success(value))
         case .failed(let error): completion(.failure(error))

@@ -116,7 +116,8 @@ public struct PartitionFollower {
             guard isDone else { return completion(false) }
             let memory = resources.outcomes.allocate(records.count)
             memory.copyBytes(from: records)
-            do throws(FollowRefusal) { try follow(records: memory, fetchOffset: offset, completion: completion) } catch {
+            do throws(FollowRefusal) { try follow(records: memory, fetchOffset: offset, completion: completion) } catch
+            {
                 completion(false)
             }
         }

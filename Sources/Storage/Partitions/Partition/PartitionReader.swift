@@ -61,7 +61,11 @@ public struct PartitionReader {
     /// - Parameter rack: as for `read(into:rack:)`.
     public func read(rack: Name? = nil, completion: @escaping (FetchedPartition) -> Void) {
         var fetched = FetchedPartition(index: wanted.index)
-        if let pending = read(into: &fetched, rack: rack) { pending.finish(completion: completion) } else { completion(fetched) }
+        if let pending = read(into: &fetched, rack: rack) {
+            pending.finish(completion: completion)
+        } else {
+            completion(fetched)
+        }
     }
 
     /// Fills in a result that is still empty. It is built in place, since copies would cost more than the read.
@@ -271,5 +275,7 @@ public final class PendingRead {
     }
 
     /// Reads on the blocking pool. `completion` is never called at once.
-    public func finish(completion: @escaping (FetchedPartition) -> Void) { reader.finish(query, completion: completion) }
+    public func finish(completion: @escaping (FetchedPartition) -> Void) {
+        reader.finish(query, completion: completion)
+    }
 }

@@ -95,8 +95,9 @@ public struct PartitionRetention {
     /// that may be elected.
     ///
     /// - Parameter offset: the new start; -1 stands for the high watermark.
-    public func deleteRecords(before offset: Int64, timeout: Interval, completion: @escaping (Result<Int64, Refusal>) -> Void)
-    {
+    public func deleteRecords(
+        before offset: Int64, timeout: Interval, completion: @escaping (Result<Int64, Refusal>) -> Void
+    ) {
         let policy = log.configuration.cleanupPolicy
         if policy.contains(.compact) && !policy.contains(.delete) || hosted.isReadOnly {
             return completion(.failure(Refusal(error: .policyViolation)))
@@ -107,7 +108,11 @@ public struct PartitionRetention {
         }
         let deadline = resources.loop.now + timeout
         raiseStart(to: wanted) { result in
-            if case .success(let start) = result { awaitFollowers(start, until: deadline, completion) } else { completion(result) }
+            if case .success(let start) = result {
+                awaitFollowers(start, until: deadline, completion)
+            } else {
+                completion(result)
+            }
         }
     }
 

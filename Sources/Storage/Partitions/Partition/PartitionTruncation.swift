@@ -32,7 +32,8 @@ final class PartitionTruncation {
     private let completion: (Bool) -> Void
 
     init(
-        _ hosted: HostedPartition, _ target: Target, _ resources: PartitionResources, _ completion: @escaping (Bool) -> Void
+        _ hosted: HostedPartition, _ target: Target, _ resources: PartitionResources,
+        _ completion: @escaping (Bool) -> Void
     ) {
         self.hosted = hosted
         self.target = target

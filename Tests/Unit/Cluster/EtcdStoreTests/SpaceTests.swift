@@ -24,8 +24,12 @@ import Testing
             _ prefix: String, from revision: Int64, receive: @escaping (EtcdWatchReport) -> Void
         ) -> any EtcdWatch { Watch() }
 
-        func makeLease(seconds: Int, completion: @escaping (Result<Int64, EtcdError>) -> Void) { completion(.success(1)) }
-        func renewLease(_ lease: Int64, completion: @escaping (Result<Int, EtcdError>) -> Void) { completion(.success(4)) }
+        func makeLease(seconds: Int, completion: @escaping (Result<Int64, EtcdError>) -> Void) {
+            completion(.success(1))
+        }
+        func renewLease(_ lease: Int64, completion: @escaping (Result<Int, EtcdError>) -> Void) {
+            completion(.success(4))
+        }
         func endLease(_ lease: Int64) {}
         func compact(before revision: Int64) {}
         func readUsage(completion: @escaping (Result<EtcdUsage, EtcdError>) -> Void) { completion(.success(usage)) }

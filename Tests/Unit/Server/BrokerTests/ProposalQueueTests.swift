@@ -135,8 +135,9 @@ private final class ScriptedLog: MetadataLog {
         respond(.overtaken)
     }
 
-    func eraseHistory(before offset: Int64, keeping image: ClusterImage, now: Int64, completion: @escaping (String?) -> Void)
-    {
+    func eraseHistory(
+        before offset: Int64, keeping image: ClusterImage, now: Int64, completion: @escaping (String?) -> Void
+    ) {
         erasures.append(offset)
         completion(erasureProblem)
     }

@@ -28,7 +28,7 @@ final class HostThread {
         let place = try BrokerDirectory(directory, disk)
         let pool = try BlockingPool(name: "pool")
         let diskThreads = try DiskThreads(
-            0, of: directory, on: disk.volume(of: path), writeAheadBytes: 1 << 20, pool: pool)
+            index: 0, directory: directory, volume: disk.volume(of: path), writeAheadBytes: 1 << 20, pool: pool)
         let directoryManager = try LogDirectoryManager(0, of: place, disk, pool: pool)
         directoryManager.hold([:])
         var input = ConfigurationInput()

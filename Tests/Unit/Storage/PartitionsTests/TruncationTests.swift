@@ -38,7 +38,9 @@ import Testing
         #expect(try checkpoint(.recoveryPoint) == 12)
         try append(3)
         #expect(try offsets() == 0..<15)
-        let hasNothingToCut: Bool = try host.wait { hosted, reply in hosted.follower.truncate(to: 100, completion: reply) }
+        let hasNothingToCut: Bool = try host.wait { hosted, reply in
+            hosted.follower.truncate(to: 100, completion: reply)
+        }
         #expect(hasNothingToCut)
         #expect(try offsets() == 0..<15)
     }

@@ -72,7 +72,8 @@ struct ClusterRecoverCommand: ParsableCommand {
         let terminal = Terminal.current()
         ProcessSetup.ignoreBrokenPipes()
         let exports = try files.map(read)
-        let stopped = StoppedBroker(try BrokerConfiguration(try broker.configurationInput()), fileSystem: RealFileSystem())
+        let stopped = StoppedBroker(
+            try BrokerConfiguration(try broker.configurationInput()), fileSystem: RealFileSystem())
         let missing = Set((acceptMissing?.ids ?? []).map { NodeID($0) })
         let recovery = OfflineRecoveryRun(stopped, source: source?.holder, acceptedMissing: missing) {
             if output.json { terminal.writeError($0) } else { try terminal.write($0) }

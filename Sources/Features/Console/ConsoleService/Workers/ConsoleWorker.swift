@@ -54,7 +54,8 @@ final class ConsoleWorker {
     }
 
     private init(
-        loop: EventLoop, context: BrokerContext, connectionLimit: Int, manager: @escaping Peers<ConsoleAPIService>.Sender
+        loop: EventLoop, context: BrokerContext, connectionLimit: Int,
+        manager: @escaping Peers<ConsoleAPIService>.Sender
     ) {
         self.loop = loop
         self.context = context

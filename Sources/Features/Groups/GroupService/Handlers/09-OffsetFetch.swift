@@ -50,7 +50,8 @@ enum OffsetFetchHandler {
             return completion(row)
         }
         manager.call(group.groupId, .fetchOffsets(group, requiresStable: requiresStable)) { outcome in
-            completion(outcome.settled({ if case .fetchOffsets(let row) = $0 { row } else { nil } }, { failed(group, $0) }))
+            completion(
+                outcome.settled({ if case .fetchOffsets(let row) = $0 { row } else { nil } }, { failed(group, $0) }))
         }
     }
 

@@ -33,7 +33,9 @@ extension RequestContext {
         guard may(operation, on: .group(group)) else { return self.respond(failed(.groupAuthorizationFailed)) }
         let respond: (Response) -> Void = respondLater()
         manager.call(group, command) { outcome in
-            if waitsForMembers, !sees(operation, on: .group(group)) { return respond(failed(.groupAuthorizationFailed)) }
+            if waitsForMembers, !sees(operation, on: .group(group)) {
+                return respond(failed(.groupAuthorizationFailed))
+            }
             respond(outcome.settled(response, failed))
         }
     }
@@ -114,7 +116,8 @@ protocol ModernGroupDescription: Outcome {
 
 extension RequestContext {
     func describe<Response: KafkaResponse, Row: ModernGroupDescription>(
-        _ groups: [String], via manager: GroupCoordinatorService, _ command: (String) -> GroupOperation, withOperations: Bool,
+        _ groups: [String], via manager: GroupCoordinatorService, _ command: (String) -> GroupOperation,
+        withOperations: Bool,
         messages: [ErrorCode: String] = [:],
         into rows: WritableKeyPath<Response, [Row]>
     ) {

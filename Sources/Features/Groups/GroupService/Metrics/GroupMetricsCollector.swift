@@ -43,19 +43,22 @@ final class GroupMetricsCollector {
         let times = recordTimes
         do {
             try loop.run(
-                on: pool, job: { Plan(reports, times) }, completion: { [self] in lookUp($0, reports, until: deadline, completion) })
+                on: pool, job: { Plan(reports, times) },
+                completion: { [self] in lookUp($0, reports, until: deadline, completion) })
         } catch {
             completion(.failure(MetricsUnavailable(reason: "The broker is too busy: \(error).")))
         }
     }
 
-    private func lookUp(_ plan: Plan, _ reports: [GroupsReport], until deadline: MonotonicTime, _ completion: @escaping Reply)
-    {
+    private func lookUp(
+        _ plan: Plan, _ reports: [GroupsReport], until deadline: MonotonicTime, _ completion: @escaping Reply
+    ) {
         guard loop.now < deadline else { return finish(reports, plan.lags, completion) }
         recordTimes = plan.times
         let shards = plan.lookups.indices.filter { !plan.lookups[$0].isEmpty }
         let round = Awaited<Void>(
-            on: loop, within: deadline - loop.now, else: {}, completion: { [self] _ in finish(reports, plan.lags, completion) })
+            on: loop, within: deadline - loop.now, else: {},
+            completion: { [self] _ in finish(reports, plan.lags, completion) })
         let results = ResultCollector<Void>(count: shards.count) { _ in round.finish(()) }
         for (place, shard) in shards.enumerated() {
             let places = plan.lookups[shard]

@@ -28,7 +28,7 @@ public struct PartitionMirror {
     }
 
     public enum Verdict: Equatable {
-        case goOn
+        case proceed
         /// Append the batches of the response that lie behind the local log's end.
         case append
         /// Let the empty log begin at this offset.
@@ -124,7 +124,7 @@ public struct PartitionMirror {
         } else {
             phase = .following
         }
-        return .goOn
+        return .proceed
     }
 
     private mutating func probe(_ offsets: ArraySlice<Int64>) {
@@ -171,7 +171,7 @@ public struct PartitionMirror {
         }
         guard oldest >= response.logStartOffset else { return PartitionMirror.lostEnd(ofTransactionAt: oldest) }
         probe(doubted.sorted()[...])
-        return .goOn
+        return .proceed
     }
 
     private mutating func judgeFirstBatch(
@@ -181,20 +181,20 @@ public struct PartitionMirror {
         let first: RecordBatchView?
         do { first = try batches.next() } catch { return .retry("the source sends records that cannot be read") }
         switch phase {
-        case .unchecked, .reading: return .goOn
+        case .unchecked, .reading: return .proceed
         case .skipping(let start): return skip(to: start, first?.header, response, log)
         case .probing(let offset, let rest):
             guard let first else {
-                return response.highWatermark < log.end ? .retry("the source has become shorter") : .goOn
+                return response.highWatermark < log.end ? .retry("the source has become shorter") : .proceed
             }
             guard first.header.baseOffset <= offset else { return PartitionMirror.lostEnd(ofTransactionAt: offset) }
             probe(rest)
-            return .goOn
+            return .proceed
         case .following: return follow(first?.header, response, log)
         case .comparing(let own):
             // A broker leaves a partition out when its response is full.
             guard let first else {
-                return response.highWatermark < log.end ? .retry("the source has become shorter") : .goOn
+                return response.highWatermark < log.end ? .retry("the source has become shorter") : .proceed
             }
             if first.header.baseOffset < log.end {
                 guard let theirs = BatchFingerprint(first, scratch: scratch) else {
@@ -211,7 +211,7 @@ public struct PartitionMirror {
     private mutating func skip(
         to start: Int64, _ first: RecordBatchHeader?, _ response: FetchResponsePartition, _ log: Position
     ) -> Verdict {
-        guard first != nil || response.highWatermark <= start else { return .goOn }
+        guard first != nil || response.highWatermark <= start else { return .proceed }
         let resumption = min(start, first?.baseOffset ?? start)
         // Each open transaction is aborted at an offset of the gap.
         if resumption > log.end, resumption - log.end < log.open.count {
@@ -230,7 +230,7 @@ public struct PartitionMirror {
         {
             return PartitionMirror.lostEnd(ofTransactionAt: open)
         }
-        return .goOn
+        return .proceed
     }
 
     private static func lostEnd(ofTransactionAt offset: Int64) -> Verdict {

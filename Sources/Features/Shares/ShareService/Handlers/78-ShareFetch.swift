@@ -74,7 +74,8 @@ enum ShareFetchHandler {
             var topic = Response.ShareFetchableTopicResponse(topicId: topicID)
             for row in rows {
                 topic.partitions.append(makePartition(from: row, of: context.topics[topicID], hints: &hints))
-                FetchingClient(context).countFetch(of: topicID, bytes: row.records.batches.count, error: row.records.error)
+                FetchingClient(context).countFetch(
+                    of: topicID, bytes: row.records.batches.count, error: row.records.error)
             }
             response.responses.append(topic)
         }

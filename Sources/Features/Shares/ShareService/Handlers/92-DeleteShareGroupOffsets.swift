@@ -15,7 +15,9 @@ enum DeleteShareGroupOffsetsHandler {
 
     static func handle(_ context: RequestContext, service: ShareGroupService) throws {
         let body = try context.decode(DeleteShareGroupOffsetsRequest.self, maximumElements: context.limits.topics)
-        if let denial = context.denial(of: .delete, on: .group(body.groupId)) { return context.respond(Response(denial)) }
+        if let denial = context.denial(of: .delete, on: .group(body.groupId)) {
+            return context.respond(Response(denial))
+        }
         let rows = body.topics.map { makeRow(topic: $0.topicName, context: context) }
         let respond: (Response) -> Void = context.respondLater()
         let topics = Set(rows.map(\.topicId))

@@ -85,7 +85,7 @@ struct PartitionMirrorTests {
         #expect(target.need == .lastBatch)
         try target.read(last: batch(at: 8, ["a", "b"]))
         #expect(target.need == .records(from: 9))
-        #expect(target.respond([], of: 0..<12) == .goOn)
+        #expect(target.respond([], of: 0..<12) == .proceed)
         #expect(target.need == .records(from: 9), "a full response without the partition proves nothing")
         #expect(target.respond(batch(at: 8, ["a", "b"]) + batch(at: 10, ["c"]), of: 0..<12) == .append)
         #expect(target.need == .records(from: 10))
@@ -112,7 +112,7 @@ struct PartitionMirrorTests {
     @Test func aShorterSourceHaltsOnlyIfItStaysShorter() {
         var target = Target(0..<10)
         #expect(!target.bounds(0..<9, now: 0).isHalt)
-        #expect(target.bounds(0..<10, now: 1_000) == .goOn)
+        #expect(target.bounds(0..<10, now: 1_000) == .proceed)
         #expect(!target.bounds(0..<9, now: 5_000).isHalt)
         #expect(target.bounds(0..<9, now: 9_000).isHalt)
     }
@@ -121,7 +121,7 @@ struct PartitionMirrorTests {
         var target = Target(0..<0)
         target.bounds(101..<200)
         #expect(target.need == .records(from: 101))
-        #expect(target.respond([], of: 101..<200) == .goOn)
+        #expect(target.respond([], of: 101..<200) == .proceed)
         #expect(target.respond(batch(at: 100, ["a", "b"]), of: 101..<200) == .begin(at: 100))
         target.log = .init(start: 100, end: 100)
         #expect(target.need == .records(from: 101))
@@ -142,9 +142,9 @@ struct PartitionMirrorTests {
     @Test(arguments: [batch(at: 15, ["later"]), batch(at: 10, ["next"]) + batch(at: 15, ["later"])], [Int64(500), -1])
     func anOldTransactionMustStillHaveABatchBeforeAGapIsMirrored(response: [UInt8], age: Int64) throws {
         var target = try Target.following(open: [2, 4], age: age)
-        #expect(target.respond(response, of: 0..<20) == .goOn)
+        #expect(target.respond(response, of: 0..<20) == .proceed)
         #expect(target.need == .records(from: 2))
-        #expect(target.respond(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
+        #expect(target.respond(batch(at: 2, ["a"]), of: 0..<20) == .proceed)
         #expect(target.need == .records(from: 4))
         #expect(target.respond(response, of: 0..<20).isHalt)
     }
@@ -153,7 +153,7 @@ struct PartitionMirrorTests {
         var target = Target(0..<10, open: [9])
         target.bounds(0..<20)
         try target.read(last: batch(at: 9, ["a"]))
-        #expect(target.respond(batch(at: 15, ["later"]), of: 0..<20) == .goOn)
+        #expect(target.respond(batch(at: 15, ["later"]), of: 0..<20) == .proceed)
         #expect(target.need == .records(from: 9))
         #expect(target.respond(batch(at: 15, ["later"]), of: 0..<20).isHalt)
     }
@@ -162,9 +162,9 @@ struct PartitionMirrorTests {
         var target = try Target.following(open: [2])
         let later = batch(at: 13, ["later"])
         for response in [marker(at: 12, of: 2) + later, later] {
-            #expect(target.respond(response, of: 0..<20) == .goOn)
+            #expect(target.respond(response, of: 0..<20) == .proceed)
             #expect(target.need == .records(from: 2))
-            #expect(target.respond(batch(at: 2, ["a"]), of: 0..<20) == .goOn)
+            #expect(target.respond(batch(at: 2, ["a"]), of: 0..<20) == .proceed)
             #expect(target.need == .records(from: 10))
         }
         #expect(target.respond(later, of: 0..<20) == .append)
@@ -202,8 +202,8 @@ struct PartitionMirrorTests {
     @Test func aTransactionWhoseMarkerIsGoneHalts() {
         var target = Target(4..<10, open: [4])
         target.bounds(10..<10)
-        #expect(target.respond([], of: 0..<10, stable: 4) == .goOn)
-        #expect(target.respond([], of: 6..<10, stable: 6) == .goOn, "retention has moved the last stable offset")
+        #expect(target.respond([], of: 0..<10, stable: 4) == .proceed)
+        #expect(target.respond([], of: 6..<10, stable: 6) == .proceed, "retention has moved the last stable offset")
         #expect(target.respond([], of: 0..<10, stable: 10).isHalt)
     }
 }
