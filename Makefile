@@ -48,8 +48,10 @@ INSTALLED = $(PREFIX)/bin/martlet $(PREFIX)/libexec/martlet/swift-backtrace $(PR
 	$(BASH_COMPLETIONS)/martlet $(ZSH_COMPLETIONS)/_martlet $(FISH_COMPLETIONS)/martlet.fish
 BINARY ?= .build/release/martlet
 DEVELOPMENT_BINARY ?= .build/bin/martlet
+# Without this option, the compiler checks the declarations of each unoptimized module twice.
+ONE_PASS := -Xswiftc -no-emit-module-separately-wmo
 # The one build of "run" and "test". Package.swift lists the modules that it optimizes.
-BUILD_DEVELOPMENT := MARTLET_BUILD=development swift build -c release --scratch-path .build/development \
+BUILD_DEVELOPMENT := MARTLET_BUILD=development swift build -c release --scratch-path .build/development $(ONE_PASS) \
 	-Xswiftc -enable-testing -Xswiftc -gline-tables-only -Xcxx -gline-tables-only --no-color-diagnostics
 SWIFT_TESTS := martletPackageTests.xctest --testing-library swift-testing
 # No library looks up the program's symbols; exporting them would take 2.6 MB.
@@ -59,7 +61,7 @@ RELEASE := -c release --scratch-path .build/optimized --static-swift-stdlib -Xsw
 PLANTABLE := -c release --scratch-path .build/planted -Xswiftc -DPLANTED_BUGS -Xswiftc -enforce-exclusivity=unchecked \
 	-Xswiftc -Xfrontend -Xswiftc -assume-single-threaded -Xswiftc -gline-tables-only --no-color-diagnostics
 # Not optimized, but compiled a module at a time as a release is, which is faster than a debug build.
-SANITIZED := --build-tests -c release -Xswiftc -Onone -Xswiftc -enable-testing -Xswiftc -gline-tables-only --no-color-diagnostics
+SANITIZED := --build-tests -c release $(ONE_PASS) -Xswiftc -Onone -Xswiftc -enable-testing -Xswiftc -gline-tables-only --no-color-diagnostics
 SCHEMA_SUITE := .build/json-schema-test-suite
 KAFKA_MESSAGES = $(if $(KAFKA_HOME),$(CURDIR)/.build/kafka-messages)
 TEST_ENVIRONMENT = SWIFT_DETERMINISTIC_HASHING=1 PYTHONDONTWRITEBYTECODE=1 MARTLET_TEST_PYTHON='$(CURDIR)/$(PYTHON)' \

@@ -53,7 +53,8 @@ struct GeneratedFilesTests {
     func names() throws {
         let source = try code("version: int16\nprotocol: string")
         #expect(source.contains("self.version = try cursor.int16()"))
-        #expect(source.contains("public var `protocol` = \"\""))
+        #expect(source.contains("public var `protocol`: String = \"\""))
+        #expect(source.contains("self.protocol = `protocol`"))
     }
 
     @Test("The smallest size of an element is exact in each version")
