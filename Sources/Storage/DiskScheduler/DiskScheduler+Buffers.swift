@@ -28,8 +28,8 @@ public struct WriteBehindLimits {
 /// Segments that are written behind: a small write goes to the write-ahead log and into its log's buffer, and reaches
 /// the segment later with many others.
 extension DiskScheduler {
-    /// A tick flushes so many bytes more than twice what it has buffered. Logs that are written together come of age
-    /// together, and flushing them all at once would stall the shard.
+    /// A tick may flush this many bytes, plus twice what it has buffered. Buffers that begin together expire together,
+    /// and flushing them all at once would stall the shard.
     private static var flushBytesInTick: Int { Threshold.flushesInTick.isSmall ? 1 : 64 << 10 }
     /// What a system call counts for, in bytes.
     private static let flushCost = 8 << 10

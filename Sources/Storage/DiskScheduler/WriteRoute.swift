@@ -23,7 +23,8 @@ import LogStorage
 ///
 /// So only a deferred write can be lost after its acknowledgement, and only by a power loss. *Replayed* means that the
 /// next start copies the batches from the write-ahead log to their position in the segment. Recovery then truncates
-/// the log at the first batch that is torn.
+/// the log at the first batch that is torn. A *release* is an entry that ends the replay of earlier writes. Without it,
+/// a replay would undo a later truncation or compaction.
 ///
 /// The states are not stored with each write. They are ranges of a log's offsets: see `Log.writtenOffset`,
 /// `bufferedOffset`, `durableOffset` and `syncedOffset`. So a confirmed write waits for an earlier direct one, and a
@@ -47,7 +48,7 @@ enum WriteRoute {
         var areManyLogsWritten: Bool
         /// Bytes of entries that wait for the write-ahead log.
         var bytesInFlight: Int
-        /// Whether one more log may have logged writes. Each keeps a file open until they are synced.
+        /// Whether one more log may have writes in the write-ahead log. Each keeps a file open until they are synced.
         var hasSpaceForAnotherLog: Bool
         var hasDirectoryFailed: Bool
     }

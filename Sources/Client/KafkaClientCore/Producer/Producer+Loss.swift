@@ -8,30 +8,30 @@ extension Producer {
     static let abandoned = ClientError(.abandoned, "an earlier record could not be written")
 
     /// The ordinal at which the output ends; nil unless the producer is stopped.
-    var firstLoss: Int? { if case .stopped(let ordinal) = state { ordinal } else { nil } }
+    var stopOrdinal: Int? { if case .stopped(let ordinal) = state { ordinal } else { nil } }
 
     /// Stops at a lost record, if this producer does so and has lost no earlier one.
-    func recordLoss(of ordinal: Int) {
+    func stopSending(after ordinal: Int) {
         guard configuration.stopsAtFirstLoss || packing.isTransactional, !isClosed else { return }
-        if let firstLoss, firstLoss <= ordinal { return }
-        state = .stopped(firstLoss: ordinal)
+        if let stopOrdinal, stopOrdinal <= ordinal { return }
+        state = .stopped(stopOrdinal: ordinal)
         scheduleDrain()
     }
 
     /// Sends nothing more of the transaction, as if a record before all others were lost.
-    func abandonAllRecords() { recordLoss(of: -1) }
+    func abandonAllRecords() { stopSending(after: -1) }
 
     /// Reports the records after the first lost one, except those in flight.
     func abandonRecordsAfterLoss() {
-        guard let firstLoss else { return }
+        guard let stopOrdinal else { return }
         for (topic, entries) in unrouted {
-            let kept = entries.prefix { $0.ordinal <= firstLoss }
+            let kept = entries.prefix { $0.ordinal <= stopOrdinal }
             unrouted[topic] = kept.isEmpty ? nil : Array(kept)
             for entry in entries.dropFirst(kept.count) { report(entry, error: Producer.abandoned) }
         }
         for partition in partitions.keys {
             partitions[partition]?.seal()
-            let batches = partitions[partition]?.queue.takeRecords(after: firstLoss, packing) ?? []
+            let batches = partitions[partition]?.queue.takeRecords(after: stopOrdinal, packing) ?? []
             for batch in batches { report(batch, of: partition, result: .failure(Producer.abandoned)) }
         }
     }

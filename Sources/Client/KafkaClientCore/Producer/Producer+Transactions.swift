@@ -69,7 +69,7 @@ extension Producer {
 
     func advanceTransaction() {
         let isDrained = outstandingRecords == 0
-        let hasLoss = firstLoss != nil
+        let hasLoss = stopOrdinal != nil
         perform(transaction?.nextStep(isDrained: isDrained, hasLoss: hasLoss))
     }
 

@@ -18,9 +18,9 @@ import Runtime
 public final class Producer {
     enum State {
         case running
-        /// The output ends at the lost record with this ordinal, until its transaction is aborted or for ever. Only a
+        /// Records after the failed one with this ordinal are not sent, until the transaction is aborted. Only a
         /// producer with transactions or with `stopsAtFirstLoss` gets here.
-        case stopped(firstLoss: Int)
+        case stopped(stopOrdinal: Int)
         /// All records are reported, and nothing more is sent.
         case closed
     }
@@ -127,7 +127,7 @@ public final class Producer {
             return
         }
         if let error = Producer.refusal(ofSize: record.sizeEstimate, limit: configuration.maximumRequestSize) {
-            recordLoss(of: takeOrdinal())
+            stopSending(after: takeOrdinal())
             delivery?(.failure(error))
             return
         }
@@ -244,7 +244,7 @@ extension Producer {
         let size = unrouted.record.borrowed { $0.sizeEstimate }
         for index in flushes.indices where unrouted.ordinal < flushes[index].end { flushes[index].remaining -= 1 }
         release(bytes: size, unhandledError: unrouted.delivery == nil ? error : nil)
-        recordLoss(of: unrouted.ordinal)
+        stopSending(after: unrouted.ordinal)
         unrouted.delivery?(.failure(error))
         madeProgress()
     }
@@ -261,7 +261,7 @@ extension Producer {
         }
         switch result {
         case .failure(let error):
-            recordLoss(of: batch.id)
+            stopSending(after: batch.id)
             let error = batch.isInDoubt ? error.inDoubt : error
             let isUnhandled = batch.records.contains { $0.delivery == nil }
             release(bytes: batch.bufferedBytes, unhandledError: isUnhandled ? error : nil)

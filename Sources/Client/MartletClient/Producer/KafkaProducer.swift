@@ -53,7 +53,7 @@ public struct KafkaProducer: Sendable {
             for result in results { written.append(try await result.value()) }
             return written
         } catch let error as KafkaError {
-            // An error that is the result of an accepted record says itself whether that record may be written.
+            // A failed record's error covers only that record. Any other accepted record puts the call in doubt.
             let isResultOfRecord = areAccepted && error.code != .cancelled
             let otherRecords = isResultOfRecord ? results.count - 1 : results.count
             throw error.with { $0.isInDoubt = error.isInDoubt || otherRecords > 0 }
@@ -66,7 +66,8 @@ public struct KafkaProducer: Sendable {
     /// - Parameters:
     ///   - record: what to write.
     ///   - onDelivery: gets the result on the client's thread, and must not block. Without it, a record that cannot be
-    ///     written makes all later calls throw, and the end of the producer's scope too.
+    ///     written makes all later calls throw, and the end of the producer's scope too. In a transaction any failed
+    ///     record does that, even with a handler.
     /// - Throws: if the record was not accepted; `onDelivery` is not called then.
     public func enqueue(
         _ record: ProducerRecord, onDelivery: (@Sendable (Result<RecordMetadata, KafkaError>) -> Void)? = nil
@@ -81,6 +82,8 @@ public struct KafkaProducer: Sendable {
     public func flush() async throws { try await driver.call(isChange: true) { $0.flush($1) } }
 
     /// Accepts no more records, and waits for the results of the others.
+    ///
+    /// - Parameter isUrgent: whether `closeTimeout` runs from now, rather than from a cancellation of the task.
     func finish(isUrgent: Bool) async throws(KafkaError) {
         buffer.withLock { $0.beginDraining() }
         try await driver.finish(isUrgent: isUrgent) { $0.flush($1) }

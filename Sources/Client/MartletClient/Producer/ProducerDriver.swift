@@ -12,7 +12,7 @@ final class ProducerDriver: Driver {
     /// Empty records, which are swapped with the staged ones so that both keep their memory.
     private var spare = StagedRecords()
     private var isTimerSet = false
-    /// What the buffer has said last. The producer reads it for each open batch, which should not take the lock.
+    /// A copy of the buffer's last answer, so that the producer need not take the lock for each open batch.
     private var isFull = false
 
     init(_ context: LoopContext, configuration: ProducerConfiguration, buffer: Shared<SendBuffer>) {

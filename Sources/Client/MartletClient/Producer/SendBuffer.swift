@@ -13,14 +13,17 @@ import KafkaClientCore
 /// | collected   | a broker acknowledges it, or it fails  | it is sent all the same  | it may be written      |
 /// | reported    | (its memory is free, its result given) |                          | its result holds       |
 ///
+/// The state `failed` concerns new records. Those that the core has already are its own concern: in a transaction it
+/// becomes `stopped`, and does not send the ones behind the failed record.
+///
 /// After a crash the coordinator aborts an open transaction, with its reported records. If a broker crashes, collected
 /// records are sent again until `deliveryTimeout`; an idempotent producer writes them only once.
 struct SendBuffer {
     /// Whether records are accepted. Each state leads only to later ones, except that a new transaction leads from
-    /// `draining` back to `open`.
+    /// any state but `closed` back to `open`.
     private enum State {
         case open
-        /// A record is lost (`firstLoss`). Later ones get this error.
+        /// A record has failed for good (`firstLoss`), though it may be written. Later ones get this error.
         case failed(refusal: KafkaError)
         /// The body of the producer's scope, or of its transaction, has ended. What was accepted still gets its result.
         case draining

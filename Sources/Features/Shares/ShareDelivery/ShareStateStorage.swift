@@ -3,7 +3,8 @@ import Bytes
 import KafkaMessages
 import KafkaProtocol
 
-/// Decides when a partition's leader loads and stores the delivery state of one share group, and who waits for that.
+/// Decides when a partition's leader loads and stores the delivery state of one share group. It also tracks the
+/// requests that wait for a write.
 ///
 /// The group's coordinator keeps the state in `__consumer_offsets`. A leader first *claims* it: it gets the state with
 /// a new fencing token, and the coordinator refuses writes with any other token. Each write has the whole state and a
@@ -12,6 +13,8 @@ import KafkaProtocol
 ///     unclaimed ─▶ findingStartOffset ─▶ claiming ─▶ claimed ─▶ closed (also from every other state)
 ///         ▲               │ fails           │ fails
 ///         └──────── claimBackoff ◀──────────┘
+///
+/// A retry that already has its start offset goes straight to `claiming`.
 ///
 /// While it is `claimed`, `WriteState` says what the next write waits for:
 ///
@@ -31,7 +34,7 @@ import KafkaProtocol
 /// * `closed`: nothing more is lost. Closing has the effect of a crash, except that the waiters get an error.
 ///
 /// **If the coordinator crashes**, claims and writes fail, and are repeated at its successor. The token is part of the
-/// stored state, so it stays valid. No record is delivered from the first failed write until one succeeds.
+/// stored state, so it stays valid. No record is delivered from the first failed or overdue write until one succeeds.
 ///
 /// Each input returns effects, which the caller performs in their order. An effect may cause further inputs at once.
 /// `now` is in milliseconds of a monotonic clock, and `wall` in milliseconds since 1970.
@@ -43,9 +46,9 @@ public struct ShareStateStorage<Waiter> {
         case findingStartOffset
         /// The claim is sent, and has no response yet.
         case claiming
-        /// An attempt has failed, and a timer runs. Unless it `retries`, the next attempt is left to the next request.
+        /// An attempt has failed, and a timer runs. With `retries` it starts the next attempt; else a request does.
         case claimBackoff(retries: Bool)
-        /// The state is loaded, and records are delivered.
+        /// The state is loaded, and records are delivered unless `isFailing`.
         case claimed
         /// A write was fenced, the lead is lost, or the partition is no longer used. This is final.
         case closed
@@ -118,7 +121,7 @@ public struct ShareStateStorage<Waiter> {
     private var createsGroup = false
     /// Chosen only once: a second look at the log's end would skip what was produced while the coordinator was away.
     private var startOffset: Int64?
-    /// The claimed state without its ranges. Each write repeats its token.
+    /// The claimed state without its ranges, which encode the records' states. Each write repeats its token.
     private var claimedValue = SharePartitionValue()
     /// The last `InFlightRecords.revision` for which a write was requested.
     private var requestedRevision = 0
@@ -232,7 +235,8 @@ public struct ShareStateStorage<Waiter> {
     /// 2. B becomes leader, claims the state, delivers offset 5 and stores its accept.
     /// 3. A acquires offset 5 from its memory. Its write fails with FENCED_STATE_EPOCH, so it delivers nothing.
     ///
-    /// A read would not do: it could come from a deposed coordinator.
+    /// A read would not do: it could come from a deposed coordinator. `SharePartition` calls this before it hands out
+    /// acquired records that another leader could have delivered, and when a fetch finds the claim in doubt.
     public mutating func checkClaim() -> [Effect] {
         guard state == .claimed else { return [] }
         let effects = requestWrite()

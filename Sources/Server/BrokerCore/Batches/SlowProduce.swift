@@ -11,6 +11,8 @@ import Runtime
 ///     checking ──▶ appending ──▶ committing
 ///         └──────────────────────────▲         with only one part, as nearly all requests have
 ///
+/// A *part* is about 8 MiB of batches. `committing` waits for the disk and the followers, not for a transaction.
+///
 /// The request is served in *turns*; most need only one. Between two turns it is postponed: its frame stays in the
 /// connection, which delivers nothing behind it. So no later request overtakes it, and a connection has at most one
 /// such request before `committing`. The frame is parsed once. But each turn looks the topics up and authorizes them
@@ -101,6 +103,8 @@ final class SlowProduce {
         let pending = session.beginProduce(context.request, timeout: layout.timeout)
         pending.restore(layout, of: context.request, table: context.topics, recent: &session.recentTopics)
         if let error = ProduceHandler.authorize(pending, context: context) {
+            // The permission for the transaction was revoked. The batches of earlier parts get the error too, although
+            // they are appended: a producer cannot commit after it, so the transaction is aborted with them.
             ProduceHandler.refuse(pending, with: error, on: session)
             beginCommitting()
             return
@@ -147,7 +151,7 @@ final class SlowProduce {
             unchecked.append((check, batch.records))
         }
         let arrival = pending.times.arrived
-        // A worker thread may have lacked what has arrived meanwhile.
+        // The schemas that a worker thread lacked may have been loaded since.
         if let needs = missingSchemas, checker.validator?.lacks(needs, arrival: arrival) == false {
             missingSchemas = nil
         }

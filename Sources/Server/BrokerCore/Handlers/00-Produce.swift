@@ -15,9 +15,11 @@ import Runtime
 /// endpoints (KIP-951); 11 the error TRANSACTION_ABORTABLE. From 12 on a batch adds its partition to its transaction
 /// (KIP-890); 13 replaced topic names by IDs.
 ///
-/// A plain request is served within one call of `handle`. One with compressed or validated batches, or of many
-/// megabytes, becomes a `SlowProduce`, which takes the same steps over several ticks. The steps are inlined, so that a
-/// plain request pays for no calls, closures or reference counts between them.
+/// A plain request is served within one call of `handle`. A request becomes a `SlowProduce` if it has many megabytes,
+/// or if its batches need a codec or a validation against schemas. That takes the same steps over several ticks. The
+/// steps are inlined, so that a plain request pays for no calls, closures or reference counts between them.
+///
+/// A batch's *slot* is its index in the request. It is *due* unless it is refused, or belongs to another tick.
 enum ProduceHandler {
     /// Returns what the check of a slot's batch has prepared for the append, if anything.
     typealias PreparedBatches = (_ slot: Int, _ topic: TopicEntry) -> PreparedBatch?
