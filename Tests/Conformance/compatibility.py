@@ -62,7 +62,7 @@ With an authorizer ([the comparison](../Tests/Acceptance/security/test_authoriza
 
 * A fetch session serves only the user who has opened it.
 * A rule or filter with a wrong code fails by itself, where Kafka fails the whole request or closes the connection.
-* A topic that is named twice without the right to it is refused for the lack of that right.
+* A topic that is named twice without permission for it is refused for the lack of that permission.
 * AlterShareGroupOffsets does not tell the id of a topic that it refuses.
 """  # noqa: E501 (the lines of a Markdown page)
 

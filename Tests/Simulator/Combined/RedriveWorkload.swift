@@ -142,7 +142,7 @@ final class RedriveWorkload {
     }
 
     private func checkGroupIsAtEnd() throws {
-        try site.client.checkIsAtEnd(shareGroup: Job.group, of: Job.partitions(of: Job.topic), inOneRequest: true)
+        try site.client.checkIsAtEnd(shareGroup: Job.group, of: Job.partitions(of: Job.topic))
     }
 
     /// How many letters each job has, and how often it was sent back.

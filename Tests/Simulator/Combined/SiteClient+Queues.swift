@@ -32,13 +32,10 @@ extension SiteClient {
     }
 
     /// Throws `NotYet` unless the group has finished all records of the partitions.
-    ///
-    /// - Parameter inOneRequest: whether the ends of the logs are requested together, or one after the other.
-    func checkIsAtEnd(shareGroup group: String, of partitions: [TopicPartition], inOneRequest: Bool = false) throws {
+    func checkIsAtEnd(shareGroup group: String, of partitions: [TopicPartition]) throws {
         let progress = try progress(ofShareGroup: group)
-        let logs = inOneRequest ? try bounds(ofAll: partitions) : [:]
         for partition in partitions {
-            let log = try logs[partition] ?? bounds(of: partition)
+            let log = try bounds(of: partition)
             guard let state = progress[partition] else { throw NotYet("\(group) has no state in \(partition)") }
             guard state.start == log.upperBound else {
                 throw NotYet("\(group) is not at \(log.upperBound), the end of \(partition): \(state)")
