@@ -3,6 +3,7 @@
 import fcntl
 import os
 import subprocess
+from pathlib import Path
 
 from testkit.paths import ROOT
 from testkit.programs import Program
@@ -31,7 +32,12 @@ class Tools:
         return done.stdout
 
     def start(self, tool, *arguments):
-        return Program(f"{self.home}/bin/{tool}.sh", *arguments, env=self.environment())
+        environment = self.environment()
+        if tool in ("connect-standalone", "connect-distributed"):
+            # Kafka's kafka-run-class.sh leaves the jar with the file connectors out of the class path.
+            [jar] = Path(self.home, "libs").glob("connect-file-*.jar")
+            environment["CLASSPATH"] = str(jar)
+        return Program(f"{self.home}/bin/{tool}.sh", *arguments, env=environment)
 
     def start_class(self, classes, name, *arguments, **options):
         """Starts one of the programs in the folder `java`."""
