@@ -172,8 +172,8 @@ def test_only_the_builds_of_the_chosen_parts_are_made():
     assert [part.name for part in tiers.TIERS["quick"].plan([], skips_build=False)] == [
         "lint",
         "build",
-        "acceptance",
         "swift",
+        "acceptance",
     ]
 
 

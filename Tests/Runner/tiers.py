@@ -1,8 +1,8 @@
 """What each tier runs, in which order. CONTRIBUTING.md says which test belongs where.
 
 Parts run one after the other, so tests with real processes and timeouts never compete with a build. Within a part, as
-many processes run at a time as keep the processors busy without a queue. The quick tier's `acceptance` and the nightly
-`mixed` mostly wait, so they run beside the parts after them.
+many processes run at a time as keep the processors busy without a queue. Only `mixed`, which mostly waits, runs beside
+the parts after it.
 """
 
 import os
@@ -240,8 +240,8 @@ TIERS = {
         lambda: 1,
         [
             Part("lint", lambda: [make("lint")], is_precondition=True),
-            Part("acceptance", lambda: quick_acceptance("acceptance"), ("build-tests",), is_background=True),
             Part("swift", quick_swift, ("build-tests",), width=SOME_WAITING),
+            Part("acceptance", lambda: quick_acceptance("acceptance"), ("build-tests",)),
         ],
     ),
     "gate": Tier(
