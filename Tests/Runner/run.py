@@ -8,7 +8,6 @@ It shows progress, goes on after a failed test, and ends with the skipped tests,
 """
 
 import argparse
-import contextlib
 import dataclasses
 import itertools
 import os
@@ -47,46 +46,90 @@ def main():
     sys.stdout.reconfigure(line_buffering=True, errors="replace")
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda number, _: sys.exit(128 + number))
-    sys.exit(run_tier(tier, tier.plan(options.parts, options.skip_build), ROOT / ".build/test-results" / options.tier))
+    parts = tier.select(options.parts)
+    builds = [] if options.skip_build else tiers.builds_of(parts)
+    sys.exit(TierRun(tier, ROOT / ".build/test-results" / options.tier).run(parts, builds))
 
 
-def run_tier(tier, parts, folder):
-    """The exit status: 0 if no test has failed."""
-    shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir(parents=True)
-    print(f"MARTLET_SEED={os.environ['MARTLET_SEED']}; the logs are in {folder}")
-    finished, background = [], []
+class TierRun:
+    """Runs the parts of a tier one after the other, and their builds beside them."""
 
-    def end(run, waiting_since):
-        results = run.wait()
-        finished.append((run.part.name, results, time.monotonic() - waiting_since))
-        write_durations(folder / "durations.tsv", finished)
-        print(f"   {run.part.name}: {summary(results)} in {clock(time.monotonic() - run.started)}")
-        return results
+    def __init__(self, tier, folder):
+        self.tier = tier
+        self.folder = folder
+        # Every part that has started, in that order. The builds are one of them.
+        self.runs = []
 
-    with contextlib.ExitStack() as runs:
-        for part in parts:
-            print(f"== {time.strftime('%X')} {part.name}")
-            run = PartRun(part, folder)
-            runs.callback(run.interrupt)
-            run.start_steps()
-            if part.is_background:
-                background.append(run)
-            elif count(end(run, run.started), Outcome.FAILED) and part.is_precondition:
-                print(f"The other parts do not run without {part.name}.")
-                break
-        # The table has only the time by which these have lengthened the tier.
-        for run in background:
-            end(run, time.monotonic())
-    return report(tier, finished)
+    def run(self, parts, builds):
+        """Returns the exit status, which is 0 if no test has failed. `builds` are steps that are named by their target."""
+        shutil.rmtree(self.folder, ignore_errors=True)
+        self.folder.mkdir(parents=True)
+        print(f"MARTLET_SEED={os.environ['MARTLET_SEED']}; the logs are in {self.folder}")
+        try:
+            building = self.start(tiers.Part(tiers.BUILD, lambda: builds)) if builds else None
+            for part in parts:
+                if not self.run_part(part, building):
+                    break
+            else:
+                for run in self.runs:
+                    self.wait_for(run)
+        finally:
+            for run in self.runs:
+                run.interrupt()
+        return report(self.tier, self.table())
+
+    def run_part(self, part, building):
+        """Waits for the part's builds, and runs it. Returns whether the tier goes on."""
+        if building:
+            self.wait_for(building, only=None if part.needs_quiet_machine else part.builds)
+            if building.has_failed and not self.tier.goes_on_after_failed_build:
+                print("The other parts do not run after a failed build.")
+                return False
+        run = self.start(part)
+        if part.is_background:
+            return True
+        self.wait_for(run)
+        if run.has_failed and part.is_precondition:
+            print(f"The other parts do not run without {part.name}.")
+            return False
+        return True
+
+    def start(self, part):
+        print(f"== {time.strftime('%X')} {part.name}")
+        run = PartRun(part, self.folder)
+        self.runs.append(run)
+        run.advance()
+        return run
+
+    def wait_for(self, run, only=None):
+        """Waits until all steps of `run` have ended, or only the named ones. The other parts go on meanwhile."""
+        started = shown = time.monotonic()
+        while any(only is None or step.name in only for step in run.running + run.waiting):
+            time.sleep(0.1)
+            for each in self.runs:
+                each.advance()
+            if run.running and time.monotonic() - shown > PROGRESS_SECONDS:
+                shown = time.monotonic()
+                print(f"   {run.progress()}")
+        run.seconds_awaited += time.monotonic() - started
+        write_durations(self.folder / "durations.tsv", self.table())
+
+    def table(self):
+        """The name and the results of each part, and the seconds by which it has lengthened the tier."""
+        return [(run.part.name, run.results, run.seconds_awaited) for run in self.runs]
 
 
 class PartRun:
     """The steps of one part, while they run."""
 
     def __init__(self, part, folder):
-        self.part, self.folder, self.started = part, folder, time.monotonic()
-        self.waiting, self.running, self.results = [], [], []
+        self.part = part
+        self.folder = folder
+        self.started = time.monotonic()
+        self.seconds_awaited = 0
+        self.waiting = []
+        self.running = []
+        self.results = []
         try:
             self.waiting = list(part.steps())
             if not self.waiting:
@@ -95,25 +138,25 @@ class PartRun:
             print(f"FAILED {part.name}: {error}")
             self.results.append(Result(part.name, Outcome.FAILED, 0, str(error)))
 
-    def start_steps(self):
+    @property
+    def has_failed(self):
+        return count(self.results, Outcome.FAILED) > 0
+
+    def advance(self):
+        """Collects the results of the steps that have ended, and starts the next ones."""
+        ended = [step for step in self.running if step.has_ended()]
+        for step in ended:
+            self.running.remove(step)
+            self.results += finish(step)
         while self.waiting and len(self.running) < self.part.width:
             self.waiting[0].start(self.folder)
             self.running.append(self.waiting.pop(0))
+        if ended and not self.running:
+            print(f"   {self.part.name}: {summary(self.results)} in {clock(time.monotonic() - self.started)}")
 
-    def wait(self):
-        """Runs the remaining steps, and returns the results of all."""
-        shown = time.monotonic()
-        while self.running:
-            time.sleep(0.1)
-            for step in [step for step in self.running if step.has_ended()]:
-                self.running.remove(step)
-                self.results += finish(step)
-            self.start_steps()
-            if self.running and time.monotonic() - shown > PROGRESS_SECONDS:
-                shown = time.monotonic()
-                states = [f"{step.name} {clock(step.seconds)} {step.progress()[:60]}" for step in self.running]
-                print("   " + "; ".join([summary(self.results), *states] if self.results else states))
-        return self.results
+    def progress(self):
+        states = [f"{step.name} {clock(step.seconds)} {step.progress()[:60]}" for step in self.running]
+        return "; ".join([summary(self.results), *states] if self.results else states)
 
     def interrupt(self):
         for step in self.running:

@@ -28,6 +28,14 @@ def usable_processors():
 PROCESSORS = usable_processors()
 
 
+def take_idle_priority():
+    """From now on, this process and its children run only while no other process wants the processor."""
+    os.nice(19)
+    # Some sandboxes have no scheduling policies.
+    with contextlib.suppress(OSError):
+        os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
+
+
 class Command:
     """A process that counts as one test.
 
@@ -35,8 +43,12 @@ class Command:
     and fails.
     """
 
-    def __init__(self, name, *command, timeout=3600, **variables):
-        self.name, self.command, self.timeout, self.variables = name, [*map(str, command)], timeout, variables
+    def __init__(self, name, *command, timeout=3600, has_idle_priority=False, **variables):
+        self.name = name
+        self.command = [*map(str, command)]
+        self.timeout = timeout
+        self.has_idle_priority = has_idle_priority
+        self.variables = variables
         self.log = self.process = self.started = None
 
     def start(self, folder):
@@ -53,6 +65,7 @@ class Command:
                 stdout=log,
                 stderr=subprocess.STDOUT,
                 process_group=0,
+                preexec_fn=take_idle_priority if self.has_idle_priority else None,
             )
 
     @property

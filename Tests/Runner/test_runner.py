@@ -23,8 +23,9 @@ def run_parts(tmp_path, capsys, monkeypatch):
     # Else the inner pytest removes the temporary folders of earlier runs, which takes minutes after the nightly tier.
     monkeypatch.setenv("PYTEST_DEBUG_TEMPROOT", str(tmp_path))
 
-    def run_parts(*parts):
-        status = run.run_tier(Tier("nightly", int, list(parts)), parts, tmp_path / "results")
+    def run_parts(*parts, builds=(), **options):
+        tier = Tier("nightly", int, list(parts), **options)
+        status = run.TierRun(tier, tmp_path / "results").run(parts, builds)
         return status, capsys.readouterr().out.splitlines()
 
     return run_parts
@@ -167,14 +168,54 @@ def test_swift_tests_fail_as_a_whole_although_no_test_has(run_parts, tmp_path, l
 
 
 def test_only_the_builds_of_the_chosen_parts_are_made():
-    build, _ = tiers.TIERS["nightly"].plan(["planted"], skips_build=False)
-    assert [step.name for step in build.steps()] == ["build-simulators"]
-    assert [part.name for part in tiers.TIERS["quick"].plan([], skips_build=False)] == [
-        "lint",
-        "build",
-        "swift",
-        "acceptance",
-    ]
+    def builds(tier, *names):
+        return [(step.name, step.has_idle_priority) for step in tiers.builds_of(tiers.TIERS[tier].select(names))]
+
+    assert builds("nightly", "planted") == [("build-simulators", False)]
+    assert builds("quick") == [("build-development", False), ("build-tests", True)]
+
+
+def build(name, script):
+    return Command(name, "sh", "-c", script, timeout=60)
+
+
+def test_a_part_waits_for_its_own_builds_and_runs_beside_the_later_ones(run_parts, tmp_path):
+    status, lines = run_parts(
+        shell("early", f"cd {tmp_path}; test -e first && touch tested", builds=("first",)),
+        shell("late", f"test -e {tmp_path}/second", builds=("second",)),
+        builds=[
+            build("first", f"sleep 0.3; touch {tmp_path}/first"),
+            build("second", f"cd {tmp_path}; until [ -e tested ]; do sleep 0.05; done; sleep 0.5; touch second"),
+        ],
+    )
+    assert (status, lines[-1]) == (0, "4 passed, 0 failed, 0 skipped")
+
+
+def test_a_part_that_needs_a_quiet_machine_waits_for_all_builds(run_parts, tmp_path):
+    status, lines = run_parts(
+        shell("timed", f"test -e {tmp_path}/other", needs_quiet_machine=True),
+        builds=[build("other", f"sleep 0.5; touch {tmp_path}/other")],
+    )
+    assert (status, lines[-1]) == (0, "2 passed, 0 failed, 0 skipped")
+
+
+@pytest.mark.parametrize("goes_on, passed", [(False, 0), (True, 1)])
+def test_a_failed_build_fails_the_tier(run_parts, goes_on, passed):
+    status, lines = run_parts(
+        shell("good", "true", builds=("broken",)), builds=[build("broken", "false")], goes_on_after_failed_build=goes_on
+    )
+    assert (status, lines[-1]) == (1, f"{passed} passed, 1 failed, 0 skipped")
+
+
+def test_a_failed_precondition_ends_the_builds(run_parts):
+    endless = build("endless", "exec sleep 600")
+    status, _ = run_parts(shell("lint", "false", is_precondition=True), builds=[endless])
+    assert status == 1 and endless.process.poll() is not None
+
+
+def test_the_children_of_a_step_inherit_its_idle_priority(run_parts):
+    status, _ = run_parts(builds=[Command("idle", "sh", "-c", "test $(nice) = 19", has_idle_priority=True)])
+    assert status == 0
 
 
 def test_swift_tests_are_divided_by_target_or_by_suite(monkeypatch):

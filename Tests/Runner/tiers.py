@@ -1,8 +1,10 @@
 """What each tier runs, in which order. CONTRIBUTING.md says which test belongs where.
 
-Parts run one after the other, so tests with real processes and timeouts never compete with a build. Within a part, as
-many processes run at a time as keep the processors busy without a queue. Only `mixed`, which mostly waits, runs beside
-the parts after it.
+Parts run one after the other. Within a part, as many processes run at a time as keep the processors busy without a
+queue. Only `mixed`, which mostly waits, runs beside the parts after it.
+
+Tests with real processes spend much of their time waiting. They come first, and the builds of the later parts use the
+processor time that they leave idle.
 """
 
 import os
@@ -16,6 +18,8 @@ from dataclasses import dataclass
 from steps import PROCESSORS, ROOT, Command, Pytest, SwiftTests
 
 BUILD = "build"
+# In seconds. A build with idle priority can wait long for a processor.
+BUILD_TIMEOUT = 4 * 3600
 SIMULATORS = ".build/planted/release"
 DEVELOPMENT_BUILD = ".build/bin"
 ADDRESS_BUILD = ".build/address/release"
@@ -41,10 +45,10 @@ ACCEPTANCE_FILES = {
     "kills": ["test_*kill*.py", "test_cluster_losses.py"],
     "ecosystem": ["test_*ecosystem.py"],
     "migration": ["test_migration.py", "test_import.py", "test_mirrors_export.py", "test_mirrors_sources.py"],
-    "bounds": ["test_*bounds.py", "test_fuzz.py"],
     "packaging": ["test_installed.py"],
     "console": ["test_console.py", "test_http_api_schemathesis.py"],
     "client": ["test_swift_client.py"],
+    "bounds": ["test_*bounds.py", "test_fuzz.py"],
     "mixed": ["test_mixed.py"],
 }
 
@@ -68,6 +72,8 @@ class Part:
     is_precondition: bool = False
     # The later parts do not wait for it.
     is_background: bool = False
+    # It measures time, so it starts only when all builds of the tier have ended.
+    needs_quiet_machine: bool = False
 
 
 @dataclass(frozen=True)
@@ -79,22 +85,22 @@ class Tier:
     parts: list[Part]
     goes_on_after_failed_build: bool = False
 
-    def plan(self, names, skips_build):
-        """The named parts, or all, with one part `build` before the first that needs it."""
-        parts = [part for part in self.parts if part.name in names or not names]
-        targets = [] if skips_build else list(dict.fromkeys(target for part in parts for target in part.builds))
-        if targets:
-            # The longest builds start first, so that no processor is idle at the end.
-            targets.sort(key=lambda target: target not in ("build", "build-simulators"))
-            build = Part(
-                BUILD, lambda: map(make, targets), width=PROCESSORS, is_precondition=not self.goes_on_after_failed_build
-            )
-            parts.insert(next(index for index, part in enumerate(parts) if part.builds), build)
-        return parts
+    def select(self, names):
+        """The named parts, or all, in the tier's order."""
+        return [part for part in self.parts if part.name in names or not names]
 
 
-def make(target):
-    return Command(target, "make", "--no-print-directory", target)
+def make(target, **options):
+    return Command(target, "make", "--no-print-directory", target, **options)
+
+
+def builds_of(parts):
+    """A step for each build that `parts` need, in the order in which they need them.
+
+    Nothing can be tested before the first build has ended. The others run beside tests, so they have idle priority.
+    """
+    targets = dict.fromkeys(target for part in parts for target in part.builds)
+    return [make(target, timeout=BUILD_TIMEOUT, has_idle_priority=index > 0) for index, target in enumerate(targets)]
 
 
 def listed_by(*command):
@@ -173,6 +179,7 @@ def nightly_acceptance(name):
         lambda: [Pytest(name, sorted(own), "nightly", workers, **variables)],
         ("build",),
         is_background=name == "mixed",
+        needs_quiet_machine=name == "bounds",
     )
 
 
@@ -240,8 +247,8 @@ TIERS = {
         lambda: 1,
         [
             Part("lint", lambda: [make("lint")], is_precondition=True),
+            Part("acceptance", lambda: quick_acceptance("acceptance"), ("build-development",)),
             Part("swift", quick_swift, ("build-tests",), width=SOME_WAITING),
-            Part("acceptance", lambda: quick_acceptance("acceptance"), ("build-tests",)),
         ],
     ),
     "gate": Tier(
@@ -262,8 +269,8 @@ TIERS = {
         parts=[
             Part("release", lambda: quick_acceptance("release", **WITH_RELEASE), ("build",)),
             Part("containers", containers, ("build",)),
-            *map(nightly_acceptance, ["acceptance", *ACCEPTANCE_FILES]),
             Part("examples", lambda: [Pytest("examples", ["Tests/Examples"], "nightly", **WITH_RELEASE)], ("build",)),
+            *map(nightly_acceptance, ["acceptance", *ACCEPTANCE_FILES]),
             Part("address", address_sanitizer, ("build-address",), width=SOME_WAITING),
             Part("thread", thread_sanitizer, ("build-thread",), width=SOME_WAITING),
             Part("damage", damage, ("build-tests",), width=PROCESSORS),
