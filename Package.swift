@@ -185,7 +185,8 @@ let storageTargets: [Target] = [
             "BugInjection", "Bytes", "Files", "LogStorage", "MartletCollections", "MartletLogging", "MartletMetrics",
             "Runtime", "WriteAheadLog",
         ]),
-    tests("Storage/DiskScheduler", ["Bytes", "Files", "LogStorage", "Records", "Runtime", "SimulatedDisk"]),
+    tests(
+        "Storage/DiskScheduler", ["Bytes", "Files", "LogStorage", "Records", "Runtime", "SimulatedDisk", "Simulator"]),
     library("Storage/Replication", ["BugInjection", "Bytes", "LogStorage", "MartletCollections"]),
     tests("Storage/Replication", ["Bytes", "Records", "Simulator"]),
     library(

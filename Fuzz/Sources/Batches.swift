@@ -18,14 +18,11 @@ enum Batches {
     }
 
     private static func rules(_ choices: UInt8) -> VerificationRules {
-        var rules = VerificationRules()
-        rules.maximumDecompressedSize = 1 << 20
-        rules.requiresKeys = choices.bit(1)
-        rules.timestampType = choices.bit(2) ? .logAppendTime : .createTime
-        rules.verifiesCompressed = !choices.bit(3)
-        if choices.bit(4) { rules.timestampBeforeMaxMs = 1000 }
-        if choices.bit(5) { rules.maximumBatchSize = 1000 }
-        return rules
+        VerificationRules(
+            maximumBatchSize: choices.bit(5) ? 1000 : 1_048_588,
+            timestampType: choices.bit(2) ? .logAppendTime : .createTime,
+            timestampBeforeMaxMs: choices.bit(4) ? 1000 : .max, timestampAfterMaxMs: 3_600_000,
+            requiresKeys: choices.bit(1), verifiesCompressed: !choices.bit(3), maximumDecompressedSize: 1 << 20)
     }
 
     /// All that can be read without believing anything.

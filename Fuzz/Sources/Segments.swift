@@ -80,10 +80,12 @@ enum Segments {
     private static func recover(
         _ directory: SimulatedDirectory, isCompacted: Bool, clean: Bool, point: Int64?, start: Int64?
     ) -> Log? {
-        var configuration = LogConfiguration()
-        configuration.cleanupPolicy = isCompacted ? .compact : .delete
-        configuration.indexIntervalBytes = 64
-        configuration.segmentBytes = 4096
+        let configuration = LogConfiguration(
+            segmentBytes: 4096, segmentMs: 7 * 86_400_000, segmentJitterMs: 0, segmentIndexBytes: 10 << 20,
+            indexIntervalBytes: 64, retentionMs: 7 * 86_400_000, retentionBytes: -1,
+            cleanupPolicy: isCompacted ? .compact : .delete, flushMessages: 1, flushMs: .max, fileDeleteDelayMs: 60_000,
+            preallocate: false, deleteRetentionMs: 86_400_000, minCompactionLagMs: 0, maxCompactionLagMs: .max,
+            minCleanableDirtyRatio: 0.5, maxMessageBytes: 1_048_588)
         let recovered = try? LogRecovery.recover(
             directory: directory.path, fileSystem: directory.fileSystem, configuration: configuration,
             wasCleanShutdown: clean, recoveryPoint: point, logStartOffset: start, now: now)

@@ -14,22 +14,30 @@ public protocol CompactionHost {
 
 public struct CompactionOptions: Sendable {
     /// `log.cleaner.dedupe.buffer.size`, of one thread: bytes for the table of keys.
-    public var mapBytes = 128 << 20
+    public var mapBytes: Int
     /// `log.cleaner.io.buffer.load.factor`
-    public var mapLoadFactor = 0.9
+    public var mapLoadFactor: Double
     /// `log.cleaner.io.buffer.size`, of one thread: bytes for reading, and as many for writing.
-    public var bufferBytes = 512 << 10
+    public var bufferBytes: Int
     /// The bytes that a compressed batch may unpack to.
-    public var maximumDecompressedSize = 64 << 20
+    public var maximumDecompressedSize: Int
     /// Whether tombstones and markers are removed when they expire. A replica that never gets one keeps the deleted
     /// key, or takes aborted records for those of a later transaction.
-    public var expiresDeletions = true
+    public var expiresDeletions: Bool
     /// Random bits that are known nowhere else.
     public var secret: (UInt64, UInt64)
     /// Milliseconds since 1970.
     public var now: Int64
 
-    public init(secret: (UInt64, UInt64), now: Int64) {
+    public init(
+        mapBytes: Int, mapLoadFactor: Double, bufferBytes: Int, maximumDecompressedSize: Int, expiresDeletions: Bool,
+        secret: (UInt64, UInt64), now: Int64
+    ) {
+        self.mapBytes = mapBytes
+        self.mapLoadFactor = mapLoadFactor
+        self.bufferBytes = bufferBytes
+        self.maximumDecompressedSize = maximumDecompressedSize
+        self.expiresDeletions = expiresDeletions
         self.secret = secret
         self.now = now
     }

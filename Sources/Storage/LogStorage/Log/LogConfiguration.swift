@@ -1,43 +1,66 @@
-/// The settings of one partition's log. Names and defaults are those of Kafka's topic configuration, except that
-/// `flushMessages` is 1: acknowledged records have been synced.
+/// The settings of one partition's log. The names are those of Kafka's topic configuration. `TopicKey` declares the
+/// defaults.
 public struct LogConfiguration: Sendable, Equatable {
     /// `segment.bytes`: a segment is not written past this size.
-    public var segmentBytes: Int = 1 << 30
+    public var segmentBytes: Int
     /// `segment.ms`: the age at which a segment that has data is rolled.
-    public var segmentMs: Int64 = 7 * 86_400_000
+    public var segmentMs: Int64
     /// `segment.jitter.ms`: the most that is taken off `segmentMs`, by log, so that not all logs roll at once.
-    public var segmentJitterMs: Int64 = 0
+    public var segmentJitterMs: Int64
     /// `segment.index.bytes`: the size at which an index is full, which rolls the segment.
-    public var segmentIndexBytes: Int = 10 << 20
+    public var segmentIndexBytes: Int
     /// `index.interval.bytes`: bytes of log between two entries of an index.
-    public var indexIntervalBytes: Int = 4096
+    public var indexIntervalBytes: Int
     /// `retention.ms`; negative means no limit.
-    public var retentionMs: Int64 = 7 * 86_400_000
+    public var retentionMs: Int64
     /// `retention.bytes`; negative is without limit.
-    public var retentionBytes: Int64 = -1
+    public var retentionBytes: Int64
     /// `cleanup.policy`
-    public var cleanupPolicy: CleanupPolicy = .delete
+    public var cleanupPolicy: CleanupPolicy
     /// `flush.messages`: unsynced records at which a sync is due; 1 holds every acknowledgement until its sync.
-    public var flushMessages: Int64 = 1
+    public var flushMessages: Int64
     /// `flush.ms`: the longest that a written record stays unsynced.
-    public var flushMs: Int64 = .max
+    public var flushMs: Int64
     /// `file.delete.delay.ms`: how long a deleted segment stays on the disk under its `.deleted` name.
-    public var fileDeleteDelayMs: Int64 = 60_000
+    public var fileDeleteDelayMs: Int64
     /// `preallocate`: whether a new segment gets all its disk space at once rather than in growing steps.
-    public var preallocate = false
+    public var preallocate: Bool
     /// `delete.retention.ms`: how long compaction keeps a tombstone after the pass that removed the last older record
     /// of its key.
-    public var deleteRetentionMs: Int64 = 86_400_000
+    public var deleteRetentionMs: Int64
     /// `min.compaction.lag.ms`: the age that a record must have before it may be compacted.
-    public var minCompactionLagMs: Int64 = 0
+    public var minCompactionLagMs: Int64
     /// `max.compaction.lag.ms`: the age at which a record is compacted whatever the ratio.
-    public var maxCompactionLagMs: Int64 = .max
+    public var maxCompactionLagMs: Int64
     /// `min.cleanable.dirty.ratio`: a log is compacted once this part of it is dirty.
-    public var minCleanableDirtyRatio = 0.5
+    public var minCleanableDirtyRatio: Double
     /// `max.message.bytes`: the largest batch a client may append.
-    public var maxMessageBytes: Int = 1_048_588
+    public var maxMessageBytes: Int
 
-    public init() {}
+    public init(
+        segmentBytes: Int, segmentMs: Int64, segmentJitterMs: Int64, segmentIndexBytes: Int, indexIntervalBytes: Int,
+        retentionMs: Int64, retentionBytes: Int64, cleanupPolicy: CleanupPolicy, flushMessages: Int64, flushMs: Int64,
+        fileDeleteDelayMs: Int64, preallocate: Bool, deleteRetentionMs: Int64, minCompactionLagMs: Int64,
+        maxCompactionLagMs: Int64, minCleanableDirtyRatio: Double, maxMessageBytes: Int
+    ) {
+        self.segmentBytes = segmentBytes
+        self.segmentMs = segmentMs
+        self.segmentJitterMs = segmentJitterMs
+        self.segmentIndexBytes = segmentIndexBytes
+        self.indexIntervalBytes = indexIntervalBytes
+        self.retentionMs = retentionMs
+        self.retentionBytes = retentionBytes
+        self.cleanupPolicy = cleanupPolicy
+        self.flushMessages = flushMessages
+        self.flushMs = flushMs
+        self.fileDeleteDelayMs = fileDeleteDelayMs
+        self.preallocate = preallocate
+        self.deleteRetentionMs = deleteRetentionMs
+        self.minCompactionLagMs = minCompactionLagMs
+        self.maxCompactionLagMs = maxCompactionLagMs
+        self.minCleanableDirtyRatio = minCleanableDirtyRatio
+        self.maxMessageBytes = maxMessageBytes
+    }
 }
 
 /// What may be removed from a log that has grown old or large. Both may be set; neither keeps everything.

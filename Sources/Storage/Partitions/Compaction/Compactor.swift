@@ -128,13 +128,11 @@ final class Compactor {
     }
 
     private func options(for hosted: HostedPartition, now: Int64) -> CompactionOptions {
-        var options = CompactionOptions(secret: (random.next(), random.next()), now: now)
-        options.mapBytes = settings.mapBytes / settings.threads
-        options.mapLoadFactor = settings.mapLoadFactor
-        options.bufferBytes = max(settings.bufferBytes / settings.threads / 2, 4096)
-        options.maximumDecompressedSize = resources.configuration.atStart.logs.maximumDecompressedBytes
-        options.expiresDeletions = isFullyReplicated(hosted)
-        return options
+        CompactionOptions(
+            mapBytes: settings.mapBytes / settings.threads, mapLoadFactor: settings.mapLoadFactor,
+            bufferBytes: max(settings.bufferBytes / settings.threads / 2, 4096),
+            maximumDecompressedSize: resources.configuration.atStart.logs.maximumDecompressedBytes,
+            expiresDeletions: isFullyReplicated(hosted), secret: (random.next(), random.next()), now: now)
     }
 
     /// Whether every replica has all committed records. A replica without a role may know only old metadata.

@@ -24,26 +24,18 @@ struct PartitionRules {
     }
 
     private static func log(_ topic: TopicConfiguration) -> LogConfiguration {
-        var log = LogConfiguration()
-        log.segmentBytes = topic.segmentBytes
-        log.segmentMs = topic.segmentMilliseconds
-        log.segmentJitterMs = topic.segmentJitterMilliseconds
-        log.segmentIndexBytes = topic.segmentIndexBytes
-        log.indexIntervalBytes = topic.indexIntervalBytes
-        log.retentionMs = topic.retentionMilliseconds ?? -1
-        log.retentionBytes = topic.retentionBytes ?? -1
-        log.cleanupPolicy = []
+        var log = LogConfiguration(
+            segmentBytes: topic.segmentBytes, segmentMs: topic.segmentMilliseconds,
+            segmentJitterMs: topic.segmentJitterMilliseconds, segmentIndexBytes: topic.segmentIndexBytes,
+            indexIntervalBytes: topic.indexIntervalBytes, retentionMs: topic.retentionMilliseconds ?? -1,
+            retentionBytes: topic.retentionBytes ?? -1, cleanupPolicy: [], flushMessages: topic.flushMessages,
+            flushMs: topic.flushMilliseconds, fileDeleteDelayMs: topic.fileDeleteDelayMilliseconds,
+            preallocate: topic.preallocate, deleteRetentionMs: topic.deleteRetentionMilliseconds,
+            minCompactionLagMs: topic.minCompactionLagMilliseconds,
+            maxCompactionLagMs: topic.maxCompactionLagMilliseconds,
+            minCleanableDirtyRatio: topic.minCleanableDirtyRatio, maxMessageBytes: topic.maxMessageBytes)
         if topic.cleanupPolicy.contains(.delete) { log.cleanupPolicy.insert(.delete) }
         if topic.cleanupPolicy.contains(.compact) { log.cleanupPolicy.insert(.compact) }
-        log.deleteRetentionMs = topic.deleteRetentionMilliseconds
-        log.minCompactionLagMs = topic.minCompactionLagMilliseconds
-        log.maxCompactionLagMs = topic.maxCompactionLagMilliseconds
-        log.minCleanableDirtyRatio = topic.minCleanableDirtyRatio
-        log.flushMessages = topic.flushMessages
-        log.flushMs = topic.flushMilliseconds
-        log.fileDeleteDelayMs = topic.fileDeleteDelayMilliseconds
-        log.preallocate = topic.preallocate
-        log.maxMessageBytes = topic.maxMessageBytes
         return log
     }
 }
@@ -51,14 +43,13 @@ struct PartitionRules {
 extension BatchPreparer {
     /// The preparer for the batches of a topic.
     public init(_ topic: TopicConfiguration, logs: BrokerConfiguration.Logs) {
-        var verification = VerificationRules()
-        verification.maximumBatchSize = topic.maxMessageBytes
-        verification.timestampType = topic.messageTimestampType == .logAppendTime ? .logAppendTime : .createTime
-        verification.timestampBeforeMaxMs = topic.messageTimestampBeforeMaxMilliseconds
-        verification.timestampAfterMaxMs = topic.messageTimestampAfterMaxMilliseconds
-        verification.requiresKeys = topic.cleanupPolicy.contains(.compact)
-        verification.verifiesCompressed = logs.verifiesCompressed
-        verification.maximumDecompressedSize = logs.maximumDecompressedBytes
+        let verification = VerificationRules(
+            maximumBatchSize: topic.maxMessageBytes,
+            timestampType: topic.messageTimestampType == .logAppendTime ? .logAppendTime : .createTime,
+            timestampBeforeMaxMs: topic.messageTimestampBeforeMaxMilliseconds,
+            timestampAfterMaxMs: topic.messageTimestampAfterMaxMilliseconds,
+            requiresKeys: topic.cleanupPolicy.contains(.compact), verifiesCompressed: logs.verifiesCompressed,
+            maximumDecompressedSize: logs.maximumDecompressedBytes)
         let (compression, level) = Self.codec(topic)
         self.init(rules: verification, compression: compression, level: level)
     }

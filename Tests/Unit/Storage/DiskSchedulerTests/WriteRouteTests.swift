@@ -5,6 +5,7 @@ import LogStorage
 import Records
 import Runtime
 import SimulatedDisk
+import Simulator
 import Testing
 
 @testable import DiskScheduler

@@ -271,7 +271,7 @@ import Testing
         #expect(indexes([.min]) == [0])
     }
 
-    @Test func defaultTimestampRules() {
+    @Test func timestampsMayBeOldButOnlyAnHourAhead() {
         let rules = VerificationRules()
         #expect(rules.allows(timestamp: 0, now: Self.now))
         #expect(rules.allows(timestamp: -5, now: Self.now))
