@@ -50,8 +50,15 @@ extension LogRecoverer {
         let isKnown = snapshotOffsets.contains(offset)
         if isKnown, offset < recoveryPoint { return }
         if index == 1, recoveryPoint <= segments[0].baseOffset {
-            // A power loss could take the first segment and leave the snapshot. A retry of a lost batch would then be
-            // acknowledged as a duplicate.
+            // The first segment must be durable before the snapshot, so this cannot be left to `store`:
+            //
+            // 1. The broker is killed before it has synced the first segment.
+            // 2. Recovery reads the segment's batches from the page cache, and syncs a snapshot that includes them.
+            // 3. A power loss takes the segment and leaves the snapshot.
+            // 4. A producer retries a lost batch, which is acknowledged as a duplicate.
+            //
+            // `store` writes and syncs the segment once more, as it does every segment behind the recovery point. That
+            // is harmless, and rare: the log must have rolled before its recovery point first moved.
             try makeDurable(0)
             try disk { () throws(FileError) in try place.fileSystem.syncDirectory(place.directory) }
         }
