@@ -150,7 +150,12 @@ public struct BrokerDirectory: Sendable {
     ) throws(FileError) -> String {
         let path = directory.path(of: id)
         if try fileSystem.status(path) != nil {
-            // It was made together with others, or by an opening that failed later.
+            // It was made together with others, or by an opening that failed later, or it is another topic's. Only its
+            // topic id tells which, since `createMissingPartitions` skips a directory that exists. Without this read:
+            //
+            // 1. A topic is deleted while this broker is down, so its directory stays.
+            // 2. A new topic gets the same name, and a partition on this broker.
+            // 3. The partition opens the old directory, and serves the records of the deleted topic.
             let found = try directory.topicID(of: id)
             if found == topicID { return path }
             try putAside(id, fileSystem)
