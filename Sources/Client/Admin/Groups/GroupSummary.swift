@@ -147,8 +147,13 @@ extension GroupAdmin {
                 client.admin.topics.list(Array(topics), withPartitions: true, completion: listed)
             }
         }
-        // Many groups read most topics. If those come first, each response is summed up while the broker works on the next. Their
-        // request follows one for the brokers, so the offsets wait for the same.
+        // Many groups read most topics. If the topics come first, each response with offsets is summed up while the
+        // broker works on the next. `describeCluster` only delays the requests for offsets by one round trip. Without
+        // it the result would be the same, but later:
+        //
+        // 1. `list` asks for the brokers, before it can ask them for the topics.
+        // 2. The requests for offsets go out meanwhile, and the one for the topics queues behind them.
+        // 3. All offsets pile up in `waiting`, and are summed up only after the last response.
         client.admin.topics.list(topic.map { [$0] }, withPartitions: true, completion: listed)
         client.describeCluster(topics: []) { _ in fetchPositions {} }
     }
