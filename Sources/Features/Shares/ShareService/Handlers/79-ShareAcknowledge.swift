@@ -24,6 +24,8 @@ enum ShareAcknowledgeHandler {
         }
     }
 
+    /// `ShareFetchHandler` has a similar loop over generated types of its own. Only the batches here have
+    /// `isUndelivered`, by which a consumer withdraws records that have reached no application.
     private static func makeRequest(from body: ShareAcknowledgeRequest) -> ShareRequest {
         var partitions: [ShareRequest.Partition] = []
         for topic in body.topics {
