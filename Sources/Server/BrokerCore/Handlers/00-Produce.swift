@@ -117,11 +117,9 @@ enum ProduceHandler {
         let host = context.shard.partitions
         let sessionNumber = context.session.identity.number
         pending.forEachDueBatch(on: host) { slot, topic, partition, records in
-            var options = pending.options(
-                forSlot: slot, shard: host.peers.index, session: sessionNumber, prepared: prepared(slot, topic))
-            if !host.refusedBatches.isEmpty {
-                markIfBehindRefusal(&options, records: records, partition: partition, of: topic, on: host)
-            }
+            let options = makeOptions(
+                forSlot: slot, in: pending, session: sessionNumber, prepared: prepared(slot, topic), records: records,
+                partition: partition, of: topic, on: host)
             return append(records, to: partition, of: topic, options: options, on: host)
         }
         return .done
@@ -138,11 +136,9 @@ enum ProduceHandler {
         let sessionNumber = context.session.identity.number
         var result = AppendResult.done
         pending.forEachDueBatch(on: host) { slot, topic, partition, records in
-            var options = pending.options(
-                forSlot: slot, shard: host.peers.index, session: sessionNumber, prepared: prepared(slot, topic))
-            if !host.refusedBatches.isEmpty {
-                markIfBehindRefusal(&options, records: records, partition: partition, of: topic, on: host)
-            }
+            let options = makeOptions(
+                forSlot: slot, in: pending, session: sessionNumber, prepared: prepared(slot, topic), records: records,
+                partition: partition, of: topic, on: host)
             switch handler?.append(records, id: id, options: options, to: partition, of: topic, from: context.session) {
             case .accepted(let outcome)?:
                 return outcome
@@ -170,6 +166,19 @@ enum ProduceHandler {
         }
         host.refusedBatches.add(records, topic: .id(topic.id), partition: partition)
         return ProducedPartition(index: partition, error: error)
+    }
+
+    /// Returns how a slot's batch is appended, which includes whether it follows a refused batch.
+    @inline(__always)
+    private static func makeOptions(
+        forSlot slot: Int, in pending: PendingProduce, session: UInt64, prepared: PreparedBatch?,
+        records: UnsafeMutableRawBufferPointer, partition: Int32, of topic: TopicEntry, on host: PartitionHost
+    ) -> ProduceOptions {
+        var options = pending.options(forSlot: slot, shard: host.peers.index, session: session, prepared: prepared)
+        if !host.refusedBatches.isEmpty {
+            markIfBehindRefusal(&options, records: records, partition: partition, of: topic, on: host)
+        }
+        return options
     }
 
     /// Tells the partition, through `options`, if this shard has refused an earlier batch of the same producer.
