@@ -25,6 +25,7 @@ enum FetchHandler {
         let manager = context.shard.fetches
         let parameters = view.parameters
         let isFollower = parameters.replicaId >= 0
+        // A refusal frees this memory instead of putting it back. That only makes the next fetch allocate it anew.
         var targets = exchange(&manager.spare.targets, with: [])
         let isValid = readTargets(from: view, into: &targets)
         guard isValid else {
