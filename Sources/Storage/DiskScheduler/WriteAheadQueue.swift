@@ -67,7 +67,6 @@ final class WriteAheadQueue {
     /// - Parameter log: the client's. Passing it saves a call and a retain for each write.
     func assignRoute(to client: any DiskClient, log: Log, hasBufferSpace: Bool, now: MonotonicTime) -> WriteRoute {
         let write = log.nextWrite
-        if write.hasDirectRoute { return .direct }
         if case .loggable = write.kind { recentLogs.recordWrite(to: ObjectIdentifier(log), now: now) }
         let conditions = WriteRoute.Conditions(
             hasBufferSpace: hasBufferSpace, areManyLogsWritten: recentLogs.areMany(now: now),

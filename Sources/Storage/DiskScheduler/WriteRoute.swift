@@ -64,7 +64,7 @@ enum WriteRoute {
     static func choose(for write: NextWrite, under conditions: Conditions) -> WriteRoute {
         switch write.kind {
         case .needsNoSync: return .deferred
-        case .firstInSegment, .needsDirectorySync, .unavailable: return .direct
+        case .firstInSegment, .needsDirectorySync, .keepsDirectRoute, .unavailable: return .direct
         case .loggable: break
         }
         if write.byteCount >= directBytes(for: write, under: conditions) { return .direct }

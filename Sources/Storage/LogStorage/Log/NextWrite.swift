@@ -11,6 +11,8 @@ public struct NextWrite {
         case needsDirectorySync
         /// Its topic has `flush.messages` above 1, so no acknowledgement waits for a sync.
         case needsNoSync
+        /// It has been given the direct route already: see `Log.keepDirectRoute`.
+        case keepsDirectRoute
         /// Nothing is staged, or the log has failed or is retired.
         case unavailable
     }
@@ -21,16 +23,15 @@ public struct NextWrite {
     public let followsUnloggedWrite: Bool
     /// Whether the write-ahead log has earlier writes of this log that are not released.
     public let followsLoggedWrite: Bool
-    /// Whether `Log.keepDirectRoute` was called for it.
-    public let hasDirectRoute: Bool
 }
 
 extension Log {
     /// Describes the write that is under way, or else the one that `takeWrite` would return.
     public var nextWrite: NextWrite {
-        NextWrite(
-            kind: nextWriteKind, byteCount: nextWriteBytes, followsUnloggedWrite: hasUnloggedWrites,
-            followsLoggedWrite: hasLoggedWrites, hasDirectRoute: !staged.isEmpty && staged[0].hasDirectRoute)
+        let hasDirectRoute = !staged.isEmpty && staged[0].hasDirectRoute
+        return NextWrite(
+            kind: hasDirectRoute ? .keepsDirectRoute : nextWriteKind, byteCount: nextWriteBytes,
+            followsUnloggedWrite: hasUnloggedWrites, followsLoggedWrite: hasLoggedWrites)
     }
 
     /// Remembers that the next write was given the direct route before it is made. That route is safe for any batch, so

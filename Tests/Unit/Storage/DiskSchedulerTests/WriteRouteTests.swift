@@ -12,6 +12,7 @@ import Testing
 struct WriteRouteTests {
     /// How the situation of each row in the README's table comes about. The routes and sizes stand only there.
     private let situations: [String: (Situation) throws -> Void] = [
+        "that got the direct route when it was offered buffer space": { $0.keepsDirectRoute = true },
         "of a topic with `flush.messages` above 1": {
             $0.configure { configuration in configuration.flushMessages = 2 }
         },
@@ -104,6 +105,7 @@ private struct Row {
 private final class Situation {
     var log: Log
     var leavesGap = false
+    var keepsDirectRoute = false
     var conditions = WriteRoute.Conditions(
         hasBufferSpace: false, areManyLogsWritten: false, bytesInFlight: 0, hasSpaceForAnotherLog: true,
         hasDirectoryFailed: false)
@@ -131,6 +133,7 @@ private final class Situation {
 
     func route(bytes: Int) throws -> WriteRoute {
         try stage(bytes: bytes)
+        if keepsDirectRoute { log.keepDirectRoute() }
         return WriteRoute.choose(for: log.nextWrite, under: conditions)
     }
 
