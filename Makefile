@@ -24,7 +24,9 @@ SERVERS_HOME ?= $(realpath $(DOWNLOADS)/servers)
 # Rolling upgrades are promised, and tested, from this commit on.
 EARLIER_COMMIT := 8023af66
 EARLIER_CHECKOUT := .build/earlier-$(EARLIER_COMMIT)
-EARLIER_MARTLET ?= $(realpath $(EARLIER_CHECKOUT)/.build/release/martlet)
+EARLIER_RELEASE := $(EARLIER_CHECKOUT)/.build/release/martlet
+EARLIER_MARTLET ?= $(realpath $(EARLIER_RELEASE))
+HAS_EARLIER_COMMIT = $(shell git rev-parse -q --verify '$(EARLIER_COMMIT)^{commit}' 2>/dev/null)
 JSON_SCHEMA_TEST_SUITE ?= $(CURDIR)/$(SCHEMA_SUITE)
 # For trying things out: the first member of a group gets its partitions at once, instead of after 3 s.
 TRIAL := --set group.initial.rebalance.delay.ms=0
@@ -48,10 +50,12 @@ INSTALLED = $(PREFIX)/bin/martlet $(PREFIX)/libexec/martlet/swift-backtrace $(PR
 	$(BASH_COMPLETIONS)/martlet $(ZSH_COMPLETIONS)/_martlet $(FISH_COMPLETIONS)/martlet.fish
 BINARY ?= .build/release/martlet
 DEVELOPMENT_BINARY ?= .build/bin/martlet
+# The compiler is faster if malloc asks for huge pages, which some kernels give only on request.
+SWIFT_BUILD := GLIBC_TUNABLES=glibc.malloc.hugetlb=1 swift build
 # Without this option, the compiler checks the declarations of each unoptimized module twice.
 ONE_PASS := -Xswiftc -no-emit-module-separately-wmo
 # The one build of "run" and "test". Package.swift lists the modules that it optimizes.
-BUILD_DEVELOPMENT := MARTLET_BUILD=development swift build -c release --scratch-path .build/development $(ONE_PASS) \
+BUILD_DEVELOPMENT := MARTLET_BUILD=development $(SWIFT_BUILD) -c release --scratch-path .build/development $(ONE_PASS) \
 	-Xswiftc -enable-testing -Xswiftc -gline-tables-only -Xcxx -gline-tables-only --no-color-diagnostics
 SWIFT_TESTS := martletPackageTests.xctest --testing-library swift-testing
 # No library looks up the program's symbols; exporting them would take 2.6 MB.
@@ -155,7 +159,7 @@ build-development: toolchain build-packages commit ## Build .build/bin/martlet, 
 	@ln -sfn development/release .build/bin
 
 build: toolchain build-packages commit ## Build the release, .build/release/martlet, for packages and benchmarks
-	swift build $(RELEASE) --product martlet
+	$(SWIFT_BUILD) $(RELEASE) --product martlet
 	@ln -sfn optimized/release .build/release
 
 install: $(BINARY) ## Install the release with its completions and manual page under PREFIX (/usr/local)
@@ -256,17 +260,19 @@ build-tests: toolchain build-packages commit
 	@ln -sfn development/release .build/bin
 
 # A shallow clone lacks the commit. The tests of upgrades are then skipped.
-build-earlier:
-	@if [ -z '$(call is_default,EARLIER_MARTLET)' ] || [ -n '$(EARLIER_MARTLET)' ]; then exit 0; fi; \
-	if ! git cat-file -e $(EARLIER_COMMIT) 2>/dev/null; then echo 'This checkout lacks commit $(EARLIER_COMMIT).' >&2; exit 0; fi; \
-	mkdir -p $(EARLIER_CHECKOUT) && git archive $(EARLIER_COMMIT) | tar -x -C $(EARLIER_CHECKOUT) && make -C $(EARLIER_CHECKOUT) build
+build-earlier: $(if $(and $(call is_default,EARLIER_MARTLET),$(HAS_EARLIER_COMMIT)),$(EARLIER_RELEASE))
+
+$(EARLIER_RELEASE):
+	mkdir -p $(EARLIER_CHECKOUT)
+	git archive $(EARLIER_COMMIT) | tar -x -C $(EARLIER_CHECKOUT)
+	$(MAKE) -C $(EARLIER_CHECKOUT) build
 
 build-address build-thread: build-%: toolchain build-packages
-	MARTLET_BUILD=$* swift build $(SANITIZED) --sanitize=$* --scratch-path .build/$*
+	MARTLET_BUILD=$* $(SWIFT_BUILD) $(SANITIZED) --sanitize=$* --scratch-path .build/$*
 
 build-simulators: toolchain build-packages
-	MARTLET_BUILD=simulators swift build $(PLANTABLE) --product Simulate
-	MARTLET_BUILD=simulators swift build $(PLANTABLE) --product PlantedBugs
+	MARTLET_BUILD=simulators $(SWIFT_BUILD) $(PLANTABLE) --product Simulate
+	MARTLET_BUILD=simulators $(SWIFT_BUILD) $(PLANTABLE) --product PlantedBugs
 
 # Without libFuzzer there is nothing to build; running the fuzzers then says so.
 build-fuzzers: toolchain build-packages
