@@ -47,8 +47,10 @@ import Testing
         func addresses(_ port: UInt16) throws -> [SocketAddress] {
             try hosts.map { try #require(SocketAddress($0, port: port)) }
         }
-        let other = try ListeningSocket.listen(onAll: [try addresses(0)[0]]).sockets[0]
-        let port = other.localAddress.port
+        let reservation = try PortReservation()
+        defer { reservation.release() }
+        let port = reservation.port
+        let other = try ListeningSocket.listen(onAll: [try addresses(port)[0]]).sockets[0]
         #expect(throws: SystemError("listen on \(other.localAddress)", code: EADDRINUSE)) {
             try ListeningSocket.listen(onAll: addresses(port))
         }
