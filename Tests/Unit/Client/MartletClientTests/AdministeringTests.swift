@@ -9,18 +9,22 @@ struct AdministeringTests {
             await expectError(.topicExists) { try await admin.createTopic(test.name) }
             await expectError(.rejected) { try await admin.createTopic(test.name + "x", replicationFactor: .max) }
             try await admin.increasePartitions(of: test.name, to: 2)
-            let partitions = try await admin.partitions(of: test.name)
+            var partitions: [KafkaAdmin.PartitionDescription] = []
+            try await onceKnown {
+                partitions = try await admin.partitions(of: test.name)
+                return partitions.count > 1
+            }
             #expect(
                 partitions.map(\.id) == [test[0], test[1]]
                     && partitions[0].inSyncReplicas.contains { $0 == partitions[0].leader })
-            #expect(try await admin.topics().contains(test.name))
+            try await onceKnown { try await admin.topics().contains(test.name) }
             try await admin.alterSettings(of: topic, ["retention.ms": "86400001"])
-            try await eventually {
+            try await onceKnown {
                 try await admin.settings(of: topic)["retention.ms"].map { $0.value == "86400001" && !$0.isInherited }
                     == true
             }
             try await admin.alterSettings(of: topic, ["retention.ms": nil])
-            try await eventually { try await admin.settings(of: topic)["retention.ms"]?.isInherited == true }
+            try await onceKnown { try await admin.settings(of: topic)["retention.ms"]?.isInherited == true }
             await expectError(.rejected) { try await admin.alterSettings(of: topic, ["retention.ms": "long"]) }
             try await admin.deleteTopic(test.name)
             await expectError(.notFound) { try await admin.deleteTopic(test.name) }
@@ -46,6 +50,17 @@ struct AdministeringTests {
             #expect(try await admin.groups().contains(test.name))
             try await admin.deleteGroup(test.name)
             await expectError(.notFound) { try await admin.describeGroup(test.name) }
+        }
+    }
+}
+
+/// Waits until a change has reached the broker that responds. Before that, it may not even know the topic.
+private func onceKnown(_ condition: () async throws -> Bool) async throws {
+    try await eventually {
+        do {
+            return try await condition()
+        } catch let error as KafkaError where error.code == .notFound {
+            return false
         }
     }
 }

@@ -147,6 +147,8 @@ struct ConsumingTests {
                 _ = try await consumer.take(1)
                 try await test.client.admin.deleteTopic(test.name)
                 try await test.client.admin.createTopic(test.name)
+                // A broker that still has the old topic satisfies `createTopic`, and would take the records.
+                try await test.awaitChanges()
                 try await test.write("skipped", "new")
                 await expectError(.notFound) { try await consumer.take(1) }
             }

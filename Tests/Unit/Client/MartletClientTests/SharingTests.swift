@@ -6,6 +6,7 @@ struct SharingTests {
     @Test func releasedAndForgottenRecordsComeAgain() async throws {
         try await Fixture.run { test in
             try await test.client.admin.alterSettings(of: .group(test.name), ["share.auto.offset.reset": "earliest"])
+            try await test.awaitChanges()
             try await test.write("accept", "release", "reject", "forget")
             try await test.client.withShareConsumer(group: test.name, topics: [test.name]) { consumer in
                 let first = try await consumer.take(4)

@@ -56,6 +56,11 @@ struct Fixture {
 
     func values(_ topic: String? = nil) async throws -> [String] { try await read(topic).map(\.text) }
 
+    /// Waits until the brokers know all changes so far: they learn of them in order, and `createTopic` waits for that.
+    func awaitChanges() async throws {
+        try await client.admin.createTopic("marker\(UInt64.random(in: 0 ... .max))", partitions: 1)
+    }
+
     func committed() async throws -> Int64? {
         try await client.admin.describeGroup(name).partitions[self[0]]?.committed
     }
