@@ -186,7 +186,8 @@ package final class ClusterSession {
             .broker(.transactionalIdAuthorizationFailed):
             return """
                 The cluster's ACLs do not allow this user that. An administrator sees why by 'martlet acl explain', and \
-                allows it by 'martlet acl grant'. The broker's audit, or else its log, names the missing right.
+                allows it by 'martlet acl grant'. The broker's audit, or else its log, names the missing \
+                permission.
                 """
         case .broker(.kafkaStorageError):
             return "The broker's log has the reason; 'martlet doctor' on the broker's machine can find it, too."

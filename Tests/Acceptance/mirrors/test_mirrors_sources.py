@@ -234,7 +234,7 @@ def test_a_secured_source_into_a_secured_target(tmp_path):
         def status():
             return target.call("mirror", "status", "--json")
 
-        assert "needs the right" in create(login, client=target.client(user="alice")).stderr
+        assert "needs the permission" in create(login, client=target.client(user="alice")).stderr
         assert "no mirror was created" in create(login | {"sasl.password": "wrong"}).stderr
         assert "ACLs are not mirrored" in create(login).stderr
         wait_until(lambda: '"verifiedOffset":1' in status(), seconds=120)

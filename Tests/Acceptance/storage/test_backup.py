@@ -149,7 +149,7 @@ def test_a_cluster_is_recovered_when_no_broker_runs(tmp_path, loss):
             "martlet cluster recover /var/backups/martlet/broker-[12].export --config /etc/martlet/server.properties"
         )
         assert refused.returncode == 1 and "--accept-missing 3" in refused.stderr
-        assert "Revoked rights and old passwords may return" in recover(machines)
+        assert "Revoked permissions and old passwords may return" in recover(machines)
 
         produce(cluster, range(200, 300))
         cluster.heal()

@@ -53,7 +53,7 @@ extension CheckList {
                 .warning, "acl.stricter", "clients that need no ACL at the source would be refused here",
                 why:
                     "Without an authorizer, or with \(CheckList.allowsEveryone)=true, everybody may use what has no ACL.",
-                fix: "give them rights by 'martlet acl grant'; with \(BrokerKeys.authorizerMode)=observe, "
+                fix: "give them permissions by 'martlet acl grant'; with \(BrokerKeys.authorizerMode)=observe, "
                     + "'martlet acl suggest' finds out which")
         }
         let newlyGuarded = Set(source.acls.map(\.pattern)).subtracting(target.acls.map(\.pattern))
@@ -95,7 +95,7 @@ extension CheckList {
         if !others.isEmpty {
             diagnosis.find(
                 .warning, "user.unknown",
-                "the source has rights for \(counted(others.count, "user")) without a password here",
+                "the source has permissions for \(counted(others.count, "user")) without a password here",
                 why: "They may log in there by PLAIN or Kerberos. With a certificate or OAuth they need no password.",
                 fix: "give a password to those who need one:" + commands(adding: others))
         }

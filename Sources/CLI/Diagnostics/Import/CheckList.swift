@@ -285,8 +285,9 @@ package struct CheckList {
             case .dryRun: "'martlet mirror status' names what is not mirrored"
             }
         let isTooOld = error.code == .unsupportedVersion
-        let remedy = ofSource ? "use a login with more rights in --from-config" : "use a login with more rights"
-        // The import needs the same right as its dry run.
+        let remedy =
+            ofSource ? "use a login with more permissions in --from-config" : "use a login with more permissions"
+        // The import needs the same permission as its dry run.
         let isFatal = query == .topics || query == .dryRun && error.code == .broker(.clusterAuthorizationFailed)
         diagnosis.find(
             isFatal ? .error : .warning, "unanswered",

@@ -59,7 +59,9 @@ extension RecoveryPlan {
         for row in comparison.rows where row.hasOtherChanges {
             list("The changes that only \(row.holder) has are given up", losses(of: row))
         }
-        list("Revoked rights and old passwords may return; check 'martlet acl list' and 'martlet user list'", unknowns)
+        list(
+            "Revoked permissions and old passwords may return; check 'martlet acl list' and 'martlet user list'",
+            unknowns)
         return lines.map { "\($0.printable)\n" }.joined()
     }
 
@@ -69,7 +71,7 @@ extension RecoveryPlan {
             !copy.newest.position.precedes(comparison.source.newest.position) || row.relation == .diverging
         {
             let lost = LostChanges(from: copy.image, to: comparison.source.image)
-            lines += lost.returningRules.map { "this right returns: \($0.text)" }
+            lines += lost.returningRules.map { "this permission returns: \($0.text)" }
             lines += lost.lostDenials.map { "this rule is lost: \($0.text)" }
             lines += lost.returningUsers.map { "the user \($0) returns, or has an earlier password again" }
             lines += lost.returningTokens.map { "the delegation token \($0) is valid again" }

@@ -5,7 +5,7 @@ import KafkaMessages
 package struct UsageAdmin {
     package let client: Client
 
-    /// The open connections of all brokers; without the right to describe the cluster, the user's own.
+    /// The open connections of all brokers; without permission to describe the cluster, the user's own.
     ///
     /// - Parameter topic: only those that write or read it.
     package func clients(

@@ -39,6 +39,6 @@ extension AclBinding {
         // The right to delete on the cluster is that to delete any topic.
         let meaningful = pattern.type.operations + (pattern.type == .cluster ? [.all, .delete] : [.all])
         return meaningful.contains(operation)
-            ? nil : "No request needs the right \(operation.name) on a \(pattern.type.name)."
+            ? nil : "No request needs the permission \(operation.name) on a \(pattern.type.name)."
     }
 }

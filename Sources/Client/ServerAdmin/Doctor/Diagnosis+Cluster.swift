@@ -32,7 +32,7 @@ extension Diagnosis {
         if cluster.nodes.contains(where: \.hidesDirectories) {
             find(
                 .warning, "broker.directories", "the brokers' disks were not checked",
-                why: "This user is not allowed to describe the cluster.", fix: "ask as a user with that right")
+                why: "This user is not allowed to describe the cluster.", fix: "ask as a user with that permission")
         }
         // A broker that was fenced a moment ago is still listed for clients.
         for node in cluster.nodes where !cluster.fenced.contains(where: { $0.id == node.id }) {

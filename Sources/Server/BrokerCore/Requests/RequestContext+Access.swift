@@ -45,7 +45,7 @@ extension ControllerError {
     package static func denied(_ operation: AclOperation, on resource: Resource) -> ControllerError {
         ControllerError(
             resource.refusal,
-            "Authorization failed: this needs the right \(operation.name) on the \(resource.type.name).")
+            "Authorization failed: this needs the permission \(operation.name) on the \(resource.type.name).")
     }
 }
 

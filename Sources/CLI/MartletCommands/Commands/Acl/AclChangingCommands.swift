@@ -14,7 +14,7 @@ struct AclGrantCommand: ParsableCommand {
             discussion: """
                 A reader reads topics and subjects, is a member of groups, and sees the cluster's state and settings. A writer \
                 writes to topics, registers schemas, and uses transactional ids. An admin may do everything with the \
-                resources that are named; the admin of the cluster can grant any right.
+                resources that are named; the admin of the cluster can grant any permission.
                 """,
             examples: [
                 Example("a consumer", "martlet acl grant alice reader 'orders.*' --group 'billing*'"),

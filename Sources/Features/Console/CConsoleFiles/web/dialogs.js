@@ -25,7 +25,7 @@ export function openDialog({ title, kind, tools }, build) {
  * Asks before a change, and shows its command.
  *
  * `read(values)` makes a request of the form's values, or throws. The other functions get that request:
- * - `command(request)` and `needs(request)` give the command line and the right for it;
+ * - `command(request)` and `needs(request)` give the command line and the permission for it;
  * - `preview(request, { signal, show })`, if there is one, has to return a plan before the change is offered;
  * - `run(request, { signal, show, plan })` makes the change and returns a message. It is never repeated unasked.
  */

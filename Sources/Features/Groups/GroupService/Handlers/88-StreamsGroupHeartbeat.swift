@@ -40,7 +40,7 @@ enum StreamsGroupHeartbeatHandler {
         request.topics = topics
         let denied = request.topics.removeRefused {
             context.may(.create, on: .topic($0.name), orOnCluster: .create)
-                ? nil : "\($0.name) (this needs the right Create)"
+                ? nil : "\($0.name) (this needs the permission Create)"
         }
         guard !request.topics.isEmpty else { return completion(denied) }
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)

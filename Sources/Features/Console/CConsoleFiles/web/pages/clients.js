@@ -28,5 +28,5 @@ export function clientList(signal, topic) {
     toggle: !topic && { name: "internal", label: "Show internal connections" },
     key: ({ broker, host, port }) => `${broker} ${host} ${port}`, whenEmpty: () => empty("No clients", advice),
   });
-  return [list, session.secured && h("p.muted", "Without the right to describe the cluster you see only your own connections.")];
+  return [list, session.secured && h("p.muted", "Without permission to describe the cluster you see only your own connections.")];
 }
