@@ -74,6 +74,25 @@ def test_both_readmes_have_the_same_shape():
     assert shapes[0] == shapes[1]
 
 
+@pytest.mark.parametrize("readme", SHORT_TOUR)
+def test_the_figures_of_the_readme_are_those_of_the_page_about_performance(readme):
+    """`make bench` writes the page's table. If this fails afterwards, copy the new figures into both READMEs."""
+    measured, load = {}, None
+    for line in (ROOT / "docs/PERFORMANCE.md").read_text().splitlines():
+        cells = [cell.strip() for cell in line.split("|")[1:-1]]
+        if len(cells) == 5:
+            load = cells[0] or load
+            measured[load, cells[1]] = (cells[2], cells[3])
+    quoted = re.findall(r"\| \**([\d.,]+) [^|]+\| \**([\d.,]+) [^|]+\|$", (ROOT / readme).read_text(), re.MULTILINE)
+    assert quoted == [
+        measured["256 partitions, flat out", "MB/s"],
+        measured["256 partitions, flat out", "CPU s/GB"],
+        measured["1 partition, 16 MB/s", "p99 ms"],
+        measured["Java's producer, 256 partitions, flat out", "MB/s"],
+        measured["Java's producer, 256 partitions, flat out", "CPU s/GB"],
+    ]
+
+
 def test_the_index_names_every_page_and_all_links_lead_somewhere():
     def links(page):
         return {page.parent / link for link in re.findall(r"\]\(([^):#]+)[)#]", page.read_text())}
