@@ -20,7 +20,7 @@ def title(load):
     words.append(
         f"{load.pace / 1e6:.0f} MB/s"
         if load.pace
-        else f"{load.window} records under way"
+        else f"{load.window} records in flight"
         if load.window
         else "flat out"
     )
