@@ -61,7 +61,7 @@ class TierRun:
         self.runs = []
 
     def run(self, parts, builds):
-        """Returns the exit status, which is 0 if no test has failed. `builds` are steps that are named by their target."""
+        """Returns the exit status: 0 if no test has failed. Each step of `builds` has the name of its make target."""
         shutil.rmtree(self.folder, ignore_errors=True)
         self.folder.mkdir(parents=True)
         print(f"MARTLET_SEED={os.environ['MARTLET_SEED']}; the logs are in {self.folder}")

@@ -245,5 +245,5 @@ def test_an_unknown_part_is_refused_with_the_known_ones():
     done = subprocess.run([sys.executable, run.__file__, "nightly", "kils"], text=True, capture_output=True, timeout=60)
     assert (
         done.returncode == 1
-        and "make nightly has no part kils; its parts are: release containers acceptance kills " in done.stderr
+        and "make nightly has no part kils; its parts are: release containers examples acceptance " in done.stderr
     )
