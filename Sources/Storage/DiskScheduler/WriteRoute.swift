@@ -3,8 +3,9 @@ import LogStorage
 
 /// The way by which a write, the batches that are staged for one segment of a log, becomes durable.
 ///
-/// `choose` decides, and `DiskScheduler` carries it out. A write passes through these states. It may be acknowledged
-/// from the one with a star on (with `acks=all`, once the other in-sync replicas have come as far):
+/// `choose` decides, and `DiskScheduler` carries it out. It asks when a write gets buffer space, or else once the write
+/// is in the segment. A write passes through these states. It may be acknowledged from the one with a star on (with
+/// `acks=all`, once the other in-sync replicas have come as far):
 ///
 ///     buffered   staged → in the buffer  → confirmed* → flushed → synced → released
 ///     logged     staged → in the segment → confirmed* → synced → released
@@ -17,7 +18,7 @@ import LogStorage
 /// | in the buffer  | in memory; their entry is on its way     | may be lost   | may be lost        |
 /// | in the segment | in the page cache                        | kept          | may be lost        |
 /// | confirmed      | durable in the write-ahead log           | replayed      | replayed           |
-/// | flushed        | there, and in the segment's page cache   | replayed      | replayed           |
+/// | flushed        | the same, and in the page cache too      | replayed      | replayed           |
 /// | synced         | durable in the segment                   | kept          | kept               |
 /// | released       | the same, and a replay skips their entry | kept          | kept               |
 ///
@@ -27,9 +28,9 @@ import LogStorage
 /// a replay would undo a later truncation or compaction.
 ///
 /// The states are not stored with each write. They are ranges of a log's offsets: see `Log.writtenOffset`,
-/// `bufferedOffset`, `durableOffset` and `syncedOffset`. So a confirmed write waits for an earlier direct one, and a
-/// flush or a sync may overtake a confirmation. If the write-ahead log has no space for an entry, it refuses it: the
-/// log is flushed and synced, and the write ends as a direct one.
+/// `bufferedOffset`, `durableOffset` and `syncedOffset`. These advance in order, so a confirmed write is acknowledged
+/// only after the direct writes before it are synced. A flush or a sync may overtake a confirmation. If the write-ahead
+/// log has no space for an entry, it refuses it: the log is flushed and synced, and the write ends as a direct one.
 enum WriteRoute {
     /// Into the log's buffer and the write-ahead log. Many such writes later reach the segment in one system call.
     case buffered
@@ -37,7 +38,8 @@ enum WriteRoute {
     case logged
     /// Into the segment, which the next sync round syncs. The disk gets the bytes only once.
     case direct
-    /// Into the segment, which is synced when `flush.messages` or `flush.ms` says so.
+    /// Into the segment, which is synced when `flush.messages` or `flush.ms` says so. This is only for topics with
+    /// `flush.messages` above Martlet's default of 1.
     case deferred
 
     /// What the route depends on besides the write itself, for one shard and one directory.

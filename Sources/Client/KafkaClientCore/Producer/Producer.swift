@@ -11,15 +11,16 @@ import Runtime
 ///
 /// A record is *unrouted* until its topic's partitions are known, then *batched*, *in flight* (and batched again for a
 /// retry), and at last *reported*. Nothing is stored on a disk: if the process crashes, a record that was never in
-/// flight is lost, and any other that is not reported may be written or not.
+/// flight is not written, and any other that is not reported may be written or not.
 ///
 /// The commands and the console call `send`, which admits a record: it checks its size and counts its bytes. The Swift
 /// client has done that on the caller's thread (`SendBuffer`), so it sets `externalBuffer` and calls `sendAdmitted`.
 public final class Producer {
     enum State {
         case running
-        /// Records after the failed one with this ordinal are not sent, until the transaction is aborted. Only a
-        /// producer with transactions or with `stopsAtFirstLoss` gets here.
+        /// Records after the failed one with this ordinal are not sent. An abort enters this state with -1, and returns
+        /// to `running` when it has ended. A producer without transactions gets here only with `stopsAtFirstLoss`, and
+        /// stays until it is closed.
         case stopped(stopOrdinal: Int)
         /// All records are reported, and nothing more is sent.
         case closed

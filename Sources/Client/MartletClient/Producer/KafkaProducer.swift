@@ -23,8 +23,9 @@ public struct KafkaProducer: Sendable {
 
     /// Writes a record, and waits until it is acknowledged. Concurrent calls share batches.
     ///
-    /// - Throws: if it was not written within ``Configuration/deliveryTimeout``, or never can be. A cancelled call does
-    ///   not take back a record that is in the buffer: see ``KafkaError/isInDoubt``.
+    /// - Throws: if it was not written within ``Configuration/deliveryTimeout``, or never can be. Waiting for memory
+    ///   or metadata does not count towards that timeout. A cancelled call does not take back a record that is in the
+    ///   buffer: see ``KafkaError/isInDoubt``.
     @discardableResult
     public func send(_ record: ProducerRecord) async throws -> RecordMetadata {
         let result = Promise<RecordMetadata>()
@@ -78,7 +79,7 @@ public struct KafkaProducer: Sendable {
 
     /// Waits until all records that were accepted so far have their results.
     ///
-    /// - Throws: if a record that was enqueued without `onDelivery` was not written.
+    /// - Throws: if a record that was enqueued without `onDelivery` was not written. In a transaction, if any was not.
     public func flush() async throws { try await driver.call(isChange: true) { $0.flush($1) } }
 
     /// Accepts no more records, and waits for the results of the others.

@@ -10,11 +10,13 @@ import KafkaClientCore
 /// |-------------|----------------------------------------|--------------------------|------------------------|
 /// | waiting     | there is memory for it                 | it is withdrawn          | it is not written      |
 /// | staged      | the driver collects it                 | it is sent all the same  | it is not written      |
-/// | collected   | a broker acknowledges it, or it fails  | it is sent all the same  | it may be written      |
+/// | collected   | it has succeeded or failed             | it is sent all the same  | it may be written      |
 /// | reported    | (its memory is free, its result given) |                          | its result holds       |
 ///
-/// The state `failed` concerns new records. Those that the core has already are its own concern: in a transaction it
-/// becomes `stopped`, and does not send the ones behind the failed record.
+/// *Collected* covers the core's states *unrouted*, *batched* and *in flight*. `acks` defines what success promises.
+///
+/// The buffer has states too. When it is `failed`, it refuses new records. In a transaction the core also becomes
+/// `stopped`, and does not send the records behind the failed one.
 ///
 /// After a crash the coordinator aborts an open transaction, with its reported records. If a broker crashes, collected
 /// records are sent again until `deliveryTimeout`; an idempotent producer writes them only once.
@@ -23,7 +25,8 @@ struct SendBuffer {
     /// any state but `closed` back to `open`.
     private enum State {
         case open
-        /// A record has failed for good (`firstLoss`), though it may be written. Later ones get this error.
+        /// A record without a handler, or any record of a transaction, has failed for good (`firstLoss`). It may be
+        /// written all the same. Later records get this error.
         case failed(refusal: KafkaError)
         /// The body of the producer's scope, or of its transaction, has ended. What was accepted still gets its result.
         case draining

@@ -19,7 +19,9 @@ import KafkaProtocol
 /// While it is `claimed`, `WriteState` says what the next write waits for:
 ///
 ///     idle ── a change ───────▶ waitingForTickEnd ─┬─ a small state is sent ─▶ idle
-///       └──── a write fails ──▶ backingOff ────────┴─ a large state is sent ─▶ throttled ─▶ idle
+///       └──── while failing ──▶ backingOff ────────┴─ a large state is sent ─▶ throttled ─▶ idle
+///
+/// A write is *committed* when all in-sync replicas of the coordinator's log have it, as a record with `acks=all` is.
 ///
 /// **If the leader crashes**, the next one begins as `unclaimed`, and claims what the coordinator has committed:
 ///
@@ -34,7 +36,8 @@ import KafkaProtocol
 /// * `closed`: nothing more is lost. Closing has the effect of a crash, except that the waiters get an error.
 ///
 /// **If the coordinator crashes**, claims and writes fail, and are repeated at its successor. The token is part of the
-/// stored state, so it stays valid. No record is delivered from the first failed or overdue write until one succeeds.
+/// stored state, so it stays valid. Once a write fails or a waiter times out, no record is delivered until a write
+/// succeeds.
 ///
 /// Each input returns effects, which the caller performs in their order. An effect may cause further inputs at once.
 /// `now` is in milliseconds of a monotonic clock, and `wall` in milliseconds since 1970.
@@ -46,7 +49,8 @@ public struct ShareStateStorage<Waiter> {
         case findingStartOffset
         /// The claim is sent, and has no response yet.
         case claiming
-        /// An attempt has failed, and a timer runs. With `retries` it starts the next attempt; else a request does.
+        /// An attempt has failed, and a timer runs. With `retries`, and while the partition has members, the timer
+        /// starts the next attempt. Otherwise the next request does.
         case claimBackoff(retries: Bool)
         /// The state is loaded, and records are delivered unless `isFailing`.
         case claimed
@@ -110,7 +114,8 @@ public struct ShareStateStorage<Waiter> {
 
     public private(set) var state = State.unclaimed
     public private(set) var writeState = WriteState.idle
-    /// Whether a write has failed or is overdue, and none has succeeded since. Nothing may be delivered meanwhile.
+    /// Whether a write has failed or a waiter has timed out, and no write has succeeded since. Nothing may be delivered
+    /// meanwhile.
     public private(set) var isFailing = false
     /// Whether the last claim failed because the group's id belongs to a group that is no share group.
     public private(set) var isGroupOfOtherKind = false
@@ -158,7 +163,8 @@ public struct ShareStateStorage<Waiter> {
         return [.findStartOffset]
     }
 
-    /// Sends the claim, unless the partition was closed during the search. A claim would then fence its successor.
+    /// Sends the claim, unless the partition was closed during the search. A late claim would fence the
+    /// `SharePartition` that has replaced this one.
     public mutating func startOffsetFound(_ offset: Int64) -> [Effect] {
         guard state != .closed else { return [] }
         startOffset = offset

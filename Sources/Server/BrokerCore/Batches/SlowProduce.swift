@@ -8,24 +8,26 @@ import Runtime
 /// A produce request that may take a shard too long for one tick: it is large, or has batches that must be validated,
 /// decompressed or recompressed (`BatchTraits`).
 ///
-///     checking ──▶ appending ──▶ committing
+///     checking ──▶ appending ──▶ awaitingOutcomes
 ///         └──────────────────────────▲         with only one part, as nearly all requests have
 ///
-/// A *part* is about 8 MiB of batches. `committing` waits for the disk and the followers, not for a transaction.
+/// A *part* is about 8 MiB of batches. A timeout appends all remaining batches as one part. A stale connection ends
+/// the request after the current part. `awaitingOutcomes` waits for the disk and the followers.
 ///
 /// The request is served in *turns*; most need only one. Between two turns it is postponed: its frame stays in the
 /// connection, which delivers nothing behind it. So no later request overtakes it, and a connection has at most one
-/// such request before `committing`. The frame is parsed once. But each turn looks the topics up and authorizes them
-/// again, since a topic may have been deleted, or a permission revoked, in between.
+/// such request before `awaitingOutcomes`. The frame is parsed once. But each turn looks the topics up and authorizes
+/// them again, since a topic may have been deleted, or a permission revoked, in between.
 ///
 /// None of this state is stored. If the broker crashes or the connection closes, the client gets no response:
 ///
 /// - In `checking`, no log has any of the batches. A job that waits for a worker thread is cancelled.
 /// - In `appending`, the batches of earlier parts may be in their logs, and the others never get there. Kafka does not
 ///   append to several partitions atomically either.
-/// - In `committing`, any batch may be in its log, as with a plain request.
+/// - In `awaitingOutcomes`, any batch may be in its log, as with a plain request.
 ///
-/// The client then sends all batches again, and the logs recognize the duplicates if it is idempotent.
+/// `WriteRoute` says which of the appended batches survive kill -9 and a power loss. The client sends all batches
+/// again. If the producer is idempotent, the logs recognize the duplicates.
 final class SlowProduce {
     private enum State {
         /// Nothing is appended yet. The shard runs each `BatchCheck` that is cheap. Between turns the request waits for
@@ -36,14 +38,15 @@ final class SlowProduce {
         case appending(nextSlot: Int)
         /// The frame is consumed. Each part waits in the session's `ProduceQueue` like a request of its own, but only
         /// the last one gets a response, with the outcomes of all.
-        case committing
+        case awaitingOutcomes
     }
 
     /// How far a turn has come with the checks.
     private enum CheckProgress {
         case complete
         case postponed
-        /// The request may not wait any longer, so the unchecked batches are refused with a retriable error.
+        /// The request may not wait any longer, so the unchecked batches are refused with a retriable error. The
+        /// connection closes after the response.
         case timedOut
     }
 
@@ -106,7 +109,7 @@ final class SlowProduce {
             // The permission for the transaction was revoked. The batches of earlier parts get the error too, although
             // they are appended: a producer cannot commit after it, so the transaction is aborted with them.
             ProduceHandler.refuse(pending, with: error, on: session)
-            beginCommitting()
+            beginAwaitingOutcomes()
             return
         }
         takeTurn(pending, context: context)
@@ -129,7 +132,7 @@ final class SlowProduce {
             appendPart(of: pending, from: 0, quotaBytes: requestBytes, after: progress, context: context)
         case .appending(let nextSlot):
             appendPart(of: pending, from: nextSlot, quotaBytes: 0, after: progress, context: context)
-        case .committing:
+        case .awaitingOutcomes:
             preconditionFailure("a frame that is consumed is not delivered again")
         }
     }
@@ -314,14 +317,15 @@ final class SlowProduce {
             }
         }
         ProduceHandler.respond(to: pending, quotaBytes: quotaBytes, on: session)
-        // A log takes any sequence from a producer that it does not know. If the connection stayed open:
+        // The connection closes after a timeout, because a log takes any sequence from a producer that it does not
+        // know. If it stayed open:
         //
         // 1. The check of a new producer's sequence 0 times out.
         // 2. Sequence 1, which is already in the connection, is appended and acknowledged.
         // 3. The client takes sequence 0 for a duplicate, though it was never stored.
         if progress == .timedOut { session.close("a batch could not be checked in time") }
         if result == .staleConnection { session.close(ProduceHandler.staleConnectionReason) }
-        beginCommitting()
+        beginAwaitingOutcomes()
     }
 
     private func continueInNextTick(
@@ -339,8 +343,8 @@ final class SlowProduce {
         loop.scheduleInLaterTick(resume)
     }
 
-    private func beginCommitting() {
-        state = .committing
+    private func beginAwaitingOutcomes() {
+        state = .awaitingOutcomes
         releaseChecks()
     }
 }

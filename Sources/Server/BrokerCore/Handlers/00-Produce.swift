@@ -15,11 +15,12 @@ import Runtime
 /// endpoints (KIP-951); 11 the error TRANSACTION_ABORTABLE. From 12 on a batch adds its partition to its transaction
 /// (KIP-890); 13 replaced topic names by IDs.
 ///
-/// A plain request is served within one call of `handle`. A request becomes a `SlowProduce` if it has many megabytes,
+/// A plain request is appended within one call of `handle`. A request becomes a `SlowProduce` if it exceeds 4 MiB,
 /// or if its batches need a codec or a validation against schemas. That takes the same steps over several ticks. The
 /// steps are inlined, so that a plain request pays for no calls, closures or reference counts between them.
 ///
-/// A batch's *slot* is its index in the request. It is *due* unless it is refused, or belongs to another tick.
+/// A batch's *slot* is its index in the request. It is *due* unless it is refused, or is in another part of a
+/// `SlowProduce`.
 enum ProduceHandler {
     /// Returns what the check of a slot's batch has prepared for the append, if anything.
     typealias PreparedBatches = (_ slot: Int, _ topic: TopicEntry) -> PreparedBatch?

@@ -10,7 +10,7 @@ import Replication
 import Runtime
 import ShareDelivery
 
-/// The timers and messages of `ShareStateStorage`, which has the states and makes all decisions.
+/// The timers and messages of `ShareStateStorage`, which has the states, and schedules claims and writes.
 extension SharePartition {
     typealias Storage = ShareStateStorage<(ErrorCode) -> Void>
 

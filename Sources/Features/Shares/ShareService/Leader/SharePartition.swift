@@ -99,8 +99,8 @@ final class SharePartition: PartitionSubscriber {
 
     /// Completes with true when the records may be sent. Otherwise it withdraws them, and completes with false.
     ///
-    /// The claim may have ended in two ways. Another replica may lead. Or the group was reset, which only its members
-    /// prevent, and a worker without a session is none.
+    /// The claim may have ended in two ways. Another replica may lead. Or the group was reset: that is allowed while it
+    /// has no members, and a worker without a session is not a member.
     func confirm(_ acquisition: Acquisition, for member: ShareMember, completion: @escaping (Bool) -> Void) {
         let route = environment.topics[hosted.topicID]?.route(hosted.id.partition)
         let isOnlyReplica = route?.state.replicas.count == 1
