@@ -85,7 +85,14 @@ def test_3_000_who_join_and_hang_up(make_broker):
             assert time.monotonic() < deadline, "they are remembered"
             await asyncio.sleep(0.1)
 
-    with attack(broker, "3,000 joins that are never read", 64 * MIB) as memory:
+    # The peak depends on how many joins wait for the coordinator together: it is 40 MiB when they arrive one by one,
+    # and 70 MiB when all arrive before the broker is scheduled. The limit is that of the worst order. Each waiting join
+    # is held as a frame and as a decoded request, and the leader's response has the metadata of all members.
+    connections = 8 * MIB
+    waiting_joins = 3_000 * 2 * len(content)
+    response_to_leader = 1_000 * 2 * len(content)
+    limit = connections + waiting_joins + response_to_leader
+    with attack(broker, "3,000 joins that are never read", limit) as memory:
         asyncio.run(connect_only(broker))
         peers = [Peer(broker) for _ in range(3_000)]
         for peer in peers:
