@@ -60,3 +60,15 @@ private func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
         #expect(Base64.decode(text) == nil)
     }
 }
+
+@Suite struct PercentEncodingTests {
+    @Test func onlyUnreservedCharactersStayAsTheyAre() {
+        #expect("aZ09-._~".percentEncoded == "aZ09-._~")
+        #expect("a/b c+=\n\u{e9}".percentEncoded == "a%2Fb%20c%2B%3D%0A%C3%A9")
+    }
+
+    @Test(arguments: [("a%2Fb%2f", "a/b/"), ("%C3%A9", "\u{e9}"), ("100%", "100%"), ("%2", "%2"), ("%zz%41", "%zzA")])
+    func escapesAreDecoded(text: String, decoded: String) {
+        #expect(PercentEncoding.decode(text.utf8) == bytes(decoded))
+    }
+}

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// A URI reference without its fragment (RFC 3986). Any text is taken, since names of references are often not URIs.
 struct URI: Hashable {
     /// With its colon; empty if there is none.
@@ -25,19 +27,8 @@ struct URI: Hashable {
 
     /// What follows `#`, percent-decoded.
     static func fragment(of text: String) -> [UInt8] {
-        var rest = text.utf8.drop { $0 != UInt8(ascii: "#") }.dropFirst()
-        var decoded: [UInt8] = []
-        while let byte = rest.popFirst() {
-            if byte == UInt8(ascii: "%"), let high = rest.first?.hexadecimalValue,
-                let low = rest.dropFirst().first?.hexadecimalValue
-            {
-                decoded.append(high << 4 | low)
-                rest = rest.dropFirst(2)
-            } else {
-                decoded.append(byte)
-            }
-        }
-        return decoded
+        let fragment = text.utf8.drop { $0 != UInt8(ascii: "#") }.dropFirst()
+        return PercentEncoding.decode(fragment)
     }
 
     var byteCount: Int { scheme.count + authority.count + path.count + query.count }
