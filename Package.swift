@@ -152,7 +152,7 @@ let supportTargets: [Target] = [
     tests("Support/TLS"),
     library("Support/HTTPServer", ["CMicrohttpd", "MartletLogging", "Runtime"]),
     tests("Support/HTTPServer", ["Runtime"]),
-    library("Support/HTTPClient", ["CCurl", "Runtime"]),
+    library("Support/HTTPClient", ["CCurl", "Runtime", "TextFormats"]),
     tests("Support/HTTPClient", ["HTTPServer", "Runtime"]),
 ]
 

@@ -75,6 +75,10 @@ public final class HTTPClient {
     private static let callbacks = martlet_curl_callbacks(
         watch: { owner, descriptor, events in HTTPClient.of(owner)?.watch(descriptor, events) },
         timer: { owner, milliseconds in HTTPClient.of(owner)?.setTimer(milliseconds) },
+        received_header: { owner, request, bytes, count in
+            let exchange = HTTPClient.of(owner)?.exchanges[request]
+            return exchange?.appendHeaderLine(UnsafeRawBufferPointer(start: bytes, count: count)) ?? false
+        },
         received: { owner, request, bytes, count in
             HTTPClient.of(owner)?.received(request, UnsafeRawBufferPointer(start: bytes, count: count)) ?? false
         })

@@ -1,5 +1,6 @@
 import CCurl
 public import Runtime
+import TextFormats
 
 public struct HTTPClientRequest: Sendable {
     public var url: String
@@ -10,8 +11,17 @@ public struct HTTPClientRequest: Sendable {
     public var connectTimeout = Interval.seconds(1)
     /// How long everything may take; nil for a request whose response does not end.
     public var timeout: Interval?
+    /// The request fails if nothing is sent or received for about this time, which is rounded up to seconds. Unlike
+    /// `timeout`, it lets a large transfer take as long as it needs.
+    public var idleTimeout: Interval?
+    /// Whether the variables `https_proxy`, `http_proxy` and `no_proxy` apply, as they do for the program curl.
+    public var usesProxyVariables = false
+    /// Whether the request may be sent twice. libcurl does that silently if a connection of an earlier request closes
+    /// before the response begins. A request that must not be repeated gets a new connection.
+    public var isRepeatable = true
     public var tls = TLSFiles()
-    /// Certificates in PEM by which the server is checked, in place of the file `tls.authorities`.
+    /// Certificates in PEM by which the server is checked, in place of the file `tls.authorities`. Unlike with that
+    /// file, the system's folder of authorities may still count too.
     public var authorities: String?
     /// How many bytes of the response are kept at a time.
     public var largestBody = 256 << 20
@@ -59,16 +69,24 @@ public struct HTTPClientResponse: Sendable, Equatable {
     public var body: [UInt8]
     /// The absolute URL that a redirect names. The client follows none by itself.
     public var redirect: String?
+    /// The values of the headers by their lowercase names. Of several headers with one name, the last one counts.
+    public var headers: [String: String]
 
-    public init(status: Int, body: [UInt8]) {
+    public init(status: Int, headers: [String: String] = [:], body: [UInt8]) {
         self.status = status
+        self.headers = headers
         self.body = body
     }
 }
 
 /// A request, and its response as far as it has arrived.
 public final class HTTPExchange {
+    /// The most bytes that the headers of a response may have together.
+    private static let largestHead = 300 << 10
+
     let number: UInt64
+    private var headers: [String: String] = [:]
+    private var headByteCount = 0
     /// The part of the body that nobody has got yet.
     private var received: [UInt8] = []
     private unowned let client: HTTPClient
@@ -103,9 +121,11 @@ public final class HTTPExchange {
         client.cancel(self)
     }
 
-    /// Returns false if the library refuses the request.
+    /// Returns false if a header has a line break, which would begin another header, or if the library refuses the request.
     func begin(_ library: OpaquePointer) -> Bool {
         var lines = request.headers.map { "\($0.name): \($0.value)" }
+        let lineBreaks = Array("\r\n".utf8)
+        if lines.contains(where: { $0.utf8.contains(where: lineBreaks.contains) }) { return false }
         // Without this the library waits for a second before it sends a large body.
         lines.append("Expect:")
         var settings = martlet_curl_settings()
@@ -113,6 +133,9 @@ public final class HTTPExchange {
         settings.body_size = body.count
         settings.connect_timeout = Int(request.connectTimeout.milliseconds)
         settings.timeout = request.timeout.map { Int($0.milliseconds) } ?? 0
+        settings.idle_timeout = request.idleTimeout.map { Int(($0.milliseconds + 999) / 1_000) } ?? 0
+        settings.uses_proxy_variables = request.usesProxyVariables
+        settings.needs_new_connection = !request.isRepeatable
         let texts =
             [
                 request.url, request.tls.authorities, request.tls.certificate, request.tls.key, request.method,
@@ -138,6 +161,21 @@ public final class HTTPExchange {
         handle = nil
     }
 
+    /// Returns false if the headers are too large.
+    func appendHeaderLine(_ line: UnsafeRawBufferPointer) -> Bool {
+        headByteCount += line.count
+        guard headByteCount <= HTTPExchange.largestHead else { return false }
+        if line.starts(with: "HTTP/".utf8) {
+            // Any headers so far were those of an interim response, or of a proxy's response to CONNECT.
+            headers = [:]
+        } else if let colon = line.firstIndex(of: UInt8(ascii: ":")) {
+            let name = String(decoding: line[..<colon], as: UTF8.self)
+            let value = String(decoding: line[(colon + 1)...], as: UTF8.self)
+            headers[name.lowercased()] = value.trimmed
+        }
+        return true
+    }
+
     /// Returns false if the body is too large.
     func append(_ bytes: UnsafeRawBufferPointer) -> Bool {
         guard bytes.count <= request.largestBody - received.count else { return false }
@@ -147,9 +185,14 @@ public final class HTTPExchange {
 
     func outcome(_ result: martlet_curl_result) -> Result<HTTPClientResponse, HTTPClientError> {
         if let error = result.error {
-            return .failure(HTTPClientError(String(cString: error), isUntrusted: result.is_untrusted))
+            let message = String(cString: error)
+            // These messages of the library quote the proxy's URL, with its password.
+            if message.hasPrefix("Unsupported proxy") {
+                return .failure(HTTPClientError("the proxy's URL in the environment is not valid"))
+            }
+            return .failure(HTTPClientError(message, isUntrusted: result.is_untrusted))
         }
-        var response = HTTPClientResponse(status: Int(result.status), body: received)
+        var response = HTTPClientResponse(status: Int(result.status), headers: headers, body: received)
         response.redirect = result.redirect.map { String(cString: $0) }
         return .success(response)
     }

@@ -77,6 +77,12 @@ static int on_timer(CURLM *multi, long milliseconds, void *argument) {
     return 0;
 }
 
+static size_t on_header(char *bytes, size_t size, size_t count, void *argument) {
+    const martlet_curl_request *request = argument;
+    const martlet_curl *curl = request->curl;
+    return curl->callbacks.received_header(curl->owner, request->number, bytes, size * count) ? size * count : 0;
+}
+
 static size_t on_body(char *bytes, size_t size, size_t count, void *argument) {
     const martlet_curl_request *request = argument;
     const martlet_curl *curl = request->curl;
@@ -124,21 +130,36 @@ static bool add_headers(martlet_curl_request *request, const char *const *lines)
 
 #define SET(option, value) (library.curl_easy_setopt(request->easy, option, value) == CURLE_OK)
 
+/* The option with names came with version 7.85, which deprecated the one with bits. Ubuntu 22.04 has version 7.81. */
+static bool allow_only_http(martlet_curl_request *request) {
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+    return SET(CURLOPT_PROTOCOLS_STR, "http,https") || SET(CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
+#pragma GCC diagnostic pop
+}
+
 static bool prepare(martlet_curl_request *request, const martlet_curl_settings *settings) {
     const char *text = settings->authorities_text;
     struct curl_blob authorities = {(void *)text, text ? strlen(text) : 0, CURL_BLOB_COPY};
-    return SET(CURLOPT_URL, settings->url) && SET(CURLOPT_PROTOCOLS_STR, "http,https") &&
+    return SET(CURLOPT_URL, settings->url) && allow_only_http(request) &&
         SET(CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) && SET(CURLOPT_HTTPHEADER, request->headers) &&
-        SET(CURLOPT_NOSIGNAL, 1L) && SET(CURLOPT_PROXY, "") && SET(CURLOPT_TCP_KEEPALIVE, 1L) &&
+        SET(CURLOPT_NOSIGNAL, 1L) && SET(CURLOPT_TCP_KEEPALIVE, 1L) &&
+        (settings->uses_proxy_variables || SET(CURLOPT_PROXY, "")) &&
+        (!settings->idle_timeout ||
+         (SET(CURLOPT_LOW_SPEED_LIMIT, 1L) && SET(CURLOPT_LOW_SPEED_TIME, settings->idle_timeout))) &&
         SET(CURLOPT_CONNECTTIMEOUT_MS, settings->connect_timeout) && SET(CURLOPT_TIMEOUT_MS, settings->timeout) &&
         /* A restarted container has a new address at once. */
         SET(CURLOPT_DNS_CACHE_TIMEOUT, 0L) &&
         SET(CURLOPT_ERRORBUFFER, request->error) && SET(CURLOPT_PRIVATE, request) &&
+        SET(CURLOPT_HEADERFUNCTION, on_header) && SET(CURLOPT_HEADERDATA, request) &&
         SET(CURLOPT_WRITEFUNCTION, on_body) && SET(CURLOPT_WRITEDATA, request) &&
         (!settings->body || (SET(CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)settings->body_size) &&
                              SET(CURLOPT_POSTFIELDS, settings->body))) &&
         (!settings->method || SET(CURLOPT_CUSTOMREQUEST, settings->method)) &&
-        (!settings->authorities || SET(CURLOPT_CAINFO, settings->authorities)) &&
+        (!settings->needs_new_connection || SET(CURLOPT_FRESH_CONNECT, 1L)) &&
+        /* Debian's library also has a default folder of authorities, which would count beside the file. */
+        (!settings->authorities ||
+         (SET(CURLOPT_CAINFO, settings->authorities) && SET(CURLOPT_CAPATH, (const char *)NULL))) &&
         (!text || SET(CURLOPT_CAINFO_BLOB, &authorities)) &&
         (!settings->certificate || SET(CURLOPT_SSLCERT, settings->certificate)) &&
         (!settings->key || SET(CURLOPT_SSLKEY, settings->key));

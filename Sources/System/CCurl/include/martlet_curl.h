@@ -23,6 +23,8 @@ typedef struct martlet_curl_callbacks {
     void (*watch)(void *owner, int fd, int events);
     /* `martlet_curl_timeout` is due after this time. -1: no more. */
     void (*timer)(void *owner, long milliseconds);
+    /* A line of the response's head, with its end: the status line, a header, or the empty line. False ends the request. */
+    bool (*received_header)(void *owner, uint64_t request, const void *bytes, size_t count);
     /* A part of the response's body. False ends the request. */
     bool (*received)(void *owner, uint64_t request, const void *bytes, size_t count);
 } martlet_curl_callbacks;
@@ -44,6 +46,12 @@ typedef struct martlet_curl_settings {
     long connect_timeout;
     /* The whole request may take this long, in milliseconds; 0 for no limit. */
     long timeout;
+    /* The request fails if nothing is sent or received for this many seconds; 0 for no limit. */
+    long idle_timeout;
+    /* Whether https_proxy, no_proxy and the other variables that the library knows apply. */
+    bool uses_proxy_variables;
+    /* Whether no connection of an earlier request may be used. */
+    bool needs_new_connection;
     /* Files in PEM; NULL for the system's authorities, and for no certificate. */
     const char *authorities;
     const char *certificate;

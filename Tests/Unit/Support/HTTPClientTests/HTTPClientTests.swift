@@ -46,7 +46,10 @@ import Testing
             var responded = 0
             for body in bodies {
                 client.send(HTTPClientRequest(url: url + "/echo", body: body, timeout: .seconds(20))) { result in
-                    #expect((try? result.get()) == HTTPClientResponse(status: 200, body: body))
+                    let response = try? result.get()
+                    #expect(response?.status == 200)
+                    #expect(response?.body == body)
+                    #expect(response?.headers["content-length"] == "\(body.count)")
                     responded += 1
                     if responded == bodies.count { done() }
                 }
@@ -94,6 +97,34 @@ import Testing
                     return
                 }
                 waiting.withLock { $0 = [] }
+                done()
+            }
+        }
+    }
+
+    @Test func aTransferWithoutProgressIsGivenUp() throws {
+        let stream = HTTPBodyStream()
+        try serve({ routes in
+            routes.add(.get, "/stalled") { _, responder in
+                responder.respond(HTTPResponse(.ok, contentType: "text/plain", .stream(stream)))
+            }
+        }) { _, client, url, done in
+            var request = HTTPClientRequest(url: url + "/stalled", timeout: nil)
+            request.idleTimeout = .seconds(1)
+            client.send(request) { result in
+                #expect(throws: HTTPClientError.self) { try result.get() }
+                stream.finish()
+                done()
+            }
+        }
+    }
+
+    @Test func aHeaderWithALineBreakIsNotSent() throws {
+        try serve(echo) { _, client, url, done in
+            var request = HTTPClientRequest(url: url + "/echo", body: [1], timeout: .seconds(20))
+            request.headers = [("X-Name", "first line\nsecond line")]
+            client.send(request) { result in
+                #expect(throws: HTTPClientError.self) { try result.get() }
                 done()
             }
         }
