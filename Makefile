@@ -4,7 +4,7 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help run cluster cluster-stop build install uninstall deb test test-gate nightly test-swift test-fuzz test-sanitized \
 	test-acceptance test-examples bench fuzz soak damage simulate campaign planted conformance reference generate compatibility format lint clean \
-	build-development build-earlier download-kafka download-etcd download-opensearch kafka-messages \
+	build-development build-earlier download-kafka download-etcd download-opensearch download-seaweedfs kafka-messages \
 	build-tests build-address build-thread build-simulators build-fuzzers dist image stripped image-archive dist-packages container-tools \
 	kafka-home toolchain build-packages test-packages java-packages test-tools console-tools client-tools client-docs all-examples commit
 
@@ -21,6 +21,9 @@ DOWNLOADS ?= .build/downloads
 SERVER_LIST ?= Tests/Servers/servers.toml
 KAFKA_HOME ?= $(realpath $(DOWNLOADS)/kafka)
 SERVERS_HOME ?= $(realpath $(DOWNLOADS)/servers)
+SEAWEEDFS_HOME = $(DOWNLOADS)/seaweedfs-$(SEAWEEDFS_VERSION)
+SEAWEEDFS_VERSION := 4.18
+SEAWEEDFS ?= $(realpath $(SEAWEEDFS_HOME)/bin/weed)
 # Rolling upgrades are promised, and tested, from this commit on.
 EARLIER_COMMIT := 8023af66
 EARLIER_CHECKOUT := .build/earlier-$(EARLIER_COMMIT)
@@ -69,7 +72,7 @@ SANITIZED := --build-tests -c release $(ONE_PASS) -Xswiftc -Onone -Xswiftc -enab
 SCHEMA_SUITE := .build/json-schema-test-suite
 KAFKA_MESSAGES = $(if $(KAFKA_HOME),$(CURDIR)/.build/kafka-messages)
 TEST_ENVIRONMENT = SWIFT_DETERMINISTIC_HASHING=1 PYTHONDONTWRITEBYTECODE=1 MARTLET_TEST_PYTHON='$(CURDIR)/$(PYTHON)' \
-	$(foreach name,KAFKA_HOME KAFKA_MESSAGES SERVERS_HOME EARLIER_MARTLET JSON_SCHEMA_TEST_SUITE,$(name)='$($(name))')
+	$(foreach name,KAFKA_HOME KAFKA_MESSAGES SERVERS_HOME SEAWEEDFS EARLIER_MARTLET JSON_SCHEMA_TEST_SUITE,$(name)='$($(name))')
 PYTEST = $(TEST_ENVIRONMENT) $(PYTHON) -m pytest -rs
 RUN_TIER = @$(TEST_ENVIRONMENT) exec $(PYTHON) Tests/Runner/run.py
 SOURCES := Package.swift Sources Tests Tools Fuzz/Sources Fuzz/Tests Benchmarks/client Examples/payments/Package.swift Examples/payments/Sources
@@ -86,7 +89,7 @@ ENGINE ?= $(shell docker info &>/dev/null && echo docker || echo podman)
 # The first line is needed by the Swift toolchain, the others by Martlet.
 BUILD_PACKAGES := git binutils libc6-dev libstdc++-12-dev libncurses6 libsqlite3-0 libcurl4 libxml2 tzdata \
 	zlib1g-dev libzstd-dev liblz4-dev libsnappy-dev libmicrohttpd-dev libre2-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libssl-dev \
-	libjs-chart.js
+	libexpat1-dev libjs-chart.js
 TEST_PACKAGES := python3-venv gcc kcat strace mount procps prometheus curl ca-certificates zsh fish groff-base systemd etcd-server etcd-client iproute2 nftables protobuf-compiler
 DIST_PACKAGES := python3-venv mmdebstrap buildah uidmap fuse-overlayfs
 PODMAN_PACKAGES := podman runc iptables slirp4netns
@@ -223,25 +226,25 @@ stripped: toolchain build-packages dist-packages $(BINARY)
 test: test-tools ## Install what is missing, then lint and run the quick tests, with real clients (minutes)
 	$(RUN_TIER) quick $(PARTS)
 
-test-gate: test-tools java-packages .build/examples/messaging/installed ## Run what CI adds to "test": the conformance suite, Java's client, Kafka's tools, an example
+test-gate: test-tools java-packages download-seaweedfs .build/examples/messaging/installed ## Run what CI adds to "test": the conformance suite, Java's client, Kafka's tools, S3 servers, an example
 	$(RUN_TIER) gate $(PARTS)
 
 nightly: ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (hours)
-nightly: test-tools java-packages client-tools console-tools container-tools all-examples download-opensearch \
+nightly: test-tools java-packages client-tools console-tools container-tools all-examples download-opensearch download-seaweedfs \
 		$(if $(filter acceptance,$(or $(PARTS),acceptance)),build-earlier)
 	$(RUN_TIER) nightly $(PARTS)
 
-test-swift: test-tools java-packages build-tests ## Run all tests of the Swift packages, of every tier
+test-swift: test-tools java-packages download-seaweedfs build-tests ## Run all tests of the Swift packages, of every tier
 	$(TEST_ENVIRONMENT) TEST_TIER=nightly .build/bin/$(SWIFT_TESTS)
 
 test-fuzz: toolchain build-packages ## Fuzz every parser for some seconds, under the address sanitizer
 	Fuzz/run short
 
-test-sanitized: test-tools java-packages build-address build-thread ## Run all tests of the Swift packages under the address and the thread sanitizer
+test-sanitized: test-tools java-packages download-seaweedfs build-address build-thread ## Run all tests of the Swift packages under the address and the thread sanitizer
 	$(TEST_ENVIRONMENT) TEST_TIER=nightly ASAN_OPTIONS=detect_leaks=0 .build/address/release/$(SWIFT_TESTS)
 	$(TEST_ENVIRONMENT) TEST_TIER=nightly .build/thread/release/$(SWIFT_TESTS)
 
-test-acceptance: build build-tests test-tools client-tools console-tools java-packages ## Run real clients and tools against the release: the tests of every tier
+test-acceptance: build build-tests test-tools client-tools console-tools java-packages download-seaweedfs ## Run real clients and tools against the release: the tests of every tier
 	MARTLET_BINARY=$(abspath $(BINARY)) $(PYTEST) Tests/Acceptance Tests/Conformance -n 3 $(PYTEST_FLAGS)
 
 test-examples: build-development test-tools java-packages all-examples ## Run the applications in Examples, and kill their parts
@@ -346,6 +349,14 @@ download-etcd: test-packages
 download-opensearch: test-packages
 	$(call download,opensearch,SERVERS_HOME)
 	@if [ -e $(DOWNLOADS)/servers/opensearch ]; then cp Tests/Servers/search-server $(DOWNLOADS)/servers; fi
+
+download-seaweedfs: $(if $(call is_default,SEAWEEDFS),$(SEAWEEDFS_HOME)/bin/weed)
+
+$(SEAWEEDFS_HOME)/bin/weed:
+	@micromamba create -q -y -p $(abspath $(SEAWEEDFS_HOME)) -c conda-forge seaweedfs=$(SEAWEEDFS_VERSION) || { \
+		echo 'Cannot install SeaweedFS with micromamba. The tests that need it cannot run. If you have a copy, set SEAWEEDFS.' >&2; \
+		[ -z '$(REQUIRE_SERVERS)' ]; \
+	}
 
 kafka-home: download-kafka
 	$(call needed,KAFKA_HOME,a folder of Apache Kafka 4.3)

@@ -28,8 +28,8 @@ let optimizedInDevelopment: Set = [
 /// Targets that do nothing for each record or request. Even a release compiles them without optimization.
 let unoptimized: Set = [
     "ArgumentParsing", "Broker", "CommandSession", "ControlPlane", "Controller", "Diagnostics", "EtcdGateway",
-    "EtcdStore", "HTTPClient", "MartletCommands", "MartletConfiguration", "MirrorService", "OfflineTools", "SASL",
-    "SchemaClient", "ServerEnvironment",
+    "EtcdStore", "HTTPClient", "MartletCommands", "MartletConfiguration", "MirrorService", "ObjectStorage",
+    "ObjectStoreGateway", "OfflineTools", "SASL", "SchemaClient", "ServerEnvironment",
 ]
 /// Targets that are not on the path of a plain produce or fetch. A release optimizes them for size, which saves memory.
 let optimizedForSize: Set = [
@@ -121,6 +121,7 @@ let systemTargets: [Target] = [
     systemLibrary("System/CLz4"),
     systemLibrary("System/CSnappy"),
     systemLibrary("System/COpenSSL"),
+    systemLibrary("System/CExpat"),
     cLibrary("System/CProgram"),
     cLibrary("System/CMicrohttpd", ["CMartletSystem"]),
     cLibrary("System/CCurl", ["CMartletSystem"]),
@@ -154,6 +155,15 @@ let supportTargets: [Target] = [
     tests("Support/HTTPServer", ["Runtime"]),
     library("Support/HTTPClient", ["CCurl", "Runtime", "TextFormats"]),
     tests("Support/HTTPClient", ["HTTPServer", "Runtime"]),
+    library("Support/ObjectStorage", ["TextFormats"]),
+    tests("Support/ObjectStorage", ["Bytes", "Simulator"]),
+    library(
+        "Support/ObjectStoreGateway",
+        ["CExpat", "Cryptography", "Files", "HTTPClient", "ObjectStorage", "PlainText", "Runtime", "TextFormats"],
+        links: [":libexpat.a"]),
+    tests(
+        "Support/ObjectStoreGateway",
+        ["Bytes", "Cryptography", "Files", "HTTPClient", "ObjectStorage", "Runtime", "SimulatedDisk", "Simulator"]),
 ]
 
 /// Kafka's protocol and record format.
@@ -480,9 +490,10 @@ let cliTargets: [Target] = [
             "Admin", "ArgumentParsing", "Authorization", "Benchmarking", "Broker", "BrokerCore", "Bytes", "CProgram",
             "CommandSession", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections",
             "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata",
-            "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "ProtobufSchemas", "RecordStreams", "Records",
-            "RegistryProtocol", "RegularExpressions", "Runtime", "SchemaClient", "SchemaCore", "SchemaRegistry",
-            "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats", "TopicRecords",
+            "MirrorTools", "Mirroring", "ObjectStorage", "ObjectStoreGateway", "OfflineTools", "PlainText",
+            "ProtobufSchemas", "RecordStreams", "Records", "RegistryProtocol", "RegularExpressions", "Runtime",
+            "SchemaClient", "SchemaCore", "SchemaRegistry", "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats",
+            "TopicRecords",
         ]),
     executable(
         "Sources/CLI/martlet", ["MartletCommands"] + (variant == "thread" ? ["CThreadSanitizer"] : []),
@@ -526,8 +537,9 @@ let testTargets: [Target] = [
         [
             "Admin", "Broker", "BrokerCore", "BugInjection", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore",
             "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
-            "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "Records", "Replication", "Runtime",
-            "SchemaRegistry", "ServerAdmin", "SimulatedDisk", "TopicRecords", "TransactionCoordinator", "WriteAheadLog",
+            "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "ObjectStorage", "Records",
+            "Replication", "Runtime", "SchemaRegistry", "ServerAdmin", "SimulatedDisk", "TopicRecords",
+            "TransactionCoordinator", "WriteAheadLog",
         ], exclude: ["README.md"]),
     .testTarget(name: "TidyTests", swiftSettings: swiftSettings("TidyTests")),
 ]

@@ -25,7 +25,14 @@ from steps import ROOT
 
 PROGRESS_SECONDS = 15
 # The variables for what `make` downloads or builds. A test that is skipped for want of one names it in its reason.
-PROVIDED_BY_MAKE = ["KAFKA_HOME", "KAFKA_MESSAGES", "SERVERS_HOME", "EARLIER_MARTLET", "JSON_SCHEMA_TEST_SUITE"]
+PROVIDED_BY_MAKE = [
+    "KAFKA_HOME",
+    "KAFKA_MESSAGES",
+    "SERVERS_HOME",
+    "SEAWEEDFS",
+    "EARLIER_MARTLET",
+    "JSON_SCHEMA_TEST_SUITE",
+]
 
 
 def main():

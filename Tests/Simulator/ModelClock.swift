@@ -1,9 +1,11 @@
 /// Runs actions in the order of their times, in milliseconds. Actions for the same time run in the order in which they were given.
-final class ModelClock {
-    private(set) var now: Int64 = 0
+package final class ModelClock {
+    package private(set) var now: Int64 = 0
     private var actions: [(time: Int64, action: () -> Void)] = []
 
-    func schedule(at time: Int64, _ action: @escaping () -> Void) {
+    package init() {}
+
+    package func schedule(at time: Int64, _ action: @escaping () -> Void) {
         let time = max(time, now)
         var (low, high) = (0, actions.count)
         // The next action is the last one of the array.
@@ -14,7 +16,7 @@ final class ModelClock {
         actions.insert((time, action), at: low)
     }
 
-    func advance(by wait: Int64) {
+    package func advance(by wait: Int64) {
         let end = now + wait
         while let next = actions.last, next.time <= end {
             actions.removeLast()

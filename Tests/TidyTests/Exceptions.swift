@@ -62,8 +62,8 @@ enum Exceptions {
     static let systemImports: [String: Set<String>] = [
         "Glibc": [
             "Bytes", "CommandSession", "Diagnostics", "Files", "MartletClient", "MartletCommands", "MartletLogging",
-            "MartletTesting", "OfflineTools", "PlainText", "RecordStreams", "Runtime", "ServerEnvironment", "TLS",
-            "TextFormats", "TopicRecords",
+            "MartletTesting", "ObjectStoreGateway", "OfflineTools", "PlainText", "RecordStreams", "Runtime",
+            "ServerEnvironment", "TLS", "TextFormats", "TopicRecords",
         ],
         "FoundationEssentials": ["MartletClient"],
     ]

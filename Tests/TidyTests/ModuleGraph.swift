@@ -8,8 +8,9 @@ struct ModuleGraph {
     /// The modules that decide. They do no I/O, and are given the time and randomness.
     static let cores: Set = [
         "Authorization", "AvroSchemas", "Controller", "Coordination", "EtcdStore", "GroupCoordinator", "JSONSchemas",
-        "LogStorage", "MartletConfiguration", "Metadata", "Mirroring", "Quotas", "Records", "Replication", "SASL",
-        "SchemaCore", "SchemaRegistry", "ShareDelivery", "TransactionCoordinator", "WriteAheadLog",
+        "LogStorage", "MartletConfiguration", "Metadata", "Mirroring", "ObjectStorage", "Quotas", "Records",
+        "Replication", "SASL", "SchemaCore", "SchemaRegistry", "ShareDelivery", "TransactionCoordinator",
+        "WriteAheadLog",
     ]
 
     /// The libraries that other packages use.

@@ -1,5 +1,5 @@
 name: Prepare
-description: Gives Swift's Debian container its security updates and make, which installs the rest.
+description: Gives Swift's Debian container its security updates, micromamba, and make, which installs the rest.
 runs:
   using: composite
   steps:
@@ -11,3 +11,6 @@ runs:
         apt-get update -q
         apt-get upgrade -y -q
         apt-get install -y -q --no-install-recommends make curl python3 gh
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none

@@ -36,8 +36,8 @@ struct Martlet: ParsableCommand {
                 GroupCommand.self, TxnCommand.self, SchemaCommand.self, ClusterCommand.self, MirrorsCommand.self,
                 ImportCommand.self, QuotaCommand.self,
                 UserCommand.self, AclCommand.self, ProfileCommand.self,
-                LogCommand.self, SecureCommand.self, DoctorCommand.self, BenchCommand.self, CompletionCommand.self,
-                ManualCommand.self,
+                LogCommand.self, RemoteCommand.self, SecureCommand.self, DoctorCommand.self, BenchCommand.self,
+                CompletionCommand.self, ManualCommand.self,
             ],
             version: Version.text)
     }

@@ -11,6 +11,10 @@ package enum ExternalPath: String, Sendable {
     case kafkaMessages = "KAFKA_MESSAGES"
     /// A folder with the program `etcd` of version 3.6.
     case servers = "SERVERS_HOME"
+    /// The program `weed` of SeaweedFS.
+    case seaweedFS = "SEAWEEDFS"
+    /// The program of a second S3 server, as `Tests/Servers/README.md` describes it.
+    case s3Server = "S3_SERVER"
     /// The Python with the packages of the acceptance tests.
     case python = "MARTLET_TEST_PYTHON"
     /// A copy of json-schema-org/JSON-Schema-Test-Suite.

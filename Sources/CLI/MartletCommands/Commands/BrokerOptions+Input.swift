@@ -70,16 +70,3 @@ private func absolutePaths(_ list: String) -> String {
     list.split(separator: ",", omittingEmptySubsequences: false)
         .map { absolutePath(String($0.drop { $0 == " " })) }.joined(separator: ",")
 }
-
-private func environment() -> [String: String] {
-    var variables: [String: String] = [:]
-    var entry = environ
-    while let line = entry.pointee {
-        let text = String(cString: line)
-        if let equals = text.firstIndex(of: "=") {
-            variables[String(text[..<equals])] = String(text[text.index(after: equals)...])
-        }
-        entry += 1
-    }
-    return variables
-}

@@ -26,7 +26,8 @@ struct CommandLineTests {
         ["bench", "consume", "-h"], ["bench", "latency", "-h"],
         ["txn", "-h"], ["txn", "list", "-h"], ["txn", "describe", "-h"], ["txn", "abort", "-h"],
         ["txn", "find-hanging", "-h"], ["help", "completion"], ["help", "manual"], ["top", "-h"], ["get", "-h"],
-        ["replay", "-h"], ["topic", "trim", "-h"], ["cluster", "clients", "-h"],
+        ["replay", "-h"], ["topic", "trim", "-h"], ["cluster", "clients", "-h"], ["remote", "-h"],
+        ["remote", "check", "-h"],
     ])
     func helpTeaches(arguments: [String]) throws {
         let outcome = try Program.run(arguments)
@@ -56,6 +57,8 @@ struct CommandLineTests {
         (["consume", "a*b"], "is no pattern"), (["consume", "t", "--where", "id"], "must be FIELD=VALUE"),
         (["replay", "a", "b", "--record", "7"], "must be PARTITION:OFFSET"),
         (["completion", "csh"], "must be one of bash, zsh, fish"),
+        (["remote", "check", "gs://backups"], "s3://BUCKET/PREFIX or file:///DIRECTORY"),
+        (["remote", "check", "s3://backups", "--timeout", "0"], "--timeout must be from 1 to"),
         (["server", "--set", "novalue"], "must be KEY=VALUE"),
         (["doctor", "--listen", "9392"], "--listen 9392 is not HOST:PORT"),
         (["bench", "produce", "--size", "-1"], "--size must be from 0 to 1048576"),

@@ -1,0 +1,75 @@
+import ArgumentParsing
+import ObjectStorage
+import ObjectStoreGateway
+import Runtime
+
+/// The options that say how a bucket is reached.
+struct ObjectStoreOptions: ParsableArguments {
+    private static let longestTimeout = 3_600
+
+    @Option(valueName: "URL", help: "A server other than Amazon's. (default: AWS_ENDPOINT_URL, or the profile's)")
+    var endpoint: String?
+    @Option(valueName: "NAME", help: "The bucket's region. (default: AWS_REGION, the profile's, or us-east-1)")
+    var region: String?
+    @Option(help: "Whether the bucket's name is in the path of a URL or in its host.")
+    var addressing = S3Options.Addressing.auto
+    @Option(help: "The server-side encryption of new objects. (default: the bucket's)")
+    var encryption: S3Options.Encryption?
+    @Option(valueName: "ID", help: "The id or ARN of the key for --encryption aws:kms.")
+    var kmsKey: String?
+    @Option(valueName: "SECONDS", help: "How long a request to a bucket may make no progress.")
+    var timeout = Int(S3Options().idleTimeout.milliseconds / 1_000)
+
+    mutating func validate() throws {
+        guard (1...Self.longestTimeout).contains(timeout) else {
+            throw ValidationError("--timeout must be from 1 to \(Self.longestTimeout)")
+        }
+    }
+
+    /// Opens the store, without sending anything.
+    ///
+    /// - Throws: `ValidationError` if the options, or AWS's variables and files, do not allow that.
+    func open(_ url: ObjectStoreURL, eventLoop: EventLoop, pool: BlockingPool) throws -> any ObjectStore {
+        switch url {
+        case .directory(let path):
+            guard endpoint == nil, region == nil, addressing == .auto, encryption == nil, kmsKey == nil else {
+                throw ValidationError("--endpoint, --region, --addressing, --encryption and --kms-key need s3://")
+            }
+            return DirectoryStore(path: path, eventLoop: eventLoop, pool: pool)
+        case .s3(let location):
+            do {
+                let aws = try AWSConfiguration(variables: environment())
+                return try S3Store(location: location, options: s3Options, aws: aws, eventLoop: eventLoop, pool: pool)
+            } catch {
+                throw ValidationError("\(error)")
+            }
+        }
+    }
+
+    private var s3Options: S3Options {
+        var options = S3Options()
+        options.endpoint = endpoint
+        options.region = region
+        options.addressing = addressing
+        options.encryption = encryption
+        options.kmsKeyID = kmsKey
+        options.idleTimeout = .seconds(Int64(timeout))
+        return options
+    }
+}
+
+extension S3Options.Addressing: ExpressibleByArgument {}
+extension S3Options.Encryption: ExpressibleByArgument {}
+
+extension ObjectStoreURL: ExpressibleByArgument {
+    /// - Throws: `InvalidArgument` if the text is no URL of a store.
+    public init(argument: String) throws(InvalidArgument) {
+        do {
+            try self.init(argument)
+        } catch {
+            throw InvalidArgument("\(error)")
+        }
+    }
+
+    public var argumentText: String { description }
+}
