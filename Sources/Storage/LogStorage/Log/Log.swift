@@ -2,7 +2,7 @@ import BugInjection
 import Bytes
 import Files
 import MartletCollections
-import Records
+public import Records
 
 /// The log of one partition: its segments, its producers and its leader epochs, owned by one shard.
 ///
@@ -143,6 +143,9 @@ extension Log {
                 transactionStart: entry.transactionStart)
         }
     }
+
+    /// Whether a failed write has reverted an earlier batch of this producer, which has not been sent again yet.
+    public func hasRevertedBatch(before header: RecordBatchHeader) -> Bool { producers.overtakesRevertedBatch(header) }
 
     /// The producer whose open transaction began first.
     public var oldestOpenTransaction: Producer? { producers.openTransactions.first.flatMap { producer($0.producerID) } }

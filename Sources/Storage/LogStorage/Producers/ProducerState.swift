@@ -15,8 +15,8 @@ struct ProducerState: Sendable {
     private(set) var openTransactions: [OpenTransaction] = []
     /// Transactions that have a marker which the high watermark has not passed: their records are not stable yet.
     private(set) var completedTransactions: [CompletedTransaction] = []
-    /// Producers that are unknown because a failed write has reverted their first batch, each as it was after that
-    /// batch.
+    /// Producers that have appended nothing since a failed write reverted batches of theirs, each as it was after the
+    /// first of those batches.
     /// `RefusedBatches` explains which other tables keep the batches of an unknown producer in order.
     private var revertedEntries: [Int64: ProducerEntry] = [:]
 
@@ -54,13 +54,15 @@ struct ProducerState: Sendable {
         return .accepted
     }
 
+    /// Whether a failed write has reverted an earlier batch of this producer, which has not been sent again yet.
+    ///
     /// An unknown producer may begin with any sequence, because its earlier batches may have expired. That must not
     /// hold after a revert:
     ///
     /// 1. A new producer sends the sequences 0 and 1 without waiting. The write of 0 finds no space, and is reverted.
     /// 2. The producer is unknown again, so 1 is appended and acknowledged.
     /// 3. The retry of 0 is out of order for good.
-    private func overtakesRevertedBatch(_ header: RecordBatchHeader) -> Bool {
+    func overtakesRevertedBatch(_ header: RecordBatchHeader) -> Bool {
         guard let entry = revertedEntries[header.producerId], let reverted = entry.batches.last else { return false }
         return header.producerEpoch == entry.epoch && header.baseSequence > reverted.firstSequence
     }
@@ -183,7 +185,7 @@ extension ProducerState {
 
     /// Puts back an entry (nil: there was none) as it was before an `apply`.
     mutating func revert(producerID: Int64, to entry: ProducerEntry?) {
-        if entry == nil, revertedEntries.count < ProducerState.capacity {
+        if revertedEntries.count < ProducerState.capacity {
             revertedEntries[producerID] = entries[producerID]
         }
         entries[producerID] = entry

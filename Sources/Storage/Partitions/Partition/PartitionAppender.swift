@@ -93,15 +93,36 @@ public struct PartitionAppender {
         guard let header = try? RecordBatchHeader(UnsafeRawBufferPointer(records)),
             hosted.log.producer(header.producerId) == nil
         else { return nil }
-        let partition = hosted.id.partition
-        if !options.followsRefusedBatch {
-            let table = resources.refusedBatches
-            guard let refusal = table.refusal(before: header, topic: .id(hosted.topicID), partition: partition) else {
-                return nil
-            }
-            table.countBatch(after: refusal)
+        let isBehindRefusal = countIfBehindRefusal(header, options: options)
+        return isBehindRefusal ? ProducedPartition(index: hosted.id.partition, error: .notEnoughReplicas) : nil
+    }
+
+    /// The error for a batch whose sequence does not follow the producer's last one.
+    ///
+    /// It is retriable if this broker has caused the gap. Otherwise librdkafka 2.16 would write duplicates:
+    ///
+    /// 1. A batch for any partition is stored, but its response is lost.
+    /// 2. A batch for this partition finds the disk full, and the next one gets OUT_OF_ORDER_SEQUENCE_NUMBER.
+    /// 3. librdkafka raises its epoch for all partitions. It sends the first batch again, which is now a new one.
+    @inline(never)
+    private func errorForSequenceGap(_ records: UnsafeMutableRawBufferPointer, options: ProduceOptions) -> ErrorCode {
+        guard let header = try? RecordBatchHeader(UnsafeRawBufferPointer(records)) else {
+            return .outOfOrderSequenceNumber
         }
-        return ProducedPartition(index: partition, error: .notEnoughReplicas)
+        if hosted.log.hasRevertedBatch(before: header) { return .notEnoughReplicas }
+        let isBehindRefusal = countIfBehindRefusal(header, options: options)
+        return isBehindRefusal ? .notEnoughReplicas : .outOfOrderSequenceNumber
+    }
+
+    /// Returns whether this shard or that of the connection has lately refused an earlier batch of the producer. If so,
+    /// the batch counts towards the end of that refusal.
+    private func countIfBehindRefusal(_ header: RecordBatchHeader, options: ProduceOptions) -> Bool {
+        if options.followsRefusedBatch { return true }
+        let table = resources.refusedBatches
+        let refusal = table.refusal(before: header, topic: .id(hosted.topicID), partition: hosted.id.partition)
+        guard let refusal else { return false }
+        table.countBatch(after: refusal)
+        return true
     }
 
     /// Checks and stages a client's batch that was copied out of its request.
@@ -154,7 +175,8 @@ public struct PartitionAppender {
                 produced.isWaiting = true
             }
         case .rejected(let error):
-            produced.error = error.code
+            produced.error =
+                error == .outOfOrderSequence ? errorForSequenceGap(batch.bytes, options: options) : error.code
             hosted.metrics.rejected(produced.error, bytes: batch.bytes.count)
             if error == .recordListTooLarge { produced.logStartOffset = -1 }
         }

@@ -20,7 +20,10 @@ import Runtime
 ///   transaction was verified, and then got a retriable error. A later batch gets OUT_OF_ORDER_SEQUENCE_NUMBER until
 ///   one is appended. Transactions of version 2 (KIP-890) need no entry, since their first sequence has to be 0.
 /// - **In the log**, in `ProducerState.revertedEntries`: the batch was appended, but its write failed and was reverted.
-///   A later batch gets OUT_OF_ORDER_SEQUENCE_NUMBER until one is appended or the producer expires.
+///   A later batch gets NOT_ENOUGH_REPLICAS until one is appended or the producer expires.
+///
+/// The log keeps the batches of a known producer in order by itself. The first and the last table then only choose the
+/// error: see `PartitionAppender.errorForSequenceGap`.
 public final class RefusedBatches {
     /// A topic that this shard does not know yet has only the name in the request.
     public enum Topic: Hashable {

@@ -50,6 +50,18 @@ struct DiskTroubleTests {
         #expect(try harness.append(second).baseOffset == 2)
     }
 
+    @Test func aKnownProducersRevertedBatchIsRememberedUntilItIsSentAgain() throws {
+        let reverted = Batch(count: 2, producer: (1, 0, 2))
+        let later = try Batch(count: 2, producer: (1, 0, 6)).bytes.withUnsafeBytes { try RecordBatchHeader($0) }
+        try harness.append(Batch(count: 2, producer: (1, 0, 0)))
+        #expect(!harness.log.hasRevertedBatch(before: later))
+        disk.withFaults { $0.script(.write, on: ".log", .full) }
+        #expect(throws: FileError.self) { try harness.append(reverted) }
+        #expect(harness.log.hasRevertedBatch(before: later))
+        #expect(try harness.append(reverted).baseOffset == 2)
+        #expect(!harness.log.hasRevertedBatch(before: later))
+    }
+
     @Test func aPartThatWasWrittenIsCutOff() throws {
         try harness.append(Batch())
         let content = try harness.content(firstLog)
