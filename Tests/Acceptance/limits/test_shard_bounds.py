@@ -6,7 +6,9 @@ a table of its requests, which `-s` shows. The limit is meant for the release bi
 
 import asyncio
 import contextlib
+import functools
 import gzip
+import itertools
 import random
 import re
 import struct
@@ -29,12 +31,44 @@ from testkit.templates import count
 from testkit.waiting import wait_until
 from testkit.wire import frame
 
-pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly, pytest.mark.timeout(600)]
 
 LIMIT_MS = 50
 PARTITIONS = 2_000
 NOT_ENOUGH_REPLICAS, INVALID_TIMESTAMP, INVALID_RECORD, INVALID_REGULAR_EXPRESSION = 19, 32, 87, 128
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+
+
+class TicksTooLong(AssertionError):
+    """`longest` has the time in milliseconds of each request that has exceeded the limit."""
+
+    def __init__(self, longest):
+        super().__init__(", ".join(f"{what}: up to {milliseconds:.0f} ms" for what, milliseconds in longest.items()))
+        self.longest = longest
+
+
+def measured_twice(test):
+    """Fails a test for its ticks only if the same request exceeds the limit again, on a new broker.
+
+    On a virtual machine, a thread's CPU time includes delays that the host causes. A loop of 6 ms was seen to take
+    15 ms, and a request that takes under 10 ms once took over 50. Each test measures hundreds of ticks, so such a delay
+    hits one of them now and then. A request that is really too slow is so in both runs.
+    """
+
+    @functools.wraps(test)
+    def run(**arguments):
+        try:
+            test(**arguments)
+            return
+        except TicksTooLong as error:
+            suspects = error.longest
+        try:
+            test(**arguments)
+        except TicksTooLong as error:
+            if suspects.keys() & error.longest.keys():
+                raise
+
+    return run
 
 
 class Ticks:
@@ -75,21 +109,26 @@ class Ticks:
         print("\nlongest tick, at most")
         for longest, what in sorted(self.rows, reverse=True):
             print(f"{longest:6.0f} ms  {what}")
-        assert [f"{what}: up to {longest:.0f} ms" for longest, what in self.rows if longest > LIMIT_MS] == []
+        too_long = {what: longest for longest, what in self.rows if longest > LIMIT_MS}
+        if too_long:
+            raise TicksTooLong(too_long)
 
 
 @pytest.fixture
 def start(make_broker):
+    numbers = itertools.count(1)
+
     def started(**settings):
         return Ticks(
             make_broker(
+                f"broker-{next(numbers)}",
                 settings={
                     "martlet.shards": 3,
                     "martlet.http.listeners": f"127.0.0.1:{reserve_port()}",
                     "auto.create.topics.enable": "false",
                     "group.initial.rebalance.delay.ms": 0,
                     **settings,
-                }
+                },
             ).start()
         )
 
@@ -151,12 +190,13 @@ def filled(request, version, path, array, length):
     return request.frame(version, around | {path: count(length, compact) + elements})
 
 
-@pytest.mark.parametrize("has_rights", [True, False], ids=["with-rights", "without-rights"])
-def test_each_array_as_long_as_is_served(start, has_rights):
+@pytest.mark.parametrize("has_permissions", [True, False], ids=["with-permissions", "without-permissions"])
+@measured_twice
+def test_each_array_as_long_as_is_served(start, has_permissions):
     ticks = start(**AUTHORIZER, **{"allow.everyone.if.no.acl.found": "true"})
     clients.create_topic(ticks.broker, "wide", PARTITIONS)
     await_coordinators(ticks.broker, "wide")
-    if not has_rights:
+    if not has_permissions:
         ticks.broker.stop()
         ticks.broker.settings["allow.everyone.if.no.acl.found"] = "false"
         ticks.broker.start()
@@ -182,6 +222,7 @@ def test_each_array_as_long_as_is_served(start, has_rights):
 # Requests that ask for much
 
 
+@measured_twice
 def test_requests_that_ask_for_much(start):
     ticks = start()
     clients.create_topic(ticks.broker, "wide", PARTITIONS)
@@ -303,6 +344,7 @@ def test_requests_that_ask_for_much(start):
     ticks.check()
 
 
+@measured_twice
 def test_lists_of_a_large_broker(start):
     ticks = start()
     await_coordinators(ticks.broker, *(f"g{number}" for number in range(500)))
@@ -338,6 +380,7 @@ def join(peer, member, **subscription):
     return heartbeat_of(peer, member, 0, rebalanceTimeoutMs=600_000, topicPartitions=[], **subscription)["memberEpoch"]
 
 
+@measured_twice
 def test_a_group_of_1_000_members_with_topics_of_their_own(start):
     ticks = start(**LONG_SESSIONS)
     names = create_topics(ticks.broker, 1_000, partitions=3)
@@ -354,6 +397,7 @@ def test_a_group_of_1_000_members_with_topics_of_their_own(start):
 
 
 @pytest.mark.parametrize("subtopologies, partitions, tasks", [(1_000, 5, 5_000), (11, 500, 5_500), (1_000, 500, 0)])
+@measured_twice
 def test_a_streams_group_that_reads_one_topic_many_times(start, subtopologies, partitions, tasks):
     ticks = start(**{"group.streams.initial.rebalance.delay.ms": 0})
     names = create_topics(ticks.broker, 1, partitions)
@@ -392,6 +436,7 @@ def test_a_streams_group_that_reads_one_topic_many_times(start, subtopologies, p
     ticks.check()
 
 
+@measured_twice
 def test_a_group_of_1_000_patterns(start):
     ticks = start(**LONG_SESSIONS)
     names = create_topics(ticks.broker, 1_000, partitions=1)
@@ -407,8 +452,10 @@ def test_a_group_of_1_000_patterns(start):
     ticks.check()
 
 
+@measured_twice
 def test_offsets_of_a_mirror(start, make_broker):
-    source, ticks = make_broker("source", settings=mirrors.SETTINGS).start(), start()
+    ticks = start()
+    source = make_broker(f"source-of-{ticks.broker.port}", settings=mirrors.SETTINGS).start()
     clients.create_topic(source, "t", 50)
     names = [f"g{number}" for number in range(1_000)]
     await_coordinators(source, *names)
@@ -450,6 +497,7 @@ def errors_of(ticks, what, topic, content, partitions=1):
     return {row["errorCode"] for row in wire.parse("Produce", 9, response)["responses"][0]["partitionResponses"]}
 
 
+@measured_twice
 def test_large_and_compressed_batches(start):
     ticks = start()
     clients.create_topic(ticks.broker, "wide", PARTITIONS)
@@ -476,6 +524,7 @@ def test_large_and_compressed_batches(start):
     ticks.check()
 
 
+@measured_twice
 def test_validated_batches(start):
     ticks = start(**registries.SETTINGS)
     registry = registries.Registry(ticks.broker)
@@ -499,6 +548,7 @@ def test_validated_batches(start):
     ticks.check()
 
 
+@measured_twice
 def test_costly_validation_on_40_connections_of_a_client_with_a_quota(start):
     """The client's batches wait for its quota until they time out, and nobody else's wait with them."""
     ticks = start(**registries.SETTINGS)
