@@ -228,7 +228,7 @@ def planted_bugs():
     # Few seeds of the model `combined` find its rarest bugs. From a random seed, a search can take nearly all the time
     # that it is allowed, so its result would depend on luck. The part `simulations` is the one that tries new seeds.
     for bug in listed_by(f"{SIMULATORS}/PlantedBugs", "list"):
-        yield Command(f"planted-{bug}", f"{SIMULATORS}/PlantedBugs", bug, timeout=1800, MARTLET_SEED="1")
+        yield Command(f"planted-{bug}", f"{SIMULATORS}/PlantedBugs", bug, timeout=3600, MARTLET_SEED="1")
 
 
 def simulations():

@@ -26,8 +26,8 @@ struct Search {
     let model: Model
     let firstSeed: UInt64
 
-    /// Seconds of the processor. A seed of `combined` takes about twenty.
-    var limit: Double { model == .combined ? 600 : 300 }
+    /// Seconds of the processor. A seed of `combined` takes about twenty, and only one in thirty finds its rarest bug.
+    var limit: Double { model == .combined ? 1_800 : 300 }
 
     /// Looks for the bug in a child process.
     ///
