@@ -29,12 +29,12 @@ let optimizedInDevelopment: Set = [
 let unoptimized: Set = [
     "ArgumentParsing", "Broker", "CommandSession", "ControlPlane", "Controller", "Diagnostics", "EtcdGateway",
     "EtcdStore", "HTTPClient", "MartletCommands", "MartletConfiguration", "MirrorService", "ObjectStorage",
-    "ObjectStoreGateway", "OfflineTools", "SASL", "SchemaClient", "ServerEnvironment",
+    "ObjectStoreGateway", "OfflineTools", "RemoteService", "SASL", "SchemaClient", "ServerEnvironment",
 ]
 /// Targets that are not on the path of a plain produce or fetch. A release optimizes them for size, which saves memory.
 let optimizedForSize: Set = [
     "Admin", "AvroSchemas", "ConsoleService", "EmbeddedStore", "GroupCoordinator", "HTTPServer", "JSONSchemas",
-    "KafkaMessages", "Metadata", "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryProtocol", "RegistryService",
+    "KafkaMessages", "Metadata", "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryProtocol", "RegistryService", "RemoteStorage",
     "SchemaRegistry", "ServerAdmin",
 ]
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
@@ -262,15 +262,15 @@ let serverTargets: [Target] = [
             "Authorization", "BugInjection", "Bytes", "Controller", "Coordination", "Cryptography", "DiskScheduler",
             "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "HTTPServer", "KafkaConnections", "KafkaMessages",
             "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
-            "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Quotas", "Records", "Replication", "Runtime",
+            "MartletMetrics", "Metadata", "Mirroring", "ObjectStorage", "Partitions", "Quotas", "Records", "Replication", "Runtime",
             "SASL", "TLS", "TextFormats",
         ]),
     library(
         "Server/Broker",
         [
-            "BrokerCore", "Bytes", "ConsoleService", "ControlPlane", "DiskScheduler", "EtcdGateway", "EtcdStore",
+            "BrokerCore", "Bytes", "ConsoleService", "ControlPlane", "DiskScheduler", "EmbeddedStore", "EtcdGateway", "EtcdStore",
             "Files", "GroupService", "HTTPServer", "LogStorage", "MartletConfiguration", "MartletLogging",
-            "MartletMetrics", "Metadata", "MirrorService", "Partitions", "RegistryService", "Replication", "Runtime",
+            "MartletMetrics", "Metadata", "MirrorService", "Partitions", "RegistryService", "RemoteService", "Replication", "Runtime",
             "SASL", "SchemaRegistry", "ShareService", "TLS", "TransactionService",
         ]),
     tests(
@@ -359,6 +359,19 @@ let featuresTargets: [Target] = [
             "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
             "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Records", "RegistryProtocol", "RegistryService",
             "Replication", "Runtime", "SASL", "SchemaRegistry", "ServerAdmin", "TextFormats",
+        ]),
+    library(
+        "Features/Remote/RemoteStorage",
+        [
+            "BugInjection", "Bytes", "Controller", "MartletCollections", "MartletConfiguration", "Metadata",
+            "ObjectStorage", "Records",
+        ]),
+    library(
+        "Features/Remote/RemoteService",
+        [
+            "Authorization", "BrokerCore", "Bytes", "Controller", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
+            "ObjectStorage", "ObjectStoreGateway", "Partitions", "PlainText", "RemoteStorage", "Replication", "Runtime",
         ]),
     library("Features/Registry/SchemaCore", ["TextFormats"]),
     library("Features/Registry/AvroSchemas", ["SchemaCore", "TextFormats"]),
@@ -491,7 +504,7 @@ let cliTargets: [Target] = [
             "CommandSession", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections",
             "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata",
             "MirrorTools", "Mirroring", "ObjectStorage", "ObjectStoreGateway", "OfflineTools", "PlainText",
-            "ProtobufSchemas", "RecordStreams", "Records", "RegistryProtocol", "RegularExpressions", "Runtime",
+            "ProtobufSchemas", "RecordStreams", "Records", "RegistryProtocol", "RegularExpressions", "RemoteService", "RemoteStorage", "Runtime",
             "SchemaClient", "SchemaCore", "SchemaRegistry", "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats",
             "TopicRecords",
         ]),
@@ -537,7 +550,7 @@ let testTargets: [Target] = [
         [
             "Admin", "Broker", "BrokerCore", "BugInjection", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore",
             "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
-            "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "ObjectStorage", "Records",
+            "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "ObjectStorage", "Records", "RemoteService", "RemoteStorage",
             "Replication", "Runtime", "SchemaRegistry", "ServerAdmin", "SimulatedDisk", "TopicRecords",
             "TransactionCoordinator", "WriteAheadLog",
         ], exclude: ["README.md"]),

@@ -17,6 +17,7 @@ package enum Model: String, CaseIterable {
     case clusterTransactions
     case crashPoints
     case combined
+    case backup
 
     /// The first failure of the run with this seed, after how many lives it was met, and what had been done.
     package func failure(of seed: UInt64) throws -> Failure? { try outcome(of: seed).failure }
@@ -38,6 +39,7 @@ package enum Model: String, CaseIterable {
         case .clusterTransactions: try outcome(in: ClusterModelRun.withTransactions(seed: seed))
         case .crashPoints: try outcome(in: CrashPointRun(seed: seed))
         case .combined: try outcome(in: CombinedModelRun(seed: seed))
+        case .backup: try outcome(in: BackupModelRun(seed: seed))
         }
     }
 

@@ -9,7 +9,7 @@ struct ModuleGraph {
     static let cores: Set = [
         "Authorization", "AvroSchemas", "Controller", "Coordination", "EtcdStore", "GroupCoordinator", "JSONSchemas",
         "LogStorage", "MartletConfiguration", "Metadata", "Mirroring", "ObjectStorage", "Quotas", "Records",
-        "Replication", "SASL", "SchemaCore", "SchemaRegistry", "ShareDelivery", "TransactionCoordinator",
+        "RemoteStorage", "Replication", "SASL", "SchemaCore", "SchemaRegistry", "ShareDelivery", "TransactionCoordinator",
         "WriteAheadLog",
     ]
 

@@ -7,6 +7,7 @@ import signal
 import socket
 import subprocess
 import threading
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -47,7 +48,14 @@ class Etcd:
             "--initial-cluster",
             f"default={peer}",
         ]
+        self.url = client
         self.process = None
+
+    def is_healthy(self):
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with contextlib.suppress(OSError), opener.open(f"{self.url}/health", timeout=5) as response:
+            return b'"true"' in response.read()
+        return False
 
     def __enter__(self):
         with open(self.log, "ab") as log:

@@ -27,7 +27,7 @@ struct Search {
     let firstSeed: UInt64
 
     /// Seconds of the processor. A seed of `combined` takes about twenty, and only one in thirty finds its rarest bug.
-    var limit: Double { model == .combined ? 1_800 : 300 }
+    var limit: Double { [.combined, .backup].contains(model) ? 1_800 : 300 }
 
     /// Looks for the bug in a child process.
     ///
@@ -133,6 +133,9 @@ extension PlantedBug {
             .shareStartChosenAgain, .shareDeliversAbortedRecords, .acceptAcknowledgedBeforeStored,
             .acquiredRecordsNotStored, .archivingRecordsNotStored, .failedDeadLetterTakenForWritten:
             [.combined]
+        case .cutWithoutFreeze, .compactedRangeAppended, .pointerCommittedBelowFence, .restoreWithoutPin,
+            .leaderIgnoresPointer, .recoveryLeavesTransactionsOpen:
+            [.backup]
         }
     }
 }

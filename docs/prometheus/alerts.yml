@@ -102,6 +102,21 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: 'new topics, rules, schemas or offsets of groups are not mirrored: see martlet mirror status'}
+      - alert: BackupOld
+        expr: 'martlet_remote_restore_point_age_seconds > 900'
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: 'the newest complete restore point is older than 15 minutes: see martlet remote status'}
+      - alert: BackupNotStarted
+        expr: 'martlet_remote_backup_starting > 0'
+        for: 15m
+        labels: {severity: ticket}
+        annotations: {summary: 'martlet.remote.url is set, but the backup has not begun: see martlet remote status'}
+      - alert: BackupCollectionFailing
+        expr: 'martlet_remote_collection_failing > 0'
+        for: 0s
+        labels: {severity: ticket}
+        annotations: {summary: 'objects of the backup are missing, or old ones cannot be deleted: run martlet remote verify'}
       - alert: LogsUncleanable
         expr: 'kafka_log_logcleanermanager_uncleanable_partitions_count > 0'
         for: 0s

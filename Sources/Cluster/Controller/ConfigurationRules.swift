@@ -34,6 +34,9 @@ struct ConfigurationRules {
         } catch {
             throw ControllerError(.invalidConfig, error.message)
         }
+        if TopicName.isAlwaysBackedUp(name), texts[TopicKey.remoteBackupEnable.name] != nil {
+            throw ControllerError(.invalidConfig, "The topic '\(name)' is a part of every backup.")
+        }
         guard image.topics.id(of: name) != nil else {
             throw ControllerError(.unknownTopicOrPartition, "The topic '\(name)' does not exist.")
         }

@@ -11,7 +11,7 @@ extension Controller {
     public func registerBroker(
         _ registration: BrokerRegistration
     ) -> ControllerResult<Result<BrokerEpoch, ControllerError>> {
-        let registration = withProtections(registration)
+        let registration = withBackupFeature(withProtections(registration))
         let epoch = BrokerEpoch(image.position.offset + 1)
         guard registration.isFenced else {
             return ControllerResult(records: registerAlone(registration, epoch), reply: .success(epoch))

@@ -67,7 +67,8 @@ extension Controller {
                 : ControllerError(
                     .eligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.")
         }
-        records.append(.partition(PartitionRecord(topicId: topic.id, partition: partition, state: state)))
+        let key = PartitionKey(topicID: topic.id, partition: partition)
+        records += self.records(changing: key, from: change.before, to: state)
         return nil
     }
 }

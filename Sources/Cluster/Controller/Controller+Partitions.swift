@@ -34,9 +34,9 @@ extension Controller {
                 var partition = PartitionChange(state)
                 change(&partition, TopicPartition(topic: topic.name, partition: Int32(clamping: index)))
                 guard let next = partition.conclude(topicRules, election) else { continue }
-                let record = PartitionRecord(topicId: topic.id, partition: Int32(clamping: index), state: next)
-                records.append(.partition(record))
-                if records.count == limit { return records }
+                let key = PartitionKey(topicID: topic.id, partition: Int32(clamping: index))
+                records += self.records(changing: key, from: state, to: next)
+                if records.count >= limit { return records }
             }
         }
         return records

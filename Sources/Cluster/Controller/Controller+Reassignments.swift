@@ -68,7 +68,8 @@ extension Controller {
             }
         }
         guard let next = partition.conclude(rules) else { return [] }
-        return [.partition(PartitionRecord(topicId: topic.id, partition: wanted.partitionIndex, state: next))]
+        let key = PartitionKey(topicID: topic.id, partition: wanted.partitionIndex)
+        return records(changing: key, from: partition.before, to: next)
     }
 
     /// A reassignment that changes the number of replicas of an internal topic sets its replication factor. Otherwise

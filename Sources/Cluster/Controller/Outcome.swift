@@ -25,6 +25,7 @@ extension AlterPartitionReassignmentsResponse.ReassignablePartitionResponse: Out
 extension AlterPartitionReassignmentsResponse: Outcome {}
 extension AlterShareGroupOffsetsResponse: Outcome {}
 extension AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult: Outcome {}
+extension BackupRoundResponse: Outcome {}
 extension ConsumerGroupDescribeResponse.DescribedGroup: Outcome {}
 extension ConsumerGroupHeartbeatResponse: Outcome {}
 extension CreateAclsResponse.AclCreationResult: Outcome {}
@@ -40,6 +41,7 @@ extension DescribeUserScramCredentialsResponse: Outcome {}
 extension ElectLeadersResponse.PartitionResult: Outcome {}
 extension IncrementalAlterConfigsResponse.AlterConfigsResourceResponse: Outcome {}
 extension ListPartitionReassignmentsResponse: Outcome {}
+extension ManageBackupResponse: Outcome {}
 extension ManageMirrorsResponse: Outcome {}
 extension ShareGroupDescribeResponse.DescribedGroup: Outcome {}
 extension ShareGroupHeartbeatResponse: Outcome {}

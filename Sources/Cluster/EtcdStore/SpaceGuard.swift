@@ -55,7 +55,10 @@ extension MetadataRecord {
         // A right can always be taken away.
         case .acl(let record): record.isRemoval || record.rule.permission == .deny
         case .account(.credentialRemoval), .account(.tokenRemoval): true
-        case .topic, .configuration, .featureLevel, .producerIds, .clientQuota, .account, .mirror: false
+        // A leader does not serve before its recovery from the bucket has ended, and such records have one pointer.
+        case .remote(.pointers(let changes)): changes.count == 1
+        case .remote(.state(.disabled)): true
+        case .topic, .configuration, .featureLevel, .producerIds, .clientQuota, .account, .mirror, .remote: false
         }
     }
 }

@@ -10,7 +10,7 @@ extension TopicKey {
         .messageTimestampType, .minCleanableDirtyRatio, .minCompactionLagMs, .minInSyncReplicas, .preallocate,
         .remoteLogCopyDisable, .remoteLogDeleteOnDisable, .remoteStorageEnable, .retentionBytes, .retentionMs,
         .segmentBytes, .segmentIndexBytes, .segmentJitterMs, .segmentMs, .uncleanLeaderElectionEnable, .mirrorOrigins,
-        .deadLetterQueue,
+        .remoteBackupEnable, .deadLetterQueue,
         .keySchemaValidation, .keySubjectNameStrategy, .valueSchemaValidation, .valueSubjectNameStrategy,
         keySchemaValidation.confluentAlias, keySubjectNameStrategy.confluentAlias,
         valueSchemaValidation.confluentAlias, valueSubjectNameStrategy.confluentAlias,
@@ -303,6 +303,12 @@ extension TopicKey {
     ) { _, _ in }
 
     // MARK: Remote storage
+
+    public static let remoteBackupEnable = TopicKey(
+        boolean(
+            "martlet.remote.backup.enable", true,
+            about: "Whether the topic's records are a part of the backup in martlet.remote.url.")
+    ) { _, _ in }
 
     public static let remoteStorageEnable = TopicKey(
         boolean(

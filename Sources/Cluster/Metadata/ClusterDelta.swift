@@ -45,6 +45,7 @@ public struct ClusterDelta: Sendable {
     public private(set) var featuresChanged = false
     public private(set) var clientQuotasChanged = false
     public private(set) var mirrorsChanged = false
+    public private(set) var remoteChanged = false
     /// Whether a replayed record has removed or replaced a mirror's secret, which earlier records still have.
     private(set) var dropsSecret = false
     /// A copy of the topic to which the last partition records belong. Changing the topic within the image would copy
@@ -60,7 +61,7 @@ public struct ClusterDelta: Sendable {
     public var isEmpty: Bool {
         changedTopics.isEmpty && removedTopics.isEmpty && changedConfigurations.isEmpty && changedBrokers.isEmpty
             && !aclsChanged && !featuresChanged && !clientQuotasChanged && image.nextProducerId == base.nextProducerId
-            && !mirrorsChanged && image.accounts == base.accounts
+            && !mirrorsChanged && !remoteChanged && image.accounts == base.accounts
     }
 
     /// Applies the record at a position of the metadata log.
@@ -141,6 +142,9 @@ public struct ClusterDelta: Sendable {
             if image.mirrors.dropsSecret(record) { dropsSecret = true }
             image.mirrors.apply(record, image.topics)
             mirrorsChanged = true
+        case .remote(let record):
+            image.remote.apply(record, topics: image.topics)
+            remoteChanged = true
         }
     }
 
@@ -181,6 +185,7 @@ public struct ClusterDelta: Sendable {
         guard let topic = image.topics[record.topicId] else { throw .unknownTopic(record.topicId) }
         image.topics.remove(topic)
         changedTopics.remove(topic.id)
+        image.remote.removePointers(of: topic)
         if image.mirrors.removeMirroredTopic(topic.id) { mirrorsChanged = true }
         if base.topics[topic.id] != nil { removedTopics[topic.id] = topic.name }
         let resource = ConfigurationResource.topic(topic.name)
@@ -246,6 +251,7 @@ extension ClusterDelta {
             changedBrokers.insert(id)
         }
         mirrorsChanged = base.mirrors != image.mirrors
+        remoteChanged = base.remote != image.remote
         aclsChanged = base.acls != image.acls
         featuresChanged = base.features != image.features
         clientQuotasChanged = base.clientQuotas != image.clientQuotas

@@ -44,6 +44,7 @@ public struct ClusterImage: Sendable, Equatable {
     public internal(set) var acls = AclsImage()
     public internal(set) var accounts = Accounts()
     public internal(set) var mirrors = MirrorsImage()
+    public internal(set) var remote = RemoteImage()
     /// Settings made at run time.
     public internal(set) var configurations: PersistentMap<ConfigurationResource, [String: String]> = [:]
     /// The quotas of clients, by Kafka's names of the quotas.
@@ -129,6 +130,7 @@ public struct ClusterImage: Sendable, Equatable {
         records += clientQuotaRecords()
         records += accounts.snapshotRecords.map { .account($0) }
         records += mirrors.snapshotRecords.map { .mirror($0) }
+        records += remote.snapshotRecords.map { .remote($0) }
         if nextProducerId > 0 {
             records.append(
                 .producerIds(ProducerIdsRecord(brokerId: .none, brokerEpoch: .unknown, nextId: nextProducerId)))

@@ -26,6 +26,7 @@ private enum RecordType: UInt16 {
     case acl = 30
     case account = 31
     case mirror = 40
+    case remote = 50
 
     var newestVersion: UInt8 {
         switch self {
@@ -59,6 +60,7 @@ extension MetadataRecord {
         case .clientQuota: .clientQuota
         case .account: .account
         case .mirror: .mirror
+        case .remote: .remote
         }
     }
 
@@ -102,6 +104,7 @@ extension MetadataRecord {
         case .clientQuota(let record): record.encode(into: &writer)
         case .account(let record): record.encode(into: &writer)
         case .mirror(let record): record.encode(into: &writer)
+        case .remote(let record): record.encode(into: &writer)
         }
     }
 
@@ -154,6 +157,7 @@ extension MetadataRecord {
         case .clientQuota: .clientQuota(try ClientQuotaRecord(from: &cursor))
         case .account: .account(try AccountRecord(from: &cursor))
         case .mirror: .mirror(try MirrorRecord(from: &cursor))
+        case .remote: .remote(try RemoteRecord(from: &cursor))
         }
     }
 }
@@ -348,7 +352,7 @@ extension ClientQuotaRecord {
 // string, but without a limit of its length. An array is a varint with its count, then its elements.
 
 extension ByteWriter {
-    mutating func writeField(_ text: String) {
+    package mutating func writeField(_ text: String) {
         writeUnsignedVarint(UInt32(text.utf8.count) + 1)
         writeText(text)
     }
@@ -364,7 +368,7 @@ extension ByteWriter {
 }
 
 extension ByteCursor {
-    mutating func field() throws(DecodeError) -> String {
+    package mutating func field() throws(DecodeError) -> String {
         guard let text = try optionalField() else { throw .unexpectedNull }
         return text
     }
@@ -380,7 +384,7 @@ extension ByteCursor {
         try elements(minimumSize: 4) { cursor throws(DecodeError) in NodeID(try cursor.int32()) }
     }
 
-    mutating func elements<Element>(
+    package mutating func elements<Element>(
         minimumSize: Int, _ read: (inout ByteCursor) throws(DecodeError) -> Element
     ) throws(DecodeError) -> [Element] {
         let count = Int(try unsignedVarint())

@@ -16,6 +16,7 @@ public enum MetadataRecord: Sendable, Equatable {
     case clientQuota(ClientQuotaRecord)
     case account(AccountRecord)
     case mirror(MirrorRecord)
+    case remote(RemoteRecord)
 }
 
 /// The cluster's level of a feature; 0 removes it.

@@ -20,6 +20,7 @@ struct BrokerStartup {
     /// Where the metadata of the cluster is; nil for a broker that is alone.
     private let cluster: ClusterSettings?
     private let makeEtcdClient: EtcdClientMaker?
+    private let makeObjectStore: ObjectStoreMaker?
     private let interruption: StartInterruption
     private let failed: @Sendable (StartupError) -> Void
     private let https: HTTPSecurity
@@ -31,14 +32,17 @@ struct BrokerStartup {
     ///
     /// - Parameters:
     ///   - etcd: makes the client for a cluster's etcd; nil for one that uses etcd's HTTP gateway.
+    ///   - objectStore: opens the store of the backup; nil for the one that `martlet.remote.url` names.
     ///   - interruption: is notified of each step of the start.
     ///   - failed: is called if the broker cannot go on after it has started.
     init(
         _ configuration: BrokerConfiguration, fileSystem: any FileSystem, build: BuildInfo, etcd: EtcdClientMaker?,
+        objectStore: ObjectStoreMaker?,
         interruption: StartInterruption, failed: @escaping @Sendable (StartupError) -> Void
     ) throws(StartupError) {
         self.interruption = interruption
         makeEtcdClient = etcd
+        makeObjectStore = objectStore
         self.failed = failed
         self.configuration = configuration
         self.fileSystem = fileSystem
@@ -153,6 +157,7 @@ struct BrokerStartup {
             diskThreads: threads.disks, openFileLimit: limits.logs, progress: status.progress)
         return BrokerContext(
             configuration: configuration, build: build, cluster: cluster, makeEtcdClient: makeEtcdClient,
+            makeObjectStore: makeObjectStore,
             status: status, connectionLimit: limits.connections, partitions: partitions,
             resolvers: try BlockingPool(name: "resolver", threads: 2),
             searches: try BlockingPool(name: "search", threads: 1),

@@ -4,6 +4,7 @@ import ControlPlane
 import GroupService
 import MirrorService
 import RegistryService
+import RemoteService
 import ShareService
 import TransactionService
 
@@ -16,6 +17,7 @@ let brokerServices: [any ShardService.Type] = [
     TransactionCoordinatorService.self,
     SchemaRegistryService.self,
     MirroringService.self,
+    RemoteStorageService.self,
     UsageService.self,
     ConsoleAPIService.self,
 ]

@@ -28,6 +28,7 @@ package struct StartedBroker: Sendable {
     ///
     /// - Parameters:
     ///   - etcd: makes the client for the etcd of a cluster; nil for one that uses etcd's HTTP gateway.
+    ///   - objectStore: opens the store of the backup; nil for the one that `martlet.remote.url` names.
     ///   - interruption: is notified of each step of the start.
     ///   - failed: is called if the broker cannot go on after it has started. The caller has to stop it.
     ///   - completion: is called once, on one of the broker's threads, perhaps before this returns. After a failure the
@@ -37,12 +38,13 @@ package struct StartedBroker: Sendable {
     package static func begin(
         _ configuration: BrokerConfiguration, fileSystem: any FileSystem, build: BuildInfo = .unknown,
         etcd: (@Sendable (_ loop: EventLoop) throws -> any EtcdClient)? = nil,
+        objectStore: ObjectStoreMaker? = nil,
         interruption: StartInterruption = StartInterruption(),
         failed: @escaping @Sendable (StartupError) -> Void = { _ in },
         completion: @escaping @Sendable (Outcome) -> Void
     ) throws(StartupError) -> StartedBroker {
         let startup = try BrokerStartup(
-            configuration, fileSystem: fileSystem, build: build, etcd: etcd, interruption: interruption, failed: failed)
+            configuration, fileSystem: fileSystem, build: build, etcd: etcd, objectStore: objectStore, interruption: interruption, failed: failed)
         return try startup.run(completion: completion)
     }
 

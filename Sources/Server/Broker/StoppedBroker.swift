@@ -11,8 +11,8 @@ import Runtime
 
 /// A broker that does not run, as the commands of an offline recovery see it: its log directories, and its way to etcd.
 package struct StoppedBroker {
-    private let configuration: BrokerConfiguration
-    private let fileSystem: any FileSystem
+    let configuration: BrokerConfiguration
+    let fileSystem: any FileSystem
 
     package init(_ configuration: BrokerConfiguration, fileSystem: any FileSystem) {
         self.configuration = configuration

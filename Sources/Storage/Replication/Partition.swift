@@ -19,6 +19,8 @@ public final class Partition {
     public private(set) var leaderEpoch: LeaderEpoch
     /// The first offset that consumers do not see yet.
     public private(set) var highWatermark: Int64
+    /// While this is set, the high watermark does not advance. `advance` has to be called afterwards.
+    public var isHighWatermarkFrozen = false
     public private(set) var failure: StorageFailure?
     public var isClosed: Bool { failure == .closed }
     /// `min.insync.replicas` of the topic.
@@ -207,7 +209,7 @@ public final class Partition {
         } else {
             target = min(ofLeader.highWatermark, log.writtenOffset)
         }
-        guard target > highWatermark else { return }
+        guard target > highWatermark, !isHighWatermarkFrozen else { return }
         precondition(target <= log.writtenOffset, "nothing is committed that was not written")
         highWatermark = target
         let hasEndedTransaction = log.highWatermarkAdvanced(to: target)

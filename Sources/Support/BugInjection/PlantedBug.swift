@@ -97,6 +97,13 @@ public enum PlantedBug: CaseIterable, Sendable {
     case acquiredRecordsNotStored
     case archivingRecordsNotStored
     case failedDeadLetterTakenForWritten
+    // The backup
+    case cutWithoutFreeze
+    case compactedRangeAppended
+    case pointerCommittedBelowFence
+    case restoreWithoutPin
+    case leaderIgnoresPointer
+    case recoveryLeavesTransactionsOpen
 }
 
 #if PLANTED_BUGS

@@ -38,6 +38,8 @@ public enum Threshold: CaseIterable, Sendable {
     case shareRanges
     case shareBatchSlicing
     case shareStateWrites
+    case backupExtent
+    case backupManifest
 }
 
 #if DEBUG || SMALL_THRESHOLDS

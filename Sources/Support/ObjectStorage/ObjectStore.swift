@@ -9,8 +9,8 @@
 public protocol ObjectStore: AnyObject {
     /// Stores an object, whole or not at all. After a success it is durable, and every later read and listing finds it.
     ///
-    /// After `unavailable` the object may exist, or may appear at any later time, even after it was deleted. An upload
-    /// that is repeated should therefore take a new key.
+    /// After `unavailable` the object may exist, or may appear at any later time, even after it was deleted. A key
+    /// must therefore never be used for other bytes.
     func put(_ bytes: [UInt8], at key: ObjectKey, completion: @escaping (ObjectStoreResult<Void>) -> Void)
 
     /// Reads an object, or exactly the bytes of a range. It never returns fewer.

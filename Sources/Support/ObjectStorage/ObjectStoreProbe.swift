@@ -167,3 +167,18 @@ extension Result where Failure == ObjectStoreError {
         flatMap { value in isExpected(value) ? .success(()) : .failure(.unexpectedResponse(reason)) }
     }
 }
+
+extension ObjectStoreProbe.Step {
+    /// What the step does, for messages.
+    public var title: String {
+        switch self {
+        case .findBucket: "find the store"
+        case .write: "write an object"
+        case .read: "read it"
+        case .readRange: "read a part of it"
+        case .list: "list it"
+        case .delete: "delete it"
+        case .readDeleted: "see that it is gone"
+        }
+    }
+}

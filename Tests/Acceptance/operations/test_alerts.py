@@ -172,6 +172,8 @@ STORIES = {
         12,
         {"mirror": "m"},
     ),
+    "the bucket is away": ("BackupOld", {"martlet_remote_restore_point_age_seconds": "0+60x30"}, 22, {}),
+    "a few points are partial": ("BackupOld", {"martlet_remote_restore_point_age_seconds": "0+60x8 30x22"}, 22, None),
     "etcd is full": ("EtcdFull", {'martlet_etcd_problem{problem="full"}': "0x5 1x5"}, 7, {}),
     "there was nothing new to commit": ("GroupNeverCommits", {UNCOMMITTED: "50x120", END: "50x120"}, 60, None),
 }

@@ -20,7 +20,6 @@ from testkit.selection import need
 
 pytestmark = pytest.mark.martlet
 
-PAGE = "docs/OBJECT-STORAGE.md"
 STEPS = ["findBucket", "write", "read", "readRange", "list", "delete", "readDeleted"]
 EMPTY_LISTING = 200, "<ListBucketResult><Prefix>probes/</Prefix><IsTruncated>false</IsTruncated></ListBucketResult>"
 
@@ -39,24 +38,6 @@ def check(url, *options, **variables):
     report = json.loads(done.stdout)
     assert done.returncode == (1 if report["failure"] else 0)
     return report
-
-
-@pytest.fixture(scope="module")
-def server_named(tmp_path_factory):
-    """Starts each kind of server when a test first asks for it."""
-    with contextlib.ExitStack() as servers:
-
-        @functools.cache
-        def start(name):
-            kind = SERVERS[name]
-            return servers.enter_context(kind(need(kind.variable), tmp_path_factory.mktemp(name)))
-
-        yield start
-
-
-@pytest.fixture(params=SERVERS)
-def server(request, server_named):
-    return server_named(request.param)
 
 
 @pytest.mark.gate
@@ -109,11 +90,9 @@ def test_a_missing_permission_is_named(server_named):
         assert server.keys() == []
 
 
-def test_the_page_checks_a_directory(tmp_path):
-    (_, script), (_, shown) = code_blocks(PAGE, "## Try it")
-    environment = {"PATH": f"{BINARY.parent}:{os.environ['PATH']}"}
-    printed = run_script(script, cwd=tmp_path, env=environment).stdout
-    assert printed.replace(str(tmp_path), "/home/ann") == shown
+def test_a_directory_passes_and_keeps_no_file(tmp_path):
+    (tmp_path / ".martlet-store").mkdir()
+    assert check(f"file://{tmp_path}")["passed"] == STEPS
     assert [path for path in tmp_path.rglob("*") if path.is_file()] == []
 
 

@@ -31,10 +31,12 @@ package struct SimulatedBroker {
 
     /// Begins to start a broker.
     ///
-    /// - Parameter etcd: has the metadata, if the configuration names a metadata store.
+    /// - Parameters:
+    ///   - etcd: has the metadata, if the configuration names a metadata store.
+    ///   - bucket: has the backup, if the configuration names an object store.
     package init(
         _ configuration: BrokerConfiguration, at address: SocketAddress, on disk: SimulatedFileSystem,
-        in simulation: Simulation, etcd: SimulatedEtcd? = nil
+        in simulation: Simulation, etcd: SimulatedEtcd? = nil, bucket: SimulatedBucket? = nil
     ) throws {
         self.simulation = simulation
         process = simulation.makeProcess("broker", address: address)
@@ -45,6 +47,7 @@ package struct SimulatedBroker {
                 try StartedBroker.begin(
                     configuration, fileSystem: disk,
                     etcd: etcd.map { etcd in { @Sendable loop in etcd.makeClient(on: loop, of: address) } },
+                    objectStore: bucket.map { bucket in { @Sendable loop in bucket.makeClient(on: loop) } },
                     failed: { failure.put($0) }, completion: { outcome.put($0) })
             }
         } catch {

@@ -14,6 +14,8 @@ final class ClusterMember {
     private var input = ConfigurationInput()
     private let simulation: Simulation
     private let etcd: SimulatedEtcd
+    /// For a broker whose settings name an object store.
+    var bucket: SimulatedBucket?
     private let observe: @Sendable (Partition) -> Void
     private(set) var disk: SimulatedFileSystem
     private(set) var broker: SimulatedBroker?
@@ -52,7 +54,7 @@ final class ClusterMember {
     func start() throws {
         simulation.withNetworkFaults { $0.join(address) }
         do {
-            broker = try SimulatedBroker(BrokerConfiguration(input), at: address, on: disk, in: simulation, etcd: etcd)
+            broker = try SimulatedBroker(BrokerConfiguration(input), at: address, on: disk, in: simulation, etcd: etcd, bucket: bucket)
             broker?.observeReplicas(observe)
             (diskTrouble, hadDiskTrouble) = (nil, false)
         } catch {
@@ -91,8 +93,11 @@ final class ClusterMember {
         losePower(using: &generator)
         disk = SimulatedFileSystem(seed: generator.next())
         // The others rejoin by themselves, once their partitions have running leaders.
-        if id.isMultiple(of: 2) { input.arguments.append(.init(key: "martlet.log.dirs.accept.lost", value: "true")) }
+        if id.isMultiple(of: 2) { acceptLostDirectories() }
     }
+
+    /// Lets the broker start without its disk, even if it had the only replica of a partition.
+    func acceptLostDirectories() { input.arguments.append(.init(key: "martlet.log.dirs.accept.lost", value: "true")) }
 
     /// Somebody removes the directory of a partition while the machine is down.
     func losePartition(using generator: inout SeededGenerator) throws {

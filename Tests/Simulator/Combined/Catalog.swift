@@ -66,7 +66,7 @@ struct Catalog {
     /// - Parameter holder: this site, or one with a mirror of it, which has the schemas in a context of this site's name.
     func check(in holder: Site, _ driver: SimulationDriver) throws {
         let rules: [AclBinding] = try holder.client.call { $0.client.admin.acls.describe(completion: $1) }
-        let context = holder === site ? "" : ":.\(site.name):"
+        let context = holder.name == site.name ? "" : ":.\(site.name):"
         let subjects = try holder.members[0].askRegistry("GET", "subjects", query: ["subjectPrefix": ":*:"], "", driver)
         for (number, (kind, state)) in entries.enumerated() {
             let isThere =

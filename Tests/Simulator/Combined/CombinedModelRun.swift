@@ -45,6 +45,8 @@ package final class CombinedModelRun: ModelRun {
     private var httpQueues: [HTTPQueueWorkload] = []
     private let hasRedrives: Bool
     private var redrives: RedriveWorkload?
+    /// Of `west` or of `east`; nil in most runs.
+    private let backup: (workload: BackupWorkload, site: Int)?
     private var writers: [SiteClient] = []
 
     package var trace: [String] { driver.trace }
@@ -65,9 +67,19 @@ package final class CombinedModelRun: ModelRun {
         hasRedrives = seed % 4 >= 2 || hasEverything
         var settings = Self.shortLocks
         if hasQuietPeriods { settings.merge(Self.shortExpiry) { $1 } }
-        let east = try Site(
-            "east", firstID: 1, size: generator.chance(0.5) ? 3 : 4, settings, driver, seed: generator.next())
-        let west = try Site("west", firstID: 11, size: 1, settings, driver, seed: generator.next())
+        var backup: (workload: BackupWorkload, site: Int)?
+        if [4, 5, 6].contains(seed % 8) || hasEverything {
+            backup = (BackupWorkload(isLeisurely: hasQuietPeriods, driver, seed: ~seed), site: Int(seed / 8 % 2))
+        }
+        self.backup = backup
+        func makeSite(_ index: Int, name: String, firstID: Int, size: Int, _ driver: SimulationDriver) throws -> Site {
+            let workload = backup?.site == index ? backup?.workload : nil
+            return try Site(
+                name, firstID: firstID, size: size, settings.merging(workload?.settings ?? [:]) { $1 }, driver,
+                seed: generator.next(), bucket: workload?.bucket)
+        }
+        let east = try makeSite(0, name: "east", firstID: 1, size: generator.chance(0.5) ? 3 : 4, driver)
+        let west = try makeSite(1, name: "west", firstID: 11, size: 1, driver)
         sites = [east, west]
         mirrors = Array([(east, west), (west, east)].shuffled(using: &generator).prefix(generator.chance(0.5) ? 1 : 2))
         catalogs = sites.map(Catalog.init)
@@ -82,8 +94,8 @@ package final class CombinedModelRun: ModelRun {
 
     deinit {
         (driver.check, driver.checkLasting) = ({}, {})
-        for client in writers + sites.map(\.client) { client.kill() }
-        for member in sites.flatMap(\.members) { member.kill() }
+        for writer in writers { writer.kill() }
+        for site in sites { site.end() }
     }
 
     package func live() throws {
@@ -103,6 +115,7 @@ package final class CombinedModelRun: ModelRun {
             }
             for _ in 0..<Int.random(in: 2...10, using: &generator) {
                 try perform(operations[Int.random(in: operations.indices, using: &generator)])
+                if let backup, generator.chance(0.15) { backup.workload.disturbBucket() }
                 try passSome()
                 try positions?.work()
                 try redrives?.interrupt()
@@ -112,8 +125,10 @@ package final class CombinedModelRun: ModelRun {
             try repair()
             try passSome()
             try passQuietly()
+            if let backup { try backup.workload.checkEarlierPoint(of: sites[backup.site], history: history) }
             try settle()
             try compare()
+            try compareRestoredSite()
         } catch let obstacle as NotYet {
             throw ModelFailure("a request fails without any fault: \(obstacle.reason)")
         }
@@ -137,6 +152,7 @@ package final class CombinedModelRun: ModelRun {
     private func repair() throws {
         driver.note("all faults end")
         driver.simulation.withNetworkFaults { $0.restoreLinks() }
+        backup?.workload.repair()
         for site in sites { try site.repair() }
     }
 
@@ -240,9 +256,9 @@ extension CombinedModelRun {
             case .failingDisk: trouble(member, .failing)
             case .move: try move(anyPartition(in: site), in: site)
             case .moveAwayAndBack: try moveAwayAndBack(anyPartition(in: site), from: member, in: site)
-            case .deleteRecords: try deleteRecords(in: site)
+            case .deleteRecords: try site.deleteSomeRecords(noting: history, using: &generator)
             case .changeSetting: try changeSetting(in: site)
-            case .limitRetention: try limitRetention(in: site)
+            case .limitRetention: try site.limitRetention(noting: history, using: &generator)
             case .throttleMirror: try throttleMirror(in: site)
             case .pauseMirror: try alterMirror(in: site, ["state": "paused"])
             case .addToCatalog: try catalogs[index].add(any(Catalog.Kind.allCases), in: life, through: member, driver)
@@ -318,26 +334,6 @@ extension CombinedModelRun {
         try alterMirror(in: site, ["topic.min.insync.replicas": "\(replicas)"])
     }
 
-    private func deleteRecords(in site: Site) throws {
-        let partition = TopicPartition(topic: site.topics.retained, partition: 0)
-        let bounds = try site.client.bounds(of: partition)
-        let offset = Int64.random(in: bounds.lowerBound...bounds.upperBound, using: &generator)
-        driver.note("the records of \(partition) before \(offset) are deleted")
-        changeDeletions(of: partition) { $0.allowedStart = max($0.allowedStart, offset) }
-        try site.client.deleteRecords(of: partition, before: offset)
-        changeDeletions(of: partition) { $0.acknowledgedStart = max($0.acknowledgedStart, offset) }
-    }
-
-    private func limitRetention(in site: Site) throws {
-        changeDeletions(of: TopicPartition(topic: site.topics.retained, partition: 0)) { $0.allowedStart = .max }
-        let (name, value) = any([("retention.bytes", "4000"), ("retention.ms", "3000"), ("retention.ms", "-1")])
-        try site.client.set(name, value, of: .topic(site.topics.retained))
-    }
-
-    private func changeDeletions(of partition: TopicPartition, _ change: (inout RecordHistory.Deletions) -> Void) {
-        history.change { change(&$0.deletions[partition, default: .init()]) }
-    }
-
     private func changeSetting(in site: Site) throws {
         let (name, values) = any([
             ("min.insync.replicas", ["1", "2", "3"]), ("segment.ms", ["50", "5000"]),
@@ -389,6 +385,13 @@ extension CombinedModelRun {
             for holder in [site] + mirrors.filter({ $0.source === site }).map(\.target) {
                 try driver.eventually("catalog") { try catalog.check(in: holder, driver) }
             }
+        }
+    }
+
+    private func compareRestoredSite() throws {
+        guard let (workload, index) = backup else { return }
+        try workload.checkNewestPoint(of: sites[index], history: history) { restored in
+            try driver.eventually("restored catalog") { try catalogs[index].check(in: restored, driver) }
         }
     }
 

@@ -13,6 +13,7 @@ struct RecordHistory: Sendable {
         let partition: TopicPartition
         let key: String
         let isTombstone: Bool
+        let isTransactional: Bool
         /// An index into `outcomes`. A record outside of a transaction has one of its own.
         let transaction: Int
         /// nil until it is acknowledged or read.
@@ -34,6 +35,8 @@ struct RecordHistory: Sendable {
     /// While this is set, writers begin few transactions.
     var isQuiet = false
     var busyWriters = 0
+    /// Set when acknowledged records are lost on purpose.
+    var allowsMovedRecords = false
     var failure: ModelFailure?
 
     mutating func beginTransaction() -> Int {
@@ -48,13 +51,13 @@ struct RecordHistory: Sendable {
     }
 
     mutating func place(_ number: Int, at offset: Int64) {
-        if let known = records[number].offset, known != offset {
+        if let known = records[number].offset, known != offset, !allowsMovedRecords {
             failure = failure ?? ModelFailure("contents: \(describe(number)) is at offset \(offset) as well")
         }
         records[number].offset = offset
     }
 
-    private func describe(_ number: Int) -> String {
+    func describe(_ number: Int) -> String {
         let record = records[number]
         let offset = record.offset.map { "\($0)" } ?? "?"
         return

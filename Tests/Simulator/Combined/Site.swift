@@ -1,11 +1,14 @@
 import Admin
 import Bytes
+import EmbeddedStore
+import EtcdStore
 import KafkaClientCore
 import KafkaMessages
 import KafkaProtocol
 import MartletConfiguration
 import Metadata
 import Runtime
+import SimulatedDisk
 
 /// One of the two Kafka clusters of a `CombinedModelRun`: its brokers, its etcd, its topics, and a client for administration.
 final class Site {
@@ -16,7 +19,8 @@ final class Site {
     /// nil while the first broker is alone, or about to be.
     private var metadata: CurrentMetadata?
     private let audit = Shared(DurabilityAudit())
-    private let settings: [String: String]
+    let settings: [String: String]
+    private let bucket: SimulatedBucket?
     private let driver: SimulationDriver
     private var generator: SeededGenerator
     private var nextID: Int
@@ -32,18 +36,39 @@ final class Site {
     /// - Parameters:
     ///   - size: the number of brokers. A single one runs without etcd.
     ///   - settings: override those that the site chooses for each broker.
+    ///   - bucket: for settings that name an object store.
+    ///   - restoredMetadata: what `martlet remote restore` has stored before the brokers start.
     init(
-        _ name: String, firstID: Int, size: Int, _ settings: [String: String], _ driver: SimulationDriver, seed: UInt64
+        _ name: String, firstID: Int, size: Int, _ settings: [String: String], _ driver: SimulationDriver, seed: UInt64,
+        bucket: SimulatedBucket? = nil, restoredMetadata: ClusterImage? = nil
     ) throws {
         (self.name, self.settings, self.driver, nextID) = (name, settings, driver, firstID)
+        self.bucket = bucket
         generator = SeededGenerator(seed: seed)
         client = try SiteClient(
             on: firstID + 100, bootstrap: Array(firstID..<firstID + size), driver, seed: generator.next())
+        if size > 1, let restoredMetadata { try foundCluster(with: restoredMetadata) }
         if size > 1 { metadata = CurrentMetadata(of: "test", in: etcd) }
-        for _ in 0..<size { try addMember() }
+        for _ in 0..<size { try addMember(restoredMetadata: size == 1 ? restoredMetadata : nil) }
     }
 
-    private func addMember() throws {
+    private func foundCluster(with image: ClusterImage) throws {
+        let client = etcd.makeImmediateClient()
+        let founder = LogFounder(
+            client, timers: client, random: generator, prefix: "/martlet/test/",
+            clusterID: UUID.random(using: &generator).description, id: ProposalID(UUID.random(using: &generator)))
+        var isFounded = false
+        founder.found(with: image) { isFounded = (try? $0.get()) != nil }
+        guard isFounded else { throw ModelFailure("restore: etcd does not take the metadata") }
+    }
+
+    /// Ends all processes of the site.
+    func end() {
+        client.kill()
+        for member in members { member.kill() }
+    }
+
+    private func addMember(restoredMetadata: ClusterImage? = nil) throws {
         let backoff = [20, 100, 1_000].randomElement(using: &generator) ?? 0
         let own = [
             ("martlet.shards", "\(Int.random(in: 1...4, using: &generator))"), ("min.insync.replicas", "2"),
@@ -60,6 +85,12 @@ final class Site {
         ) { [audit] replica in audit.change { $0.observe(replica) } }
         nextID += 1
         members.append(member)
+        member.bucket = bucket
+        if let restoredMetadata {
+            try member.disk.createDirectory(ClusterMember.directory)
+            try member.disk.syncDirectory("/")
+            try EmbeddedLog.write(restoredMetadata, to: "\(ClusterMember.directory)/metadata", on: member.disk, now: 0)
+        }
         try member.start()
     }
 
@@ -90,12 +121,12 @@ final class Site {
     }
 
     /// Waits until every broker serves, and every replica is in sync. Internal topics of a cluster have three of them.
-    func awaitHealth() throws {
+    func awaitHealth(except ignored: TopicPartition? = nil) throws {
         try driver.eventually("healing: \(name)") {
             for member in members where !member.hasStarted || metadata?.image.brokers[member.node]?.isFenced == true {
                 throw NotYet("broker \(member.id) does not serve")
             }
-            for (partition, state) in try client.partitions() {
+            for (partition, state) in try client.partitions() where partition != ignored {
                 let wanted = partition.topic.hasPrefix("_") && isCluster ? 3 : 1
                 guard state.leaderId < 0 || state.isrNodes.count < max(state.replicaNodes.count, wanted) else {
                     continue
@@ -114,6 +145,32 @@ final class Site {
             throw ModelFailure("stop: broker \(member.id) does not stop")
         }
         member.close(isClean: isClean() == true)
+    }
+}
+
+// MARK: - Deleting records
+
+extension Site {
+    private var retained: TopicPartition { TopicPartition(topic: topics.retained, partition: 0) }
+
+    func deleteSomeRecords(noting history: Shared<RecordHistory>, using generator: inout SeededGenerator) throws {
+        let bounds = try client.bounds(of: retained)
+        let offset = Int64.random(in: bounds.lowerBound...bounds.upperBound, using: &generator)
+        driver.note("the records of \(retained) before \(offset) are deleted")
+        changeDeletions(in: history) { $0.allowedStart = max($0.allowedStart, offset) }
+        try client.deleteRecords(of: retained, before: offset)
+        changeDeletions(in: history) { $0.acknowledgedStart = max($0.acknowledgedStart, offset) }
+    }
+
+    func limitRetention(noting history: Shared<RecordHistory>, using generator: inout SeededGenerator) throws {
+        changeDeletions(in: history) { $0.allowedStart = .max }
+        let limits = [("retention.bytes", "4000"), ("retention.ms", "3000"), ("retention.ms", "-1")]
+        let (name, value) = limits[Int.random(in: limits.indices, using: &generator)]
+        try client.set(name, value, of: .topic(topics.retained))
+    }
+
+    private func changeDeletions(in history: Shared<RecordHistory>, _ change: (inout RecordHistory.Deletions) -> Void) {
+        history.change { [retained] in change(&$0.deletions[retained, default: .init()]) }
     }
 }
 

@@ -13,11 +13,13 @@ import Synchronization
 final class SiteClient {
     /// What lives on the client's thread.
     final class Links {
+        unowned let eventLoop: EventLoop
         let loop: any ClientLoop
         let client: Client
         private var direct: [Int32: BrokerConnection] = [:]
 
         init(_ shard: EventLoop, _ resolvers: BlockingPool, bootstrap: [Int], seed: UInt64) {
+            eventLoop = shard
             loop = SocketClientLoop(eventLoop: shard, resolvers: resolvers, security: .plaintext)
             var configuration = ClientConfiguration(
                 bootstrapServers: bootstrap.map { Links.address(of: Int32($0)) }, clientId: "workload")
@@ -66,10 +68,10 @@ final class SiteClient {
 
     /// - Throws: `NotYet` if the call fails. It may have had its effect all the same.
     @discardableResult
-    func call<Value: Sendable>(_ call: @escaping Call<Value>) throws -> Value {
+    func call<Value: Sendable>(within timeout: Interval = .seconds(60), _ call: @escaping Call<Value>) throws -> Value {
         let result = Shared<Result<Value, ClientError>?>(nil)
         post { links in call(links) { outcome in result.change { $0 = outcome } } }
-        guard try driver.wait(atMost: .seconds(60), until: { result.change { $0 != nil } }),
+        guard try driver.wait(atMost: timeout, until: { result.change { $0 != nil } }),
             let outcome = result.change({ $0 })
         else { throw ModelFailure("client: a call does not end within its timeout") }
         return try outcome.mapError { NotYet($0.message) }.get()

@@ -11,7 +11,7 @@ package final class BucketModel: ObjectStore {
     }
 
     /// The chances, from 0 to 1, of what may happen to a request.
-    package struct Faults {
+    package struct Faults: Sendable {
         /// The server responds with 503, and does nothing.
         package var overload = 0.0
         /// The request takes effect, but its response is lost.
@@ -27,24 +27,36 @@ package final class BucketModel: ObjectStore {
     private static let timeout: Int64 = 1_000
     private static let lateness: ClosedRange<Int64> = 1...60_000
 
-    package var faults = Faults()
+    package var faults: Faults {
+        get { bucket.state.change { $0.faults } }
+        set { bucket.state.change { $0.faults = newValue } }
+    }
     /// The error with which every request of a kind is refused.
-    package var refusals: [Operation: ObjectStoreError] = [:]
-    package private(set) var objects: [ObjectKey: [UInt8]] = [:]
+    package var refusals: [Operation: ObjectStoreError] {
+        get { bucket.state.change { $0.refusals } }
+        set { bucket.state.change { $0.refusals = newValue } }
+    }
+    package var objects: [ObjectKey: [UInt8]] { bucket.state.change { $0.objects } }
 
-    private let clock: ModelClock
+    private let bucket: SimulatedBucket
+    private let clock: any ModelTimers
     private var random: SeededGenerator
     /// The keys that each unfinished listing has yet to report, by its continuation.
     private var listings: [String: [ObjectKey]] = [:]
 
-    package init(clock: ModelClock, seed: UInt64) {
-        self.clock = clock
+    /// A bucket with one client.
+    package convenience init(clock: ModelClock, seed: UInt64) { self.init(of: SimulatedBucket(), timers: clock, seed: seed) }
+
+    /// One of several clients of a bucket.
+    init(of bucket: SimulatedBucket, timers: any ModelTimers, seed: UInt64) {
+        self.bucket = bucket
+        clock = timers
         random = SeededGenerator(seed: seed)
     }
 
     package func put(_ bytes: [UInt8], at key: ObjectKey, completion: @escaping (ObjectStoreResult<Void>) -> Void) {
         serve(.put, completion: completion) { [self] in
-            objects[key] = bytes
+            bucket.state.change { $0.objects[key] = bytes }
             return .success(())
         }
     }
@@ -69,7 +81,7 @@ package final class BucketModel: ObjectStore {
 
     package func delete(_ key: ObjectKey, completion: @escaping (ObjectStoreResult<Void>) -> Void) {
         serve(.delete, completion: completion) { [self] in
-            objects[key] = nil
+            bucket.state.change { $0.objects[key] = nil }
             return .success(())
         }
     }
@@ -81,6 +93,7 @@ package final class BucketModel: ObjectStore {
     }
 
     private func makePage(of keys: [ObjectKey]) -> ObjectPage {
+        let objects = objects
         let count = Int.random(in: 0...keys.count, using: &random)
         let listed = keys.prefix(count).compactMap { key in
             objects[key].map { ListedObject(key: key, size: $0.count) }

@@ -2,6 +2,7 @@ import Admin
 import Bytes
 import KafkaClientCore
 import KafkaConnections
+import KafkaMessages
 import KafkaProtocol
 import MartletConfiguration
 import Runtime
@@ -81,8 +82,15 @@ package final class ClusterExamination {
                     ClusterFacts.BlockedQueue(
                         group: groups[index].name, pendingCount: blocked.sum(\.dying), problem: problem))
             } completion: { _ in
-                self.queryTime()
+                self.queryBackup()
             }
+        }
+    }
+
+    private func queryBackup() {
+        client.admin.backup.send(.describe) { result in
+            self.facts.backup = try? result.get()
+            self.queryTime()
         }
     }
 

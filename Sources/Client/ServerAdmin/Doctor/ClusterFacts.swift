@@ -2,6 +2,7 @@ import Admin
 import Bytes
 import KafkaClientCore
 import KafkaConnections
+import KafkaMessages
 import KafkaProtocol
 import Metadata
 
@@ -78,6 +79,8 @@ package struct ClusterFacts: Sendable {
     var fenced: [RegisteredBroker] = []
     var partitions = Partitions()
     var blockedQueues: [BlockedQueue] = []
+    /// nil for brokers that are not Martlet's, or a user who may not describe the cluster.
+    var backup: ManageBackupResponse?
     var skew: Skew?
 }
 

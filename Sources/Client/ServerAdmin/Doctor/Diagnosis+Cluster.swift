@@ -29,6 +29,7 @@ extension Diagnosis {
             \(counted(cluster.partitions.count, "partition"))
             """)
         examineEtcd(cluster.nodes)
+        if let backup = cluster.backup { examineBackup(backup) }
         if cluster.nodes.contains(where: \.hidesDirectories) {
             find(
                 .warning, "broker.directories", "the brokers' disks were not checked",

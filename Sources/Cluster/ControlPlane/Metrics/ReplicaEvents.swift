@@ -25,14 +25,3 @@ struct ReplicaEvents: Sendable, Equatable {
         if after.isElectedUncleanly(after: before) { uncleanElections += 1 }
     }
 }
-
-extension PartitionState {
-    /// Whether the partition has got a leader that may lack acknowledged records.
-    func isElectedUncleanly(after before: PartitionState) -> Bool {
-        guard leader != before.leader, inSyncReplicas == [leader] else { return false }
-        // At the end of a move, a new replica gets in sync and takes over from the leader in one step.
-        guard before.leader == .none || replicas.contains(before.leader) else { return false }
-        let complete = before.inSyncReplicas + before.eligibleLeaderReplicas
-        return complete.isEmpty ? leader != before.lastKnownLeader : !complete.contains(leader)
-    }
-}

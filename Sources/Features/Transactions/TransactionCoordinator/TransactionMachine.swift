@@ -80,6 +80,11 @@ public struct TransactionMachine: CoordinatorMachine {
                     .refusedPartitions(PartitionSet(unknown), .unknownTopicOrPartition, others: .operationNotAttempted))
             }
         }
+        if let known = transactions[command.id], isFromBeforeRestore(known),
+            let verdict = judgeAfterRestore(command, known: known, at: now)
+        {
+            return verdict
+        }
         switch (command.action, transactions[command.id]) {
         case (.initialize(_, let timeout, let client), nil):
             guard let unusedID else { return .reply(.needsProducerID) }
@@ -93,6 +98,29 @@ public struct TransactionMachine: CoordinatorMachine {
         case (.add, nil), (.verify, nil), (.end, nil): return .refuse(.invalidProducerIdMapping)
         case (.describe, let known): return .reply(known.map(Reply.described) ?? .refused(.transactionalIdNotFound))
         case (.markersWritten, _): preconditionFailure("only requests are judged")
+        }
+    }
+
+    private func isFromBeforeRestore(_ transaction: Transaction) -> Bool {
+        transaction.producer.id < rules.firstProducerID
+    }
+
+    /// Fences a producer that has outlived its cluster, and gives a new instance a new producer id. Otherwise:
+    ///
+    /// 1. A transaction writes a record, the restore point is taken, and the transaction writes a second record.
+    /// 2. The cluster is restored, with the transaction ongoing and without the second record.
+    /// 3. The producer is still running, and commits.
+    ///
+    /// - Returns: nil if the command is decided as for any other producer.
+    private func judgeAfterRestore(_ command: TransactionCommand, known: Transaction, at now: Int64) -> Verdict? {
+        switch command.action {
+        case .add, .verify, .end, .initialize(.some, _, _):
+            return .refuse(.producerFenced)
+        case .initialize(nil, let timeout, let client) where !known.state.isOpen:
+            guard let id = command.unusedProducerID else { return .reply(.needsProducerID) }
+            return .accept(Transaction(producer: .init(id: id, epoch: 0), timeoutMs: timeout, client: client))
+        case .initialize, .describe, .markersWritten:
+            return nil
         }
     }
 
@@ -194,7 +222,8 @@ public struct TransactionMachine: CoordinatorMachine {
 
     /// Milliseconds until an ongoing transaction times out; never more than its timeout, whatever the clocks say.
     private func timeLeft(_ transaction: Transaction, at now: Int64) -> Int64 {
-        Int64(transaction.timeoutMs) - max(now - transaction.startTime, 0)
+        guard !isFromBeforeRestore(transaction) else { return 0 }
+        return Int64(transaction.timeoutMs) - max(now - transaction.startTime, 0)
     }
 
     // MARK: Hard state

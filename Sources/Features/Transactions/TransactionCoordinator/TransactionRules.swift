@@ -17,6 +17,8 @@ public struct TransactionRules: Sendable {
     public var maximumBytes: Int
     public var verifiesPartitions: Bool
     public var fencesConnections: Bool
+    /// Lower producer ids were given out before the cluster was restored from a backup.
+    public var firstProducerID: Int64 = 0
 
     /// The defaults.
     public init() { self.init(.defaults) }

@@ -15,6 +15,7 @@ package final class TransactionCoordinatorService: ShardService {
     let appender: TransactionalAppender
     let markers: MarkerWriter
     private let verifier: PartitionVerifier
+    private let verification: VerificationGuard
     private let sender: MarkerSender
     private let watch: OpenTransactionWatch
     private let view: ClusterView
@@ -38,7 +39,7 @@ package final class TransactionCoordinatorService: ShardService {
             rules: TransactionRules(view.liveSettings), partitions: partitions, writer: writer,
             controllerChannel: shard.controllerChannel, peers: peers.map { $0.host })
         verifier = PartitionVerifier(view: view, host: host, topics: topics, writer: writer)
-        let verification = VerificationGuard(verifier: verifier, writer: writer)
+        verification = VerificationGuard(verifier: verifier, writer: writer)
         appender = TransactionalAppender(
             verification: verification, host: partitions, groups: groupService.groups, peers: peers.map { $0.appender })
         markers = MarkerWriter(
@@ -74,6 +75,8 @@ package final class TransactionCoordinatorService: ShardService {
         if delta.changedConfigurations.contains(where: { $0.kind != .topic }) {
             host.rules = TransactionRules(view.liveSettings)
         }
+        host.rules.firstProducerID = delta.image.remote.firstProducerID
+        verification.firstProducerID = delta.image.remote.firstProducerID
         guard !delta.changedBrokers.isEmpty else { return }
         verifier.links.brokersChanged()
         sender.links.brokersChanged()

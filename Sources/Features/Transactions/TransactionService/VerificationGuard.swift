@@ -74,9 +74,12 @@ final class VerificationGuard {
         self.writer = writer
     }
 
+    /// Lower producer ids are from before a restore. Their coordinators refuse them, so they must always be asked.
+    var firstProducerID: Int64 = 0
+
     /// Whether the producer's transaction is open in the log, so that a write needs no admission.
     func isOpen(_ hosted: HostedPartition, for producer: ProducerIDAndEpoch) -> Bool {
-        guard let known = hosted.log.producer(producer.id) else { return false }
+        guard producer.id >= firstProducerID, let known = hosted.log.producer(producer.id) else { return false }
         guard known.epoch == producer.epoch, known.transactionStart != nil else { return false }
         // A write must not overtake those that are held.
         return verifications[PartitionProducer(producer, in: hosted)] == nil

@@ -26,8 +26,10 @@ extension MetadataRecord {
                 of: record.entity.parts.map { "\($0.kind.name) \($0.name ?? "(default)")" }.joined(separator: ", "))
         case .featureLevel(let record): "set feature \(record.name) to \(record.level)"
         case .brokerUnregistration(let record): "unregister broker \(record.brokerId)"
+        case .remote(.state(.disabled)): "disable the backup"
+        case .remote(.state(.notStarted)): "enable the backup"
         // Brokers write these by themselves.
-        case .brokerRegistration, .brokerFencing, .leaderEpochRise, .producerIds: nil
+        case .brokerRegistration, .brokerFencing, .leaderEpochRise, .producerIds, .remote: nil
         }
     }
 }

@@ -2,9 +2,13 @@ import Bytes
 import EtcdGateway
 import LogStorage
 import MartletConfiguration
+import ObjectStorage
 import Partitions
 import Runtime
 import SASL
+
+/// Opens the object store of the backup, for the thread that does all work with it.
+package typealias ObjectStoreMaker = @Sendable (_ loop: EventLoop) throws -> any ObjectStore
 
 /// The settings and services that all threads of a broker share. Immutable. A class, because every request reads it and
 /// would copy a structure.
@@ -15,6 +19,8 @@ package final class BrokerContext: Sendable {
     package let cluster: ClusterSettings?
     /// Makes the client for the etcd of a cluster; nil for one that uses etcd's HTTP gateway.
     private let makeEtcdClient: EtcdClientMaker?
+    /// nil for the store that `martlet.remote.url` names. A simulation has its own.
+    package let makeObjectStore: ObjectStoreMaker?
     package let interBroker: InterBrokerSecurity
     package let identity = ClusterIdentity()
     package let status: BrokerStatus
@@ -34,11 +40,12 @@ package final class BrokerContext: Sendable {
 
     package init(
         configuration: BrokerConfiguration, build: BuildInfo, cluster: ClusterSettings?,
-        makeEtcdClient: EtcdClientMaker?, status: BrokerStatus, connectionLimit: Int, partitions: PartitionEnvironment,
+        makeEtcdClient: EtcdClientMaker?, makeObjectStore: ObjectStoreMaker?, status: BrokerStatus, connectionLimit: Int, partitions: PartitionEnvironment,
         resolvers: BlockingPool, searches: BlockingPool, logins: BlockingPool, batchWorkers: BlockingPool,
         assignors: BlockingPool
     ) {
         self.makeEtcdClient = makeEtcdClient
+        self.makeObjectStore = makeObjectStore
         self.configuration = configuration
         interBroker = InterBrokerSecurity(configuration)
         self.build = build

@@ -164,6 +164,10 @@ extension BrokerShard: PartitionEvents {
         followers.becameFollower(partition.follower, of: leader)
     }
 
+    package func mustRecover(_ partition: HostedPartition) {
+        for service in context.services { service.mustRecover(partition) }
+    }
+
     package func logStartMoved(_ partition: HostedPartition) { followers.logStartMoved(partition.follower) }
 
     package func foundDamage(in partition: HostedPartition) { followers.repairs.add(partition) }

@@ -49,6 +49,9 @@ package protocol ShardService: AnyObject, SendableMetatype {
 
     func becameLeader(_ partition: HostedPartition)
 
+    /// The broker is elected, but leads only after a recovery from the bucket. It may be called repeatedly.
+    func mustRecover(_ partition: HostedPartition)
+
     /// The partition has become a follower, or is closed. It need not have been a leader.
     func resigned(_ partition: HostedPartition)
 
@@ -85,6 +88,7 @@ extension ShardService {
     package func metadataChanged(_ delta: ClusterDelta) {}
     package func partitionsOpened() {}
     package func becameLeader(_ partition: HostedPartition) {}
+    package func mustRecover(_ partition: HostedPartition) {}
     package func resigned(_ partition: HostedPartition) {}
     package func stop() {}
     package func collectMetrics(completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {

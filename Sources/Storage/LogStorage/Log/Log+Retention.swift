@@ -153,7 +153,7 @@ extension Log {
         var deleted: [DeletedSegment] = []
         for segment in segments.segments {
             guard segment.isSealed || segment.size > 0 && staged.isEmpty, !segment.needsSealing,
-                segment.nextOffset <= highWatermark,
+                segment.nextOffset <= min(highWatermark, retainedOffset ?? .max),
                 let reason = reason(toDelete: segment, excess: excess, now: now, scope)
             else { break }
             if hasLoggedWrites, segment.nextOffset > syncedOffset {

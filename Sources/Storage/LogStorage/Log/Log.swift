@@ -60,6 +60,9 @@ public final class Log {
     /// Everything below this offset was compacted, as the directory's checkpoint says.
     public internal(set) var cleanedOffset: Int64
 
+    /// While this is set, no segment is deleted that has records from this offset on, because an upload needs them.
+    public var retainedOffset: Int64?
+
     /// Opens the log in the state that recovery found.
     public init(_ recovered: RecoveredLog) {
         configuration = recovered.configuration

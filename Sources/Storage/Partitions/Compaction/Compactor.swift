@@ -78,10 +78,10 @@ final class Compactor {
         for hosted in topics.hosted
         where hosted.directory == directory && hosted.rules.log.cleanupPolicy.contains(.compact)
             && hosted.status.move == .none && !hosted.log.isTruncating
-            && !uncleanable.contains(hosted.key)
+            && !hosted.status.isCompactionPaused && !uncleanable.contains(hosted.key)
         {
             let need = hosted.log.compactionNeed(
-                lastStableOffset: hosted.replica.lastStableOffset, now: resources.loop.expiryClockMs)
+                lastStableOffset: hosted.backup.compactionLimit, now: resources.loop.expiryClockMs)
             switch need {
             case .ready(let need):
                 dirtiest = max(dirtiest, need.dirtyRatio)
@@ -102,7 +102,7 @@ final class Compactor {
 
     private func begin(_ hosted: HostedPartition) -> Bool {
         let now = resources.loop.expiryClockMs
-        let begun = hosted.log.beginCompaction(lastStableOffset: hosted.replica.lastStableOffset, now: now)
+        let begun = hosted.log.beginCompaction(lastStableOffset: hosted.backup.compactionLimit, now: now)
         guard let compaction = begun else { return false }
         let options = options(for: hosted, now: now)
         let running = RunningCompaction(

@@ -8,6 +8,8 @@ public protocol PartitionEvents: AnyObject {
     /// Another broker leads the partition, or none (`NodeID.none`). Ends an earlier role. Called again when the leader
     /// epoch rises.
     func becameFollower(_ partition: HostedPartition, of leader: NodeID)
+    /// This broker is elected, but leads only after a recovery from the bucket. It may be called repeatedly.
+    func mustRecover(_ partition: HostedPartition)
     /// Records at the beginning of the log were deleted.
     func logStartMoved(_ partition: HostedPartition)
     /// The log has records that cannot be read. Called each time that a read meets them.

@@ -11,6 +11,7 @@ extension PartitionHost {
     /// unavailable, and the directories of those that it removes have other names.
     public func apply(_ delta: ClusterDelta, completion applied: @escaping () -> Void) {
         let image = delta.image
+        resources.image = image
         let haveRolesChanged = !delta.changedBrokers.isEmpty && resources.members.update(image)
         let rest = Countdown(completion: applied)
         for id in delta.removedTopics.keys { remove(id, rest) }
@@ -24,6 +25,7 @@ extension PartitionHost {
             topics[id]?.applyFirstOwnOffsets(from: image.mirrors)
         }
         if haveRolesChanged { for hosted in Array(topics.hosted) { roles.assign(to: hosted) } }
+        if delta.remoteChanged { roles.pointersChanged(from: delta.base.remote, to: image.remote) }
         assign(assigned, rest)
         reconfigure(delta.changedConfigurations, image, defaults)
         rest.finish()

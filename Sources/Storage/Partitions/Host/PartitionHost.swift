@@ -45,6 +45,7 @@ public final class PartitionHost {
         roles = ReplicaRoles(resources, topics)
         opener.opened = roles.assign
         resources.host.endCompaction = { [unowned self] in compactor.end($0.key, completion: $1) }
+        resources.host.assignRole = { [unowned self] in roles.assign(to: $0) }
         resources.host.move = { [unowned self] in mover.move($0, to: $1) }
         resources.host.keptStartMoved = { [unowned self] in events?.logStartMoved($0) }
         resources.host.foundDamage = { [unowned self] in events?.foundDamage(in: $0) }

@@ -20,6 +20,8 @@ public final class ReplicaRoles {
     var unusable: Set<DirectoryIndex> = []
     /// The directories whose writes or syncs were too slow at the last check.
     var late: Set<DirectoryIndex> = []
+    /// The elected leaders that recover from the bucket.
+    private var recovering: [PartitionKey: HostedPartition] = [:]
 
     init(_ resources: PartitionResources, _ topics: TopicTable) {
         self.resources = resources
@@ -29,14 +31,26 @@ public final class ReplicaRoles {
     /// Applies the role that the metadata gives the replica.
     func assign(to hosted: HostedPartition) {
         guard let route = topics[hosted.topicID]?.route(hosted.id.partition) else { return }
-        let assignment = resources.members.assignment(route.state)
+        var assignment = resources.members.assignment(route.state)
+        let isServing = hosted.replica.isLeader && hosted.replica.leaderEpoch == assignment.leaderEpoch
+        hosted.status.isRecovering = assignment.role == .leader && !isServing && hosted.recovery.isDue
+        if hosted.status.isRecovering { assignment.role = .none }
+        recovering[hosted.key] = hosted.status.isRecovering ? hosted : nil
         switch hosted.apply(assignment) {
         case .none: break
         case .role where assignment.role == .leader: events?.becameLeader(hosted)
         case .epoch where assignment.role == .leader: break
         case .role, .epoch: follow(hosted)
         }
+        if hosted.status.isRecovering { events?.mustRecover(hosted) }
         if assignment.role != .none, !hosted.log.corruptOffsets.isEmpty { events?.foundDamage(in: hosted) }
+    }
+
+    /// Lets the leaders serve whose recoveries from the bucket have ended.
+    func pointersChanged(from before: RemoteImage, to after: RemoteImage) {
+        recovering = recovering.filter { !$0.value.replica.isClosed }
+        let changed = recovering.values.filter { before[$0.key] != after[$0.key] }
+        for hosted in changed.sorted(by: { $0.id < $1.id }) { assign(to: hosted) }
     }
 
     /// Replicates a partition that this broker does not lead, as long as its disk is usable.

@@ -42,6 +42,7 @@ public final class HostedPartition {
         tail = resources.tails.makeTail()
         beginning = LogBeginning(keptStart: replica.log.logStartOffset)
         replica.minimumInSyncReplicas = rules.minimumInSyncReplicas
+        replica.isHighWatermarkFrozen = resources.areHighWatermarksFrozen
     }
 
     public var id: TopicPartition { replica.id }

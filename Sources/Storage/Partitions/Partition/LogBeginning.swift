@@ -13,6 +13,9 @@ struct LogBeginning {
     /// A retention check that had to wait for the end of a sync, a compaction or a truncation.
     private(set) var postponedCheck: RetentionScope?
 
+    /// A retention check that may have left segments for an upload, and is repeated when that has ended.
+    var checkAfterUpload: RetentionScope?
+
     init(keptStart: Int64) { self.keptStart = keptStart }
 
     /// The first segment that a restart would find besides those of the log; nil if there is none.

@@ -65,7 +65,7 @@ public struct PartitionFollower {
     public func follow(
         records: UnsafeMutableRawBufferPointer, fetchOffset: Int64, completion: @escaping (Bool) -> Void
     ) throws(FollowRefusal) {
-        guard case .follower = replica.role, replica.failure == nil, !resources.disk.isFailed(hosted.directory),
+        guard acceptsReplicatedBatches, replica.failure == nil, !resources.disk.isFailed(hosted.directory),
             !hosted.status.isDraining
         else { throw .unavailable }
         // The disk scheduler hears of the batches only after the last one, because it may write at once. Otherwise:
@@ -107,6 +107,11 @@ public struct PartitionFollower {
             resources.loop.perform { hosted.following.stored(upTo: log.followedOffset) }
         }
         resources.loop.requestTick()
+    }
+
+    /// A leader that recovers follows the bucket.
+    private var acceptsReplicatedBatches: Bool {
+        if case .follower = replica.role { true } else { hosted.status.isRecovering }
     }
 
     /// The leader has deleted the first records of a batch, and the log begins inside that batch: it has to begin with

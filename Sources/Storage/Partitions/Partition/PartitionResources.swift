@@ -5,6 +5,7 @@ import KafkaProtocol
 import LogStorage
 import MartletConfiguration
 import MartletLogging
+import Metadata
 import Records
 import Replication
 import Runtime
@@ -23,6 +24,10 @@ final class PartitionResources {
     let refusedBatches: RefusedBatches
     var health: DirectoryHealth
     var members: ClusterMembers
+    /// The newest metadata that the partitions have been given.
+    var image = ClusterImage.empty
+    /// Whether a round of the backup is taking its cut.
+    var areHighWatermarksFrozen = false
     /// The outcomes of this tick's writes and syncs.
     var outcomes = TickOutcomes()
     var host = HostActions()
@@ -82,6 +87,8 @@ struct HostActions {
     var foundDamage: (HostedPartition) -> Void = { _ in }
     /// Leaves a partition to other brokers while its log is being repaired, or follows them again.
     var repairChanged: (HostedPartition) -> Void = { _ in }
+    /// Gives a replica the role that the metadata has for it.
+    var assignRole: (HostedPartition) -> Void = { _ in }
     /// Begins to move a partition to the log directory of a path.
     var move: (HostedPartition, String) -> ErrorCode = { _, _ in .unknownServerError }
 }

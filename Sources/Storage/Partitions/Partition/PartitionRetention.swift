@@ -35,6 +35,9 @@ public struct PartitionRetention {
     private func deleteSegments(_ scope: RetentionScope) {
         guard !resources.disk.isClosed else { return }
         if log.postponesRetention { return hosted.beginning.postpone(scope) }
+        if log.retainedOffset != nil, hosted.beginning.checkAfterUpload != .all {
+            hosted.beginning.checkAfterUpload = scope
+        }
         let now = resources.loop.expiryClockMs
         let replica = hosted.replica
         let deletion = log.enforceRetention(now: now, highWatermark: replica.highWatermark, scope: scope)

@@ -10,6 +10,12 @@ struct PartitionStatus {
     var mirrorFence: MirrorWriteFence?
     /// Whether the log is being emptied because it may have missed deletions. It follows no leader meanwhile.
     var isBeingEmptied = false
+    /// Whether the broker is elected, but has to recover from the bucket before it leads.
+    var isRecovering = false
+    /// Whether that recovery is truncating the log.
+    var isTruncatingForRecovery = false
+    /// Whether an upload copies the whole log, which must not be compacted meanwhile.
+    var isCompactionPaused = false
     /// How many truncations of the log have begun.
     var truncations = 0
     /// Queries of the log that wait for the end of its truncation.

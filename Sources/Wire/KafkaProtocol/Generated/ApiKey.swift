@@ -97,6 +97,8 @@ public enum ApiKey: Int16, CaseIterable, Sendable {
     case describeUsage = 1002
     case impersonate = 1003
     case shareState = 1004
+    case manageBackup = 1005
+    case backupRound = 1006
 }
 
 extension ApiVersionTable {
@@ -195,5 +197,7 @@ extension ApiVersionTable {
         Row(.describeUsage, "DescribeUsage", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.impersonate, "Impersonate", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.shareState, "ShareState", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.manageBackup, "ManageBackup", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.backupRound, "BackupRound", 0...0, flexibleFrom: 0, on: [.broker]),
     ]
 }

@@ -214,6 +214,8 @@ import Testing
     private static func askOfTheCluster(_ asker: inout Asker) throws {
         try asker.call(ApiVersionsRequest.self)
         try asker.call(ManageMirrorsRequest.self)
+        try asker.call(ManageBackupRequest.self)
+        try asker.call(BackupRoundRequest.self)
         try asker.call(ForwardSchemaRequest.self) {
             $0.requestData = RegistryRequest(method: "DELETE", segments: ["config"], query: [], body: []).encoded
         }

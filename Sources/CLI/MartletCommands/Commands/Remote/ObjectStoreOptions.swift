@@ -1,6 +1,7 @@
 import ArgumentParsing
 import ObjectStorage
 import ObjectStoreGateway
+import PlainText
 import Runtime
 
 /// The options that say how a bucket is reached.
@@ -28,31 +29,28 @@ struct ObjectStoreOptions: ParsableArguments {
 
     /// Opens the store, without sending anything.
     ///
+    /// - Parameter defaults: for the options that are not given.
     /// - Throws: `ValidationError` if the options, or AWS's variables and files, do not allow that.
-    func open(_ url: ObjectStoreURL, eventLoop: EventLoop, pool: BlockingPool) throws -> any ObjectStore {
-        switch url {
-        case .directory(let path):
-            guard endpoint == nil, region == nil, addressing == .auto, encryption == nil, kmsKey == nil else {
-                throw ValidationError("--endpoint, --region, --addressing, --encryption and --kms-key need s3://")
-            }
-            return DirectoryStore(path: path, eventLoop: eventLoop, pool: pool)
-        case .s3(let location):
-            do {
-                let aws = try AWSConfiguration(variables: environment())
-                return try S3Store(location: location, options: s3Options, aws: aws, eventLoop: eventLoop, pool: pool)
-            } catch {
-                throw ValidationError("\(error)")
-            }
+    func open(_ url: ObjectStoreURL, defaults: S3Options = S3Options(), eventLoop: EventLoop, pool: BlockingPool) throws -> any ObjectStore {
+        let hasBucketOption = endpoint != nil || region != nil || addressing != .auto || encryption != nil || kmsKey != nil
+        if case .directory = url, hasBucketOption {
+            throw ValidationError("--endpoint, --region, --addressing, --encryption and --kms-key need s3://")
+        }
+        do {
+            let access = try ObjectStoreAccess(url: url, options: s3Options(over: defaults), variables: environment())
+            return try access.open(on: eventLoop, pool: pool)
+        } catch {
+            throw ValidationError("\(error)")
         }
     }
 
-    private var s3Options: S3Options {
-        var options = S3Options()
-        options.endpoint = endpoint
-        options.region = region
-        options.addressing = addressing
-        options.encryption = encryption
-        options.kmsKeyID = kmsKey
+    private func s3Options(over defaults: S3Options) -> S3Options {
+        var options = defaults
+        options.endpoint = endpoint ?? defaults.endpoint
+        options.region = region ?? defaults.region
+        options.addressing = addressing == .auto ? defaults.addressing : addressing
+        options.encryption = encryption ?? defaults.encryption
+        options.kmsKeyID = kmsKey ?? defaults.kmsKeyID
         options.idleTimeout = .seconds(Int64(timeout))
         return options
     }

@@ -83,18 +83,6 @@ struct ProbeReport {
 }
 
 extension ObjectStoreProbe.Step {
-    fileprivate var title: String {
-        switch self {
-        case .findBucket: "find the store"
-        case .write: "write an object"
-        case .read: "read it"
-        case .readRange: "read a part of it"
-        case .list: "list it"
-        case .delete: "delete it"
-        case .readDeleted: "see that it is gone"
-        }
-    }
-
     /// The action and the resource of the IAM policy that the step needs.
     fileprivate func permission(in location: S3Location) -> String {
         let bucket = "arn:aws:s3:::\(location.bucket)"

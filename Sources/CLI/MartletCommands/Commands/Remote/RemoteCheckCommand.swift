@@ -36,23 +36,14 @@ struct RemoteCheckCommand: ParsableCommand {
 
     private func probe() throws -> ProbeReport {
         let pool = try BlockingPool(name: "store", threads: 1)
-        var result: Result<ProbeReport, any Error>?
-        try EventLoop.run { eventLoop in
-            do {
-                let store = try storeOptions.open(url, eventLoop: eventLoop, pool: pool)
-                let timer: ObjectStoreProbe.Timer = { milliseconds, action in
-                    eventLoop.schedule(after: .milliseconds(milliseconds), action)
-                }
-                ObjectStoreProbe.run(on: store, random: SystemRandomNumberGenerator(), timer: timer) { outcome in
-                    result = .success(ProbeReport(url: url, bucket: store as? S3Store, outcome: outcome))
-                    eventLoop.stop()
-                }
-            } catch {
-                result = .failure(error)
-                eventLoop.stop()
+        return try runEventLoop { eventLoop, finish in
+            let store = try storeOptions.open(url, eventLoop: eventLoop, pool: pool)
+            let timer: ObjectStoreProbe.Timer = { milliseconds, action in
+                eventLoop.schedule(after: .milliseconds(milliseconds), action)
+            }
+            ObjectStoreProbe.run(on: store, random: SystemRandomNumberGenerator(), timer: timer) { outcome in
+                finish(.success(ProbeReport(url: url, bucket: store as? S3Store, outcome: outcome)))
             }
         }
-        guard let result else { preconditionFailure("the event loop stops only with a result") }
-        return try result.get()
     }
 }

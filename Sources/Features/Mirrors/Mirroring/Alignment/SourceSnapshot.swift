@@ -27,7 +27,8 @@ public struct SourceTopic: Sendable {
     private static let ofMachines: Set<TopicKey> = [
         .flushMessages, .flushMs, .preallocate, .fileDeleteDelayMs, .uncleanLeaderElectionEnable,
         .leaderReplicationThrottledReplicas, .followerReplicationThrottledReplicas, .localRetentionBytes,
-        .localRetentionMs, .remoteStorageEnable, .remoteLogCopyDisable, .remoteLogDeleteOnDisable, .mirrorOrigins,
+        .localRetentionMs, .remoteStorageEnable, .remoteLogCopyDisable, .remoteLogDeleteOnDisable, .remoteBackupEnable,
+        .mirrorOrigins,
     ]
 
     /// The settings that decide which records are kept and accepted. A mirrored topic has the source's values also

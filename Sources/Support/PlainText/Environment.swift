@@ -1,7 +1,7 @@
 import Glibc
 
 /// The environment variables of this process.
-func environment() -> [String: String] {
+package func environment() -> [String: String] {
     var variables: [String: String] = [:]
     var entry = environ
     while let line = entry.pointee {

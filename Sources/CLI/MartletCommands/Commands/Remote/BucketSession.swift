@@ -1,0 +1,102 @@
+import ArgumentParsing
+import Metadata
+import ObjectStorage
+import ObjectStoreGateway
+import RemoteService
+import RemoteStorage
+import Runtime
+
+/// The options of the commands that work on a cluster's store without a broker.
+struct StoreOptions: ParsableArguments {
+    @Argument(valueName: "URL", help: "The cluster's martlet.remote.url.")
+    var url: ObjectStoreURL
+    @Option(valueName: "ID", help: "The cluster's store. (default: the only one at that URL)")
+    var store: StoreID?
+    @OptionGroup(title: "Options of a bucket") var bucket: ObjectStoreOptions
+}
+
+extension StoreID: ExpressibleByArgument {
+    /// - Throws: `InvalidArgument` if the text is no id of a store.
+    public init(argument: String) throws(InvalidArgument) {
+        guard let id = StoreID(text: argument) else { throw InvalidArgument("must be 16 hexadecimal digits") }
+        self = id
+    }
+
+    public var argumentText: String { description }
+}
+
+extension PointName: ExpressibleByArgument {
+    /// - Throws: `InvalidArgument` if the text is no name of a restore point.
+    public init(argument: String) throws(InvalidArgument) {
+        guard let name = PointName(argument) else {
+            throw InvalidArgument("must be a name that 'martlet remote points' lists")
+        }
+        self = name
+    }
+
+    public var argumentText: String { description }
+}
+
+/// Runs one operation on a store after the other, and blocks until each has ended.
+struct BucketSession {
+    private let options: StoreOptions
+    private let defaults: S3Options
+    private let pool: BlockingPool
+
+    /// - Parameter defaults: for the options of a bucket that are not given.
+    init(_ options: StoreOptions, defaults: S3Options = S3Options()) throws {
+        ProcessSetup.ignoreBrokenPipes()
+        self.options = options
+        self.defaults = defaults
+        pool = try BlockingPool(name: "store", threads: 4)
+    }
+
+    func run<Value>(_ operation: (Bucket, _ completion: @escaping RemoteCompletion<Value>) -> Void) throws -> Value {
+        try runEventLoop { eventLoop, finish in
+            let store = try options.bucket.open(options.url, defaults: defaults, eventLoop: eventLoop, pool: pool)
+            operation(Bucket(store, environment: EventLoopEnvironment(eventLoop))) { finish($0.mapError { $0 }) }
+        }
+    }
+
+    /// The stores at the URL, or the one that `--store` names.
+    func listStores() throws -> [StoreIdentity] {
+        let all: [StoreIdentity] = try run { $0.listStores(completion: $1) }
+        guard !all.isEmpty else { throw RemoteError.other("\(options.url) has no backup") }
+        guard let wanted = options.store else { return all }
+        guard let store = all.first(where: { $0.id == wanted }) else {
+            throw RemoteError.other("\(options.url) has no store \(wanted). 'martlet remote points' lists those that it has")
+        }
+        return [store]
+    }
+
+    /// The store that the command is about. If there are several, it never guesses.
+    func chooseStore() throws -> StoreIdentity {
+        let stores = try listStores()
+        guard stores.count == 1 else {
+            throw ValidationError(
+                "\(options.url) has \(stores.count) stores: choose one with --store",
+                hint: "'martlet remote points \(options.url)' lists them.")
+        }
+        return stores[0]
+    }
+}
+
+/// Runs an event loop on this thread until `body` has passed a result to `finish`.
+func runEventLoop<Value>(
+    _ body: (EventLoop, _ finish: @escaping (Result<Value, any Error>) -> Void) throws -> Void
+) throws -> Value {
+    var outcome: Result<Value, any Error>?
+    try EventLoop.run { eventLoop in
+        let finish = { (result: Result<Value, any Error>) in
+            outcome = result
+            eventLoop.stop()
+        }
+        do {
+            try body(eventLoop, finish)
+        } catch {
+            finish(.failure(error))
+        }
+    }
+    guard let outcome else { preconditionFailure("the event loop stops only with a result") }
+    return try outcome.get()
+}

@@ -1,0 +1,77 @@
+import ArgumentParsing
+import CommandSession
+import Metadata
+import PlainText
+import RemoteStorage
+import TextFormats
+
+struct RemotePointsCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "points", abstract: "List the stores at a URL, and their restore points",
+            discussion: """
+                Each cluster has a store of its own, and so has each cluster that was restored. Without --all, a row shows \
+                a store with its oldest and newest complete point. No broker is needed.
+                """,
+            examples: [
+                Example("list the stores", "martlet remote points s3://backups/production"),
+                Example("list every restore point", "martlet remote points s3://backups/production --all"),
+            ], seeAlso: ["martlet remote restore", "martlet remote verify"])
+    }
+
+    @Flag(help: "List every point that can be restored.")
+    var all = false
+    @OptionGroup var options: StoreOptions
+    @OptionGroup var output: OutputOptions
+
+    func run() throws {
+        let session = try BucketSession(options)
+        let stores = try session.listStores().map { identity in
+            let points: PointList = try session.run { $0.listPoints(of: identity.id, completion: $1) }
+            return Store(identity: identity, points: points.retained)
+        }
+        let text = output.json ? stores.map { "\($0.json)\n" }.joined() : all ? pointTable(stores) : storeTable(stores)
+        let status = Terminal.current().show(text)
+        guard status == .success else { throw status }
+    }
+
+    private struct Store {
+        let identity: StoreIdentity
+        let points: [PointName]
+
+        var json: JSON {
+            let rows = points.map { point in
+                JSON(members: [
+                    "name": .string("\(point)"), "time": .integer(point.time), "isComplete": .bool(point.isComplete),
+                ])
+            }
+            return JSON(members: [
+                "store": .string("\(identity.id)"),
+                "clusterId": identity.clusterID.isEmpty ? .null : .string(identity.clusterID),
+                "restoredFrom": identity.lender.map { .string("\($0)") } ?? .null, "points": .array(rows),
+            ])
+        }
+    }
+
+    private func storeTable(_ stores: [Store]) -> String {
+        var table = TextTable(["store", "origin", "points", "oldest complete", "newest complete"])
+        for store in stores {
+            let identity = store.identity
+            let complete = store.points.filter(\.isComplete)
+            table.append([
+                "\(identity.id)", identity.lender.map { "restored from \($0)" } ?? "cluster \(identity.clusterID)",
+                "\(store.points.count)", complete.first.map { Instant.text($0.time) } ?? "-",
+                complete.last.map { Instant.text($0.time) } ?? "-",
+            ])
+        }
+        return table.text
+    }
+
+    private func pointTable(_ stores: [Store]) -> String {
+        var table = TextTable(["store", "time", "point"])
+        for store in stores {
+            for point in store.points { table.append(["\(store.identity.id)", Instant.text(point.time), "\(point)"]) }
+        }
+        return table.text
+    }
+}

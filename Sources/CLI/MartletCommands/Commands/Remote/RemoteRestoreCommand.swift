@@ -1,0 +1,137 @@
+import ArgumentParsing
+import Broker
+import Bytes
+import CommandSession
+import Files
+import MartletConfiguration
+import Metadata
+import ObjectStorage
+import ObjectStoreGateway
+import PlainText
+import RemoteService
+import RemoteStorage
+import Runtime
+import TextFormats
+
+struct RemoteRestoreCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "restore", abstract: "Make a new cluster from a restore point",
+            discussion: """
+                Brings back topics, records, settings, offsets, schemas, users and queues as they were at one instant. Give \
+                it the settings of one new broker. The command stores only the metadata: in the etcd that \
+                martlet.metadata.store names, or else in the broker's log directory. That place has to be empty. The \
+                brokers download the records when they start.
+
+                The new cluster gets a store of its own at the same URL, so the original cluster may go on running.
+                """,
+            examples: [
+                Example("see what would come back", "martlet remote restore s3://backups/production --dry-run"),
+                Example("restore to one broker", "martlet remote restore s3://backups/production --data restored"),
+                Example(
+                    "restore three brokers to an earlier time",
+                    "martlet remote restore s3://backups/production --config server.properties --brokers 1,2,3 --at 2h"),
+            ], seeAlso: ["martlet remote points", "martlet remote status", "martlet remote remove"])
+    }
+
+    @Option(valueName: "NODES", help: "The node.id of each new broker, if the settings name an etcd.")
+    var brokers: BrokersArgument?
+    @Option(
+        valueName: "TIME",
+        help: "Take the last point before this time, such as 2026-12-24T18:00Z, or 2h for two hours ago. (default: now)")
+    var at: String?
+    @Option(valueName: "NAME", help: "Take this restore point.")
+    var point: PointName?
+    @Flag(help: "Also take a partial point, in which transactions may be incomplete.")
+    var allowPartial = false
+    @Flag(help: "Write nothing to the bucket, because it is a read-only copy. No cluster may delete from it meanwhile.")
+    var noPin = false
+    @Flag(help: "Only show what would be restored.")
+    var dryRun = false
+    @OptionGroup var options: StoreOptions
+    @OptionGroup var output: OutputOptions
+    @OptionGroup(title: "Settings of a new broker") var broker: BrokerOptions
+
+    func validate() throws {
+        guard at == nil || point == nil else { throw ValidationError("--at and --point exclude each other") }
+    }
+
+    func run() throws {
+        let terminal = Terminal.current()
+        let configuration = try BrokerConfiguration(try broker.configurationInput())
+        let target = try target(of: configuration)
+        let nowMs: Int64 = try runEventLoop { eventLoop, finish in finish(.success(eventLoop.wallClockMs)) }
+        let selection = try selection(nowMs: nowMs)
+        let newBroker = StoppedBroker(configuration, fileSystem: RealFileSystem())
+        try waitForOutcome(of: newBroker.checkRestoreTarget)
+
+        let session = try BucketSession(options, defaults: S3Options(configuration.settings))
+        let store = try session.chooseStore().id
+        let choice: ClusterRestore.Choice = try session.run { bucket, completion in
+            ClusterRestore(from: store, in: bucket).choose(selection, allowsPartial: allowPartial, completion: completion)
+        }
+        let plan = RestorePlan(choice: choice, target: target, configuration: configuration, nowMs: nowMs)
+        if output.json { terminal.writeError(plan.text) } else { try terminal.write(plan.text) }
+        guard !dryRun else {
+            let subject: KeyValuePairs<String, JSON?> = ["point": .string("\(choice.point.name)")]
+            return try terminal.write(output.choose("\nnothing was changed: this was a dry run\n", result: "planned", subject))
+        }
+
+        let image: ClusterImage = try session.run { bucket, completion in
+            ClusterRestore(from: store, in: bucket).prepare(
+                choice.point, for: target, url: "\(options.url)", writesToBucket: !noPin, completion: completion)
+        }
+        let newStore = image.remote.store.map { "\($0.id)" } ?? ""
+        do {
+            try waitForOutcome { newBroker.store(restored: image, on: $0, completion: $1) }
+        } catch  where !noPin {
+            let cleanUp = "martlet remote remove \(options.url) --store \(newStore) --force"
+            throw RemoteError.other("\(error). Nothing was restored; delete the unused store with '\(cleanUp)'")
+        }
+        try terminal.write(
+            output.choose(
+                conclusion(for: target, store: newStore), result: "restored",
+                ["point": .string("\(choice.point.name)"), "store": .string(newStore)]))
+    }
+
+    private func target(of configuration: BrokerConfiguration) throws -> RestoreTarget {
+        switch (configuration.metadataStore, brokers) {
+        case (nil, nil):
+            return .standalone(NodeID(configuration.nodeId))
+        case (nil, .some):
+            throw ValidationError(
+                "--brokers needs the etcd of the new cluster",
+                hint: "Add --config FILE, or --set martlet.metadata.store=etcd://HOST:PORT/NAME.")
+        case (.some, nil):
+            throw ValidationError("name the brokers of the new cluster", hint: "For example --brokers 1,2,3.")
+        case (.some, let brokers?):
+            return .cluster(Set(brokers.ids).sorted().map { NodeID($0) })
+        }
+    }
+
+    private func selection(nowMs: Int64) throws -> ClusterRestore.Selection {
+        if let point { return .named(point) }
+        guard let at else { return .newest }
+        guard let time = Instant.milliseconds(at) ?? Instant.duration(at).map({ nowMs - $0 }) else {
+            throw ValidationError("--at \(at) is no time", hint: "For example --at 2026-12-24T18:00Z, or --at 2h.")
+        }
+        return .at(time)
+    }
+
+    private func waitForOutcome(of step: (EventLoop, @escaping ((any Error)?) -> Void) -> Void) throws {
+        try runEventLoop { (eventLoop, finish: @escaping (Result<Void, any Error>) -> Void) in
+            step(eventLoop) { error in finish(error.map { .failure($0) } ?? .success(())) }
+        }
+    }
+
+    private func conclusion(for target: RestoreTarget, store: String) -> String {
+        let subject = target.brokers.count == 1 ? "the broker" : "all brokers"
+        let backup = noPin ? "The new cluster has no backup." : "The new cluster's store is \(store)."
+        return """
+
+            The metadata is restored. \(backup)
+            Start \(subject) with martlet.remote.url=\(options.url), and run 'martlet remote status --wait'.
+
+            """
+    }
+}

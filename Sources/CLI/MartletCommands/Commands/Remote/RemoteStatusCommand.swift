@@ -1,0 +1,88 @@
+import ArgumentParsing
+import CommandSession
+import KafkaMessages
+import PlainText
+import Runtime
+import ServerAdmin
+import TextFormats
+
+struct RemoteStatusCommand: ParsableCommand {
+    private static let pollInterval = Interval.milliseconds(500)
+
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "status", abstract: "Show how old the backup is, and how far a restore has come",
+            examples: [
+                Example("show the status", "martlet remote status"),
+                Example("wait for the end of a restore", "martlet remote status --wait"),
+            ], seeAlso: ["martlet remote checkpoint", "martlet remote points"])
+    }
+
+    @Flag(help: "Show the progress until no partition has to recover from the bucket any more.")
+    var wait = false
+    @OptionGroup var output: OutputOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        try ClusterSession.run(connection) { describe($0, lastProgress: "") }
+    }
+
+    private func describe(_ session: ClusterSession, lastProgress: String) {
+        let described = session.orFail { (status: ManageBackupResponse) in
+            guard wait, status.recoveringPartitions > 0 else {
+                session.write(output.choose(status.text, object: status.json))
+                return session.finish()
+            }
+            // Partial points are no news during a restore.
+            let failures = status.problems.filter { $0.contains("cannot") }
+            let progress = ([status.recoveryText] + failures).map { "\($0.printable)\n" }.joined()
+            if progress != lastProgress { session.terminal.writeError(progress) }
+            session.eventLoop.schedule(after: Self.pollInterval) { describe(session, lastProgress: progress) }
+        }
+        session.admin.backup.send(.describe, completion: described)
+    }
+}
+
+extension ManageBackupResponse {
+    private var stateName: String {
+        switch kind {
+        case .notConfigured: "not configured"
+        case .starting: "starting"
+        case .running: "running"
+        case .disabled: "disabled"
+        case nil: "unknown"
+        }
+    }
+
+    fileprivate var recoveryText: String {
+        "\(counted(recoveringPartitions, "partition")) with \(byteCountText(recoveringSize)) must still be downloaded"
+    }
+
+    var text: String {
+        guard kind != .notConfigured else { return "there is no backup: the brokers do not have martlet.remote.url\n" }
+        var lines = ["backup          \(stateName)", "url             \(url)"]
+        if kind == .running {
+            let age = completePointAgeMs < 0 ? "none yet" : "\(Waiting.text(completePointAgeMs)) old"
+            lines.append("store           \(store)")
+            lines.append("complete point  \(age)")
+            lines.append("records         \(byteCountText(size))")
+            lines.append("interval        \(Waiting.text(intervalMs))")
+            lines.append("window          \(Waiting.text(windowMs))")
+        }
+        if recoveringPartitions > 0 { lines.append("recovery        \(recoveryText)") }
+        lines += problems.map { "problem         \($0)" }
+        return lines.map { "\($0.printable)\n" }.joined()
+    }
+
+    var json: JSON {
+        JSON(members: [
+            "state": .string(stateName), "url": url.isEmpty ? .null : .string(url),
+            "store": store.isEmpty ? .null : .string(store), "point": point.isEmpty ? .null : .string(point),
+            "isPointComplete": .bool(isPointComplete),
+            "completePointAgeMs": completePointAgeMs < 0 ? .null : .integer(completePointAgeMs),
+            "size": .integer(size), "intervalMs": .integer(intervalMs), "windowMs": .integer(windowMs),
+            "recoveringPartitions": .integer(recoveringPartitions), "recoveringSize": .integer(recoveringSize),
+            "problems": .array(problems.map(JSON.string)),
+        ])
+    }
+}

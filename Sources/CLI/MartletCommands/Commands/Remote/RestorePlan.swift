@@ -1,0 +1,84 @@
+import Bytes
+import MartletCollections
+import MartletConfiguration
+import Metadata
+import PlainText
+import RemoteStorage
+
+/// What a restore brings back, and what it does not.
+struct RestorePlan {
+    let choice: ClusterRestore.Choice
+    let target: RestoreTarget
+    /// That of a new broker.
+    let configuration: BrokerConfiguration
+    /// Milliseconds since 1970.
+    let nowMs: Int64
+
+    private var point: RestorePoint { choice.point }
+    private var image: ClusterImage { point.image }
+    private var ageMs: Int64 { max(nowMs - point.name.time, 0) }
+    private var topics: [TopicImage] { image.topics.all.sorted { $0.name < $1.name } }
+
+    var text: String {
+        let contents = [
+            counted(image.topics.count, "topic"), counted(image.topics.partitionCount, "partition"),
+            "\(byteCountText(image.remote.size)) of records", counted(image.accounts.users.count, "user"),
+            counted(image.acls.count, "ACL"),
+        ]
+        var lines = [
+            "point     \(point.name)",
+            "time      \(Instant.text(point.name.time)), \(Waiting.text(ageMs)) ago",
+            "cluster   \(point.clusterID)",
+            "contents  \(contents.joined(separator: ", "))",
+            "brokers   \(target.brokers.map(\.description).joined(separator: ", "))",
+            "",
+        ]
+        func add(_ title: String, _ items: [String]) {
+            if !items.isEmpty { lines += ["\(title):"] + items.map { "  \($0)" } }
+        }
+        add("These newer points are damaged", choice.damagedPoints.map { "\($0.name): \($0.problem)" })
+        if !point.name.isComplete {
+            lines.append("THIS POINT IS PARTIAL. Transactions may be incomplete, and groups may be ahead of their topics.")
+        }
+        add("These partitions lack records", incompletePartitions)
+        add("These topics were not backed up, and come back empty", topics.filter { !image.isBackedUp($0.id) }.map(\.name))
+        add("Retention will delete all records of these topics at once", expiredTopics)
+        add("These topics get fewer replicas", topicsWithFewerReplicas)
+        add("These mirrors are paused, and need their passwords and certificates again", image.mirrors.settings.keys.sorted())
+        add("These settings of single brokers do not come back", brokerSettings)
+        lines.append("Permissions and passwords that were revoked since that time are valid again.")
+        return lines.map { "\($0.printable)\n" }.joined()
+    }
+
+    private var incompletePartitions: [String] {
+        point.shortfalls.filter { image.isBackedUp($0.partition.topicID) }.compactMap { shortfall in
+            let name = image.topics.name(of: shortfall.partition)
+            let uploadedEnd = image.remote[shortfall.partition].offsets.upperBound
+            guard let end = shortfall.endOffset else { return "\(name), perhaps from offset \(uploadedEnd) on" }
+            return end > uploadedEnd ? "\(name), offsets \(uploadedEnd) to \(end - 1)" : nil
+        }
+    }
+
+    /// Those whose `retention.ms` is less than the point's age.
+    private var expiredTopics: [String] {
+        let defaults = image.topicSettings(configuration.settings, brokerId: .none).defaults()
+        return topics.filter { topic in
+            let settings = defaults.overridden(by: image.configuration(of: .topic(topic.name)))
+            return settings.cleanupPolicy.contains(.delete) && settings.retentionMilliseconds ?? .max < ageMs
+        }.map(\.name)
+    }
+
+    private var topicsWithFewerReplicas: [String] {
+        let count = topics.count { topic in
+            topic.partitions.contains { $0.replicas.count - $0.addingReplicas.count > target.brokers.count }
+        }
+        return count > 0 ? ["\(counted(count, "topic")) with more than \(counted(target.brokers.count, "replica"))"] : []
+    }
+
+    private var brokerSettings: [String] {
+        let resources = image.configuredResources.filter { $0.kind == .broker && $0 != .allBrokers }
+        return resources.flatMap { resource in
+            image.configuration(of: resource).keys.map { "\($0) of broker \(resource.name)" }
+        }.sorted()
+    }
+}

@@ -1,0 +1,38 @@
+import KafkaMessages
+import PlainText
+
+/// Checks of the backup in an object store.
+extension Diagnosis {
+    /// A few partial points in a row are normal while a broker restarts.
+    private static let toleratedIntervals: Int64 = 5
+
+    mutating func examineBackup(_ status: ManageBackupResponse) {
+        switch status.kind {
+        case .notConfigured, nil: return
+        case .disabled: return observe("backup", "disabled")
+        case .starting, .running: break
+        }
+        let age = status.completePointAgeMs
+        observe("backup", age < 0 ? "\(status.url), no complete restore point" : "\(status.url), \(Waiting.text(age)) old")
+        if status.recoveringPartitions > 0 {
+            find(
+                .warning, "backup.recovering",
+                "\(counted(status.recoveringPartitions, "partition")) must still recover from the bucket",
+                why: "They do not serve until then.", fix: "martlet remote status --wait")
+        }
+        let isOld = age < 0 || age / Self.toleratedIntervals > status.intervalMs
+        let reasons = status.problems.joined(separator: "; ")
+        if isOld, age >= 0 || !reasons.isEmpty {
+            let what = age < 0 ? "there is no complete restore point" : "the newest restore point is \(Waiting.text(age)) old"
+            find(
+                .error, "backup.stale", reasons.isEmpty ? what : "\(what): \(reasons)",
+                why: "A restore would lose all records since then.",
+                fix: "correct the cause, and run: martlet remote checkpoint")
+        } else if !reasons.isEmpty {
+            find(
+                .warning, "backup.problem", "the backup has a problem: \(reasons)",
+                why: "If it lasts, the restore points grow old, or old objects are not deleted.",
+                fix: "martlet remote status")
+        }
+    }
+}

@@ -1,0 +1,151 @@
+public import Bytes
+import MartletCollections
+import MartletConfiguration
+
+/// Whether a cluster keeps a backup in an object store.
+public enum BackupState: Sendable, Equatable {
+    /// The backup begins as soon as all brokers have `martlet.remote.url`.
+    case notStarted
+    /// An operator has ended the backup.
+    case disabled
+    case running(RemoteStore)
+}
+
+/// The cluster's part of a bucket, and how far its rounds have come.
+public struct RemoteStore: Sendable, Equatable {
+    public var id: StoreID
+    /// `martlet.remote.url` when the store was created. It serves only for messages, so a bucket can be moved.
+    public var url: String
+    /// The store from which the cluster was restored, and in which it has placed a pin.
+    public var lender: StoreID?
+    /// The number of the newest round that has begun; 0 before the first one.
+    public var round: Int64 = 0
+    /// The random part of the name of that round's restore point. A clone of the cluster has another one.
+    public var roundToken: UInt64 = 0
+    /// No new pointer may refer to an object from an earlier round, unless its predecessor does. It never falls.
+    public var fence: Int64 = 0
+    /// The name of the newest restore point that is known to be in the bucket; empty if there is none.
+    public var newestPoint = ""
+    /// When the store was created, in milliseconds since 1970.
+    public var creationTime: Int64
+    /// The instant of the newest complete restore point, in milliseconds since 1970.
+    public var completePointTime: Int64?
+
+    public init(id: StoreID, url: String, lender: StoreID? = nil, creationTime: Int64) {
+        self.id = id
+        self.url = url
+        self.lender = lender
+        self.creationTime = creationTime
+    }
+}
+
+/// What the metadata says about the backup in an object store.
+public struct RemoteImage: Sendable, Equatable {
+    /// The feature that a broker lists in its registration if it has `martlet.remote.url`.
+    public static let feature = "martlet.remote.version"
+    /// The most pointers in one record, which then has at most about 80 KB.
+    public static let pointersPerRecord = 1_000
+
+    public private(set) var state = BackupState.notStarted
+    /// The sum of the sizes of all pointers, in bytes.
+    public private(set) var size: Int64 = 0
+    /// The partitions whose pointers have a pending recovery, with the sizes of these pointers.
+    public private(set) var recovering: PersistentMap<PartitionKey, Int64> = [:]
+    /// Lower producer ids were given out before the cluster was restored. They take part in no new transaction.
+    public private(set) var firstProducerID: Int64 = 0
+    private var pointers: PersistentMap<PartitionKey, RemotePointer> = [:]
+
+    /// nil unless the backup is running.
+    public var store: RemoteStore? { if case .running(let store) = state { store } else { nil } }
+
+    /// The pointer of a partition; an empty one if it has none.
+    public subscript(partition: PartitionKey) -> RemotePointer { pointers[partition] ?? RemotePointer() }
+
+    /// All pointers that are not empty, ordered by topic id and partition.
+    public var sortedPointers: [PointerChange] {
+        let changes = pointers.map { PointerChange($0.key, to: $0.value) }
+        return changes.sorted {
+            ($0.partition.topicID, $0.partition.partition) < ($1.partition.topicID, $1.partition.partition)
+        }
+    }
+
+    /// Pointers of partitions that do not exist change nothing, and neither do any while no backup is running.
+    mutating func apply(_ record: RemoteRecord, topics: TopicsImage) {
+        switch record {
+        case .state(let next):
+            state = next
+            if store == nil { removeAllPointers() }
+        case .pointers(let changes):
+            guard store != nil else { return }
+            for change in changes where topics[change.partition] != nil {
+                set(change.pointer, of: change.partition)
+            }
+        case .firstProducerID(let id):
+            firstProducerID = id
+        }
+    }
+
+    mutating func removePointers(of topic: TopicImage) {
+        guard !pointers.isEmpty else { return }
+        for partition in topic.partitionKeys { set(RemotePointer(), of: partition) }
+    }
+
+    private mutating func removeAllPointers() {
+        pointers = [:]
+        recovering = [:]
+        size = 0
+    }
+
+    private mutating func set(_ pointer: RemotePointer, of partition: PartitionKey) {
+        size &+= pointer.size &- self[partition].size
+        pointers[partition] = pointer == RemotePointer() ? nil : pointer
+        recovering[partition] = pointer.recovery == nil ? nil : pointer.size
+    }
+
+    /// None for a cluster that never had a backup, so that earlier versions can read its snapshots.
+    public var snapshotRecords: [RemoteRecord] {
+        var records: [RemoteRecord] = []
+        if state != .notStarted { records.append(.state(state)) }
+        if firstProducerID > 0 { records.append(.firstProducerID(firstProducerID)) }
+        return records + RemoteRecord.records(of: sortedPointers)
+    }
+}
+
+extension TopicImage {
+    public var partitionKeys: [PartitionKey] {
+        partitions.indices.map { PartitionKey(topicID: id, partition: Int32($0)) }
+    }
+}
+
+extension TopicsImage {
+    /// The state of a partition; nil if it does not exist.
+    public subscript(partition: PartitionKey) -> PartitionState? {
+        guard let topic = self[partition.topicID], topic.partitions.indices.contains(Int(partition.partition)) else {
+            return nil
+        }
+        return topic.partitions[Int(partition.partition)]
+    }
+
+    /// A partition's name for messages, such as `orders-3`. A topic that is gone is named by its id.
+    public func name(of partition: PartitionKey) -> String {
+        let topic = self[partition.topicID]?.name ?? "\(partition.topicID)"
+        return "\(topic)-\(partition.partition)"
+    }
+}
+
+extension ClusterImage {
+    /// Whether a backup is running, and includes the records of this topic.
+    public func isBackedUp(_ topicID: UUID) -> Bool {
+        guard remote.store != nil, let name = topics[topicID]?.name else { return false }
+        let key = TopicKey.remoteBackupEnable
+        guard !TopicName.isAlwaysBackedUp(name), let text = configuration(of: .topic(name))[key.name] else {
+            return true
+        }
+        return (try? key.definition.parse(text).boolean) ?? true
+    }
+}
+
+extension TopicName {
+    /// Whether the topic has offsets, transactions or schemas. A restore point without them would not be consistent.
+    public static func isAlwaysBackedUp(_ name: String) -> Bool { isInternal(name) || name == "_schemas" }
+}

@@ -1,0 +1,218 @@
+public import Bytes
+
+/// A change of the backup in an object store.
+public enum RemoteRecord: Sendable, Equatable {
+    /// Any other state than `running` also removes all pointers.
+    case state(BackupState)
+    case pointers([PointerChange])
+    /// See `RemoteImage.firstProducerID`.
+    case firstProducerID(Int64)
+
+    /// Divides changes among records of a bounded size.
+    public static func records(of changes: [PointerChange]) -> [RemoteRecord] {
+        stride(from: 0, to: changes.count, by: RemoteImage.pointersPerRecord).map { first in
+            .pointers(Array(changes[first...].prefix(RemoteImage.pointersPerRecord)))
+        }
+    }
+}
+
+/// A partition's next pointer. An empty pointer removes the present one.
+public struct PointerChange: Sendable, Equatable {
+    public var partition: PartitionKey
+    public var pointer: RemotePointer
+
+    public init(_ partition: PartitionKey, to pointer: RemotePointer) {
+        self.partition = partition
+        self.pointer = pointer
+    }
+}
+
+// MARK: - Stored form
+
+extension RemoteRecord {
+    /// The first byte of the stored record.
+    private enum Kind: UInt8 {
+        case notStarted, disabled, running, pointers, firstProducerID
+    }
+
+    func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .state(.notStarted):
+            writer.write(Kind.notStarted.rawValue)
+        case .state(.disabled):
+            writer.write(Kind.disabled.rawValue)
+        case .state(.running(let store)):
+            writer.write(Kind.running.rawValue)
+            store.encode(into: &writer)
+        case .pointers(let changes):
+            writer.write(Kind.pointers.rawValue)
+            writer.writeUnsignedVarint(UInt32(changes.count))
+            var previous: PointerChange?
+            for change in changes {
+                change.encode(after: previous, into: &writer)
+                previous = change
+            }
+        case .firstProducerID(let id):
+            writer.write(Kind.firstProducerID.rawValue)
+            writer.write(id)
+        }
+    }
+
+    init(from cursor: inout ByteCursor) throws(DecodeError) {
+        switch Kind(rawValue: try cursor.uint8()) {
+        case .notStarted: self = .state(.notStarted)
+        case .disabled: self = .state(.disabled)
+        case .running: self = .state(.running(try RemoteStore(from: &cursor)))
+        case .pointers:
+            var previous: PointerChange?
+            let changes = try cursor.elements(minimumSize: 6) { cursor throws(DecodeError) in
+                let change = try PointerChange(from: &cursor, after: previous)
+                previous = change
+                return change
+            }
+            self = .pointers(changes)
+        case .firstProducerID: self = .firstProducerID(try cursor.int64())
+        case nil: throw .unsupportedVersion
+        }
+    }
+}
+
+extension RemoteStore {
+    fileprivate func encode(into writer: inout ByteWriter) {
+        writer.write(id.rawValue)
+        writer.writeField(url)
+        writer.write(lender != nil)
+        if let lender { writer.write(lender.rawValue) }
+        writer.writeVarlong(round)
+        writer.write(roundToken)
+        writer.writeVarlong(fence)
+        writer.writeField(newestPoint)
+        writer.writeVarlong(creationTime)
+        writer.write(completePointTime != nil)
+        if let completePointTime { writer.writeVarlong(completePointTime) }
+    }
+
+    fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
+        id = StoreID(try cursor.uint64())
+        url = try cursor.field()
+        lender = try cursor.bool() ? StoreID(try cursor.uint64()) : nil
+        round = try cursor.naturalNumber()
+        roundToken = try cursor.uint64()
+        fence = try cursor.naturalNumber()
+        newestPoint = try cursor.field()
+        creationTime = try cursor.naturalNumber()
+        completePointTime = try cursor.bool() ? try cursor.naturalNumber() : nil
+    }
+}
+
+/// A round changes the pointer of every partition that was written, so each byte counts. A pointer leaves out the topic
+/// id and the object of its manifest if they are those of the pointer before it. It then takes about 25 bytes.
+extension PointerChange {
+    private struct Flags: OptionSet {
+        let rawValue: UInt8
+        static let hasTopicID = Flags(rawValue: 1)
+        static let hasManifest = Flags(rawValue: 2)
+        static let hasObject = Flags(rawValue: 4)
+        static let hasRecovery = Flags(rawValue: 8)
+    }
+
+    fileprivate func encode(after previous: PointerChange?, into writer: inout ByteWriter) {
+        var flags: Flags = []
+        if partition.topicID != previous?.partition.topicID { flags.insert(.hasTopicID) }
+        if let manifest = pointer.manifest {
+            flags.insert(.hasManifest)
+            if manifest.object != previous?.pointer.manifest?.object { flags.insert(.hasObject) }
+        }
+        if pointer.recovery != nil { flags.insert(.hasRecovery) }
+
+        writer.write(flags.rawValue)
+        if flags.contains(.hasTopicID) { writer.write(partition.topicID) }
+        writer.writeVarint(partition.partition)
+        writer.writeOffsets(pointer.offsets)
+        writer.writeVarint(pointer.lastEpoch.rawValue)
+        writer.writeVarlong(pointer.size)
+        if let manifest = pointer.manifest {
+            if flags.contains(.hasObject) { manifest.object.encode(into: &writer) }
+            manifest.encodeBytes(into: &writer)
+        }
+        if let recovery = pointer.recovery {
+            writer.write(recovery.abortsTransactions)
+            writer.writeVarlong(recovery.minimumEndOffset)
+        }
+    }
+
+    fileprivate init(from cursor: inout ByteCursor, after previous: PointerChange?) throws(DecodeError) {
+        let flags = Flags(rawValue: try cursor.uint8())
+        let topicID = flags.contains(.hasTopicID) ? try cursor.uuid() : previous?.partition.topicID
+        guard let topicID else { throw .unexpectedNull }
+        partition = PartitionKey(topicID: topicID, partition: try cursor.varint())
+        pointer = RemotePointer()
+        pointer.offsets = try cursor.offsets()
+        pointer.lastEpoch = LeaderEpoch(try cursor.varint())
+        pointer.size = try cursor.naturalNumber()
+        if flags.contains(.hasManifest) {
+            let object =
+                flags.contains(.hasObject) ? try RemoteObjectID(from: &cursor) : previous?.pointer.manifest?.object
+            guard let object else { throw .unexpectedNull }
+            pointer.manifest = try ObjectRange(in: object, from: &cursor)
+        }
+        if flags.contains(.hasRecovery) {
+            pointer.recovery = PendingRecovery(
+                abortsTransactions: try cursor.bool(), minimumEndOffset: try cursor.naturalNumber())
+        }
+    }
+}
+
+extension RemoteObjectID {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(store.rawValue)
+        writer.writeVarlong(round)
+        writer.write(random)
+    }
+
+    package init(from cursor: inout ByteCursor) throws(DecodeError) {
+        store = StoreID(try cursor.uint64())
+        round = try cursor.naturalNumber()
+        random = try cursor.uint64()
+    }
+}
+
+extension ObjectRange {
+    /// Writes all fields but `object`.
+    package func encodeBytes(into writer: inout ByteWriter) {
+        writer.writeOffsets(Int64(bytes.lowerBound)..<Int64(bytes.upperBound))
+        writer.write(checksum)
+    }
+
+    package init(in object: RemoteObjectID, from cursor: inout ByteCursor) throws(DecodeError) {
+        let positions = try cursor.offsets()
+        guard !positions.isEmpty else { throw .invalidLength }
+        self.object = object
+        bytes = Int(positions.lowerBound)..<Int(positions.upperBound)
+        checksum = try cursor.uint32()
+    }
+}
+
+extension ByteWriter {
+    /// Writes the lower bound and the length as varlongs.
+    package mutating func writeOffsets(_ offsets: Range<Int64>) {
+        writeVarlong(offsets.lowerBound)
+        writeVarlong(offsets.upperBound - offsets.lowerBound)
+    }
+}
+
+extension ByteCursor {
+    /// Reads a varlong that is not negative, and so far from the largest one that counting on cannot overflow.
+    package mutating func naturalNumber() throws(DecodeError) -> Int64 {
+        let number = try varlong()
+        guard (0...(Int64.max / 4 * 3)).contains(number) else { throw .invalidNumber }
+        return number
+    }
+
+    package mutating func offsets() throws(DecodeError) -> Range<Int64> {
+        let start = try naturalNumber()
+        let (end, overflows) = start.addingReportingOverflow(try naturalNumber())
+        guard !overflows else { throw .invalidNumber }
+        return start..<end
+    }
+}

@@ -1,0 +1,107 @@
+import Authorization
+import BrokerCore
+import Bytes
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import MartletCollections
+import Metadata
+import RemoteStorage
+import Runtime
+
+/// ManageBackup, version 0: Martlet's own API for the commands `martlet remote`.
+enum ManageBackupHandler {
+    private typealias Respond = (ManageBackupResponse) -> Void
+
+    static func handle(_ context: RequestContext, service: RemoteStorageService) throws {
+        let request = try context.decode(ManageBackupRequest.self)
+        guard let action = BackupAction(rawValue: request.action) else {
+            let refusal = ControllerError(.invalidRequest, "This broker does not know that command.")
+            return context.respond(ManageBackupResponse(refusal))
+        }
+        if let denial = context.denial(of: action == .describe ? .describe : .alter, on: .cluster) {
+            return context.respond(ManageBackupResponse(denial))
+        }
+        guard action == .describe || service.setup != nil else {
+            return context.respond(ManageBackupResponse(ControllerError(.invalidConfig, "martlet.remote.url is not set.")))
+        }
+        switch action {
+        case .describe: describe(context.shard, service: service, respond: context.respondLater())
+        case .checkpoint: checkpoint(context, service: service)
+        case .enable: change(context, service: service) { $0.enableBackup() }
+        case .disable: change(context, service: service) { $0.disableBackup(isForced: request.isForced) }
+        }
+    }
+
+    private static func checkpoint(_ context: RequestContext, service: RemoteStorageService) {
+        guard !context.image.isShared || context.image.controllerID == context.view.nodeID else {
+            return context.respond(ManageBackupResponse(ControllerError(.notController, nil)))
+        }
+        let respond: Respond = context.respondLater()
+        service.callWorker { worker, reply in
+            worker.checkpoint(completion: reply)
+        } completion: { [shard = context.shard] (result: Result<RoundOutcome, RemoteError>?) in
+            switch result {
+            case .success(let outcome):
+                var response = status(shard, service: service, problems: outcome.problems)
+                response.point = outcome.point.description
+                response.isPointComplete = outcome.point.isComplete
+                respond(response)
+            case .failure(let error):
+                respond(ManageBackupResponse(ControllerError(.unknownServerError, "\(error)")))
+            case nil:
+                respond(ManageBackupResponse(ControllerError(.notController, "The broker is stopping.")))
+            }
+        }
+    }
+
+    private static func change(
+        _ context: RequestContext, service: RemoteStorageService,
+        _ decision: @escaping @Sendable (Controller) -> ControllerResult<ControllerError?>
+    ) {
+        let respond: Respond = context.respondLater()
+        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
+        context.shard.controllerChannel.decide { controller, _ in
+            decision(controller)
+        } completion: { [shard = context.shard] reply, change in
+            audit({ change.auditTexts }, change.isConfirmed)
+            switch reply {
+            case .some(nil): respond(status(shard, service: service, problems: []))
+            case .some(let refusal): respond(ManageBackupResponse(refusal))
+            case nil: respond(ManageBackupResponse(ControllerError(.kafkaStorageError, "The change cannot be stored.")))
+            }
+        }
+    }
+
+    private static func describe(_ shard: ShardContext, service: RemoteStorageService, respond: @escaping Respond) {
+        service.callWorker { worker, reply in
+            reply(worker.status.problems)
+        } completion: { (problems: [String]?) in
+            respond(status(shard, service: service, problems: problems ?? []))
+        }
+    }
+
+    private static func status(
+        _ shard: ShardContext, service: RemoteStorageService, problems: [String]
+    ) -> ManageBackupResponse {
+        guard let settings = service.setup?.settings else {
+            return ManageBackupResponse(state: BackupStatusKind.notConfigured.rawValue)
+        }
+        let remote = shard.view.image.remote
+        var response = ManageBackupResponse(url: settings.url, intervalMs: settings.intervalMs, windowMs: settings.windowMs)
+        response.problems = problems
+        guard let store = remote.store else {
+            response.state = (remote.state == .disabled ? BackupStatusKind.disabled : .starting).rawValue
+            return response
+        }
+        response.state = BackupStatusKind.running.rawValue
+        response.store = store.id.description
+        response.point = store.newestPoint
+        response.isPointComplete = PointName(store.newestPoint)?.isComplete ?? false
+        response.completePointAgeMs = store.completePointTime.map { max(shard.loop.wallClockMs - $0, 0) } ?? -1
+        response.size = remote.size
+        response.recoveringPartitions = Int32(clamping: remote.recovering.count)
+        response.recoveringSize = remote.recovering.values.reduce(0, &+)
+        return response
+    }
+}

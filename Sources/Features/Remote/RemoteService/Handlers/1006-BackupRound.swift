@@ -1,0 +1,34 @@
+import Authorization
+import BrokerCore
+import Bytes
+import Controller
+import KafkaMessages
+import KafkaProtocol
+import Metadata
+import RemoteStorage
+
+/// BackupRound, version 0: Martlet's own API, by which the driver of a round has another broker take a step.
+enum BackupRoundHandler {
+    static func handle(_ context: RequestContext, service: RemoteStorageService) throws {
+        if let denial = context.denial(of: .clusterAction, on: .cluster) {
+            return context.respond(BackupRoundResponse(denial))
+        }
+        let request = try context.decode(BackupRoundRequest.self)
+        guard let step = RoundStep(rawValue: request.step), request.round > 0 else {
+            return context.respond(BackupRoundResponse(ControllerError(.invalidRequest, "it does not know that step")))
+        }
+        let round = RoundID(store: StoreID(UInt64(bitPattern: request.store)), number: request.round)
+        let respond: (BackupRoundResponse) -> Void = context.respondLater()
+        service.serve(step, of: round, timeLimitMs: Int64(request.timeLimitMs)) { outcome in
+            var response = BackupRoundResponse(outcome.problem.map { ControllerError(.kafkaStorageError, $0) })
+            response.oldestRewriteRound = outcome.oldestRewriteRound ?? -1
+            response.cuts = outcome.cuts.map { cut in
+                BackupRoundResponse.ReportedCut(
+                    topicId: cut.partition.key.topicID, partition: cut.partition.key.partition,
+                    leaderEpoch: cut.partition.leaderEpoch.rawValue, startOffset: cut.offsets.lowerBound,
+                    endOffset: cut.offsets.upperBound)
+            }
+            respond(response)
+        }
+    }
+}

@@ -1,0 +1,69 @@
+import BrokerCore
+import MartletConfiguration
+import ObjectStorage
+import ObjectStoreGateway
+import PlainText
+import RemoteStorage
+import Runtime
+
+/// What a broker with `martlet.remote.url` needs in order to reach its bucket.
+package struct RemoteSetup: Sendable {
+    let settings: BackupSettings
+    let openStore: ObjectStoreMaker
+
+    /// Returns nil for a broker without a bucket.
+    ///
+    /// - Throws: if the settings, or AWS's variables and files, are not valid.
+    init?(_ context: BrokerContext) throws {
+        guard let text = context.configuration.remoteURL else { return nil }
+        let values = context.configuration.settings
+        let access: ObjectStoreAccess
+        let url: ObjectStoreURL
+        do {
+            url = try ObjectStoreURL(text)
+            access = try ObjectStoreAccess(url: url, options: S3Options(values), variables: environment())
+        } catch {
+            throw StartupError(.configuration, "martlet.remote.url: \(error)")
+        }
+        settings = BackupSettings(
+            url: url.description, intervalMs: values[.remoteIntervalMs], windowMs: values[.remoteRestoreWindowMs])
+        if let makeStore = context.makeObjectStore {
+            openStore = makeStore
+        } else {
+            // A mounted file system that hangs must not take the threads that the logs need.
+            let pool = try BlockingPool(name: "remote-pool", threads: 4)
+            openStore = { try access.open(on: $0, pool: pool) }
+        }
+    }
+}
+
+extension S3Options {
+    /// The options that a broker's settings give.
+    package init(_ settings: BrokerSettings) {
+        func text(of setting: BrokerSetting<String?>) -> String? { settings[setting].flatMap { $0.isEmpty ? nil : $0 } }
+        self.init()
+        endpoint = text(of: .remoteEndpoint)
+        region = text(of: .remoteRegion)
+        addressing = Addressing(rawValue: settings[.remoteAddressing]) ?? .auto
+        encryption = text(of: .remoteEncryption).flatMap(Encryption.init)
+        kmsKeyID = text(of: .remoteKmsKey)
+    }
+}
+
+/// The clocks and timers of an event loop, for the objects of `RemoteStorage` that live there.
+package final class EventLoopEnvironment: RemoteEnvironment {
+    private unowned let loop: EventLoop
+    private var random = ProcessRandomNumberGenerator()
+
+    package init(_ loop: EventLoop) { self.loop = loop }
+
+    package var nowMs: Int64 { loop.nowMs }
+    package var wallClockMs: Int64 { loop.wallClockMs }
+    package var expiryClockMs: Int64 { loop.expiryClockMs }
+
+    package func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void) {
+        loop.schedule(after: .milliseconds(wait), action)
+    }
+
+    package func randomNumber() -> UInt64 { random.next() }
+}

@@ -1,0 +1,123 @@
+import BrokerCore
+import Bytes
+import Controller
+import KafkaProtocol
+import MartletLogging
+import Metadata
+import Partitions
+import RemoteStorage
+import Runtime
+
+/// A shard's part in the backup. It takes the shard's cuts, and lends its logs to the `RemoteWorker`, which has a thread
+/// of its own. Shard 0 starts that thread, and passes all messages to it.
+///
+/// On a broker without a bucket there is no such thread, and nothing here runs but the responses to commands.
+package final class RemoteStorageService: ShardService {
+    /// nil without `martlet.remote.url`.
+    let setup: RemoteSetup?
+    let view: ClusterView
+    let topics: TopicTable
+    let controllerChannel: ControllerChannel
+    let peers: Peers<RemoteStorageService>
+    let cuts: ShardCuts
+    let recoveries: ShardRecoveries
+    private let loop: EventLoop
+    private(set) var hasEnded = false
+    /// Only on shard 0, from the broker's start to its stop.
+    private var worker: Mailbox<RemoteWorker.Job>?
+    /// Ends the calls that wait for the worker, when the broker stops.
+    private var waitingCalls: [UInt64: () -> Void] = [:]
+    private var nextCall: UInt64 = 0
+
+    package static func makeShared(_ context: BrokerContext) throws -> RemoteSetup? { try RemoteSetup(context) }
+
+    package init(shard: ShardContext, shared: RemoteSetup?, peers: Peers<RemoteStorageService>) {
+        setup = shared
+        view = shard.view
+        topics = shard.topics
+        controllerChannel = shard.controllerChannel
+        loop = shard.loop
+        self.peers = peers
+        cuts = ShardCuts(host: shard.partitions, view: shard.view, loop: shard.loop)
+        recoveries = ShardRecoveries(view: shard.view, loop: shard.loop, peers: peers)
+    }
+
+    package var apis: [ServedApi] {
+        [
+            ServedApi(.manageBackup, self, ManageBackupHandler.handle),
+            ServedApi(.backupRound, self, BackupRoundHandler.handle),
+        ]
+    }
+
+    package func brokerStarted(logins _: LoginManager) {
+        guard let setup else { return }
+        let shards = (0..<view.context.shardCount).map { peers.sender(ShardIndex($0)) }
+        do {
+            let (thread, mailbox) = try RemoteWorker.start(setup, context: view.context, shards: shards)
+            worker = mailbox
+            loop.onEnd {
+                thread.stop()
+                thread.join()
+            }
+            sendMetadataToWorker()
+        } catch {
+            view.context.status.fail(StartupError(.environment, "the backup's thread cannot be started: \(error)"))
+        }
+    }
+
+    package func metadataChanged(_: ClusterDelta) { sendMetadataToWorker() }
+
+    private func sendMetadataToWorker() {
+        worker?.post { [image = view.image] in $0.update(image) }
+    }
+
+    package func mustRecover(_ partition: HostedPartition) { recoveries.begin(partition) }
+
+    package func stop() {
+        hasEnded = true
+        cuts.end()
+        recoveries.end()
+        worker.take()?.post { $0.stop() }
+        for (_, end) in exchange(&waitingCalls, with: [:]).sorted(by: { $0.key < $1.key }) { end() }
+    }
+
+    /// Runs `work` on the worker's thread, and `completion` on this shard with its reply.
+    ///
+    /// - Parameter completion: gets nil if the broker has no bucket, or is stopping.
+    func callWorker<Reply: Sendable>(
+        _ work: @escaping @Sendable (RemoteWorker, _ reply: @escaping (Reply) -> Void) -> Void,
+        completion: @escaping (Reply?) -> Void
+    ) {
+        peers.call(0, { service, reply in service.callWorkerFromFirstShard(work, completion: reply) }, completion: completion)
+    }
+
+    private func callWorkerFromFirstShard<Reply: Sendable>(
+        _ work: @escaping @Sendable (RemoteWorker, _ reply: @escaping (Reply) -> Void) -> Void,
+        completion: @escaping (Reply?) -> Void
+    ) {
+        guard let worker else { return completion(nil) }
+        let number = nextCall
+        nextCall += 1
+        waitingCalls[number] = { completion(nil) }
+        let reply = loop.expect { [self] (value: Reply) in
+            if waitingCalls.removeValue(forKey: number) != nil { completion(value) }
+        }
+        worker.post { work($0, reply) }
+    }
+
+    package func collectMetrics(completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
+        guard setup != nil else { return completion(.success(MetricsSection(BackupReport(facts: nil).write))) }
+        peers.callAll { service in
+            service.cuts.pendingOffsets
+        } completion: { [self] pending in
+            callWorker { worker, reply in
+                reply(worker.status)
+            } completion: { [self] (status: RemoteWorker.Status?) in
+                let facts = BackupReport.Facts(
+                    remote: view.image.remote, worker: status ?? RemoteWorker.Status(),
+                    pendingOffsets: pending.reduce(0, &+), nowMs: loop.wallClockMs)
+                completion(.success(MetricsSection(BackupReport(facts: facts).write)))
+            }
+        }
+    }
+}

@@ -1,0 +1,159 @@
+import BrokerCore
+import Bytes
+import Controller
+import LogStorage
+import Metadata
+import Partitions
+import RemoteStorage
+import Replication
+import Runtime
+
+/// The shards of a broker, as the worker's thread reaches them.
+final class ShardChannel {
+    typealias Sender = Peers<RemoteStorageService>.Sender
+
+    private unowned let loop: EventLoop
+    private let shards: [Sender]
+    private let partitions: PartitionEnvironment
+
+    init(loop: EventLoop, shards: [Sender], partitions: PartitionEnvironment) {
+        self.loop = loop
+        self.shards = shards
+        self.partitions = partitions
+    }
+
+    /// Runs `work` on a shard, and `completion` here with its reply.
+    func call<Reply: Sendable>(
+        _ shard: ShardIndex, _ work: @escaping @Sendable (RemoteStorageService, _ reply: @escaping (Reply) -> Void) -> Void,
+        completion: @escaping (Reply) -> Void
+    ) {
+        let reply = loop.expect(completion)
+        send(to: shard) { work($0, reply) }
+    }
+
+    private func send(to shard: ShardIndex, _ message: @escaping @Sendable (RemoteStorageService) -> Void) {
+        shards[shard.rawValue](message)
+    }
+
+    func shard(of partition: PartitionKey) -> ShardIndex { partitions.owner(of: partition.topicID, partition.partition) }
+}
+
+extension ShardChannel: MetadataChannel {
+    func decide<Reply>(
+        _ decision: @escaping @Sendable (Controller) -> ControllerResult<Reply>, completion: @escaping (Reply?) -> Void
+    ) {
+        call(
+            0,
+            { service, reply in
+                guard !service.hasEnded else { return reply(nil) }
+                service.controllerChannel.decide({ controller, _ in decision(controller) }, completion: { value, _ in reply(value) })
+            }, completion: completion)
+    }
+}
+
+extension ShardChannel: LeaderLogs {
+    func read(
+        _ partition: LedPartition, offsets: Range<Int64>, maximumBytes: Int,
+        completion: @escaping RemoteCompletion<[UInt8]>
+    ) {
+        withLeader(of: partition, completion: completion) { hosted, reply in
+            hosted.backup.read(offsets, maximumBytes: maximumBytes) { reply($0.mapError { .other($0.reason) }) }
+        }
+    }
+
+    func pauseCompaction(of partition: LedPartition, completion: @escaping RemoteCompletion<PartitionCut>) {
+        withLeader(of: partition, completion: completion) { hosted, reply in
+            hosted.backup.pauseCompaction {
+                guard let cut = hosted.cut, cut.partition == partition else { return reply(.failure(.notLeader)) }
+                reply(.success(cut))
+            }
+        }
+    }
+
+    func resumeCompaction(of partition: LedPartition) {
+        let key = partition.key
+        send(to: shard(of: key)) { $0.topics.hosted(key.topicID, key.partition)?.backup.resumeCompaction() }
+    }
+
+    private func withLeader<Value: Sendable>(
+        of partition: LedPartition, completion: @escaping RemoteCompletion<Value>,
+        _ work: @escaping @Sendable (HostedPartition, _ reply: @escaping RemoteCompletion<Value>) -> Void
+    ) {
+        let key = partition.key
+        call(
+            shard(of: key),
+            { service, reply in
+                guard !service.hasEnded, let hosted = service.topics.hosted(key.topicID, key.partition),
+                    hosted.replica.isLeader, hosted.led == partition
+                else { return reply(.failure(.notLeader)) }
+                work(hosted, reply)
+            }, completion: completion)
+    }
+}
+
+extension RemoteError {
+    fileprivate static let notLeader = RemoteError.other("its leader has changed")
+    fileprivate static let logNotChanged = RemoteError.other("its log takes no writes now")
+}
+
+/// The log of one attempt of a recovery, on its shard.
+final class ShardRecoveringLog: RecoveringLog {
+    private let key: PartitionKey
+    private let attempt: UInt64
+    private let channel: ShardChannel
+
+    init(of key: PartitionKey, attempt: UInt64, channel: ShardChannel) {
+        self.key = key
+        self.attempt = attempt
+        self.channel = channel
+    }
+
+    func compare(with ends: [RecordEnd], completion: @escaping RemoteCompletion<LogComparison>) {
+        withPartition(completion: completion) { hosted, reply in
+            let common = ends.filter { hosted.recovery.hasRecords(before: $0.offset, lastEpoch: $0.lastEpoch) }
+            let comparison = LogComparison(
+                commonEnd: common.map(\.offset).max(), logStartOffset: hosted.log.logStartOffset,
+                isCompacted: hosted.log.isCompacted)
+            reply(.success(comparison))
+        }
+    }
+
+    func truncate(to offset: Int64, completion: @escaping RemoteCompletion<Void>) {
+        change(completion: completion) { $0.truncate(to: offset, completion: $1) }
+    }
+
+    func restart(at offset: Int64, completion: @escaping RemoteCompletion<Void>) {
+        change(completion: completion) { $0.restart(at: offset, completion: $1) }
+    }
+
+    func append(_ batches: [UInt8], at offset: Int64, completion: @escaping RemoteCompletion<Void>) {
+        change(completion: completion) { $0.append(batches, at: offset, completion: $1) }
+    }
+
+    func finish(_ pending: PendingRecovery, offsets: Range<Int64>, completion: @escaping RemoteCompletion<Void>) {
+        change(completion: completion) { $0.finish(pending, offsets: offsets, completion: $1) }
+    }
+
+    private func change(
+        completion: @escaping RemoteCompletion<Void>,
+        _ step: @escaping @Sendable (PartitionRecovery, _ done: @escaping (Bool) -> Void) -> Void
+    ) {
+        withPartition(completion: completion) { hosted, reply in
+            step(hosted.recovery) { reply($0 ? .success(()) : .failure(.logNotChanged)) }
+        }
+    }
+
+    private func withPartition<Value: Sendable>(
+        completion: @escaping RemoteCompletion<Value>,
+        _ work: @escaping @Sendable (HostedPartition, _ reply: @escaping RemoteCompletion<Value>) -> Void
+    ) {
+        channel.call(
+            channel.shard(of: key),
+            { [key, attempt] service, reply in
+                guard let hosted = service.recoveries.partition(key, ofAttempt: attempt) else {
+                    return reply(.failure(.notLeader))
+                }
+                work(hosted, reply)
+            }, completion: completion)
+    }
+}

@@ -1,0 +1,125 @@
+import BrokerCore
+import Bytes
+import LogStorage
+import Metadata
+import Partitions
+import RemoteStorage
+import Replication
+import Runtime
+
+/// The cut that one shard has taken for the newest round.
+///
+/// It is *frozen*, then *waiting* for the upload, then *uploading*, and then gone. The first two states end by
+/// themselves, because the driver may die. Until the cut is gone, retention leaves the segments that its upload needs.
+final class ShardCuts {
+    /// The longest time for which a round delays acknowledgements.
+    static let longestFreeze = Interval.milliseconds(100)
+    private static let longestWait = Interval.seconds(15)
+
+    private enum Phase { case frozen, waiting, uploading }
+
+    private struct Cut {
+        let round: RoundID
+        var phase: Phase
+        var partitions: [PartitionCut] = []
+        /// The partitions that keep segments for the upload.
+        var retaining: [HostedPartition] = []
+        var timer: DeadlineToken?
+    }
+
+    private let host: PartitionHost
+    private let view: ClusterView
+    private let loop: EventLoop
+    private var cut: Cut?
+    private var hasEnded = false
+
+    init(host: PartitionHost, view: ClusterView, loop: EventLoop) {
+        self.host = host
+        self.view = view
+        self.loop = loop
+    }
+
+    /// Notes where the partitions end that this shard leads, in place of any earlier cut. False if the broker is stopping.
+    func take(for round: RoundID, freezes: Bool) -> Bool {
+        guard !hasEnded else { return false }
+        discard()
+        if freezes { host.freezeHighWatermarks() }
+        var next = Cut(round: round, phase: .waiting)
+        host.topics.forEachHosted { hosted in
+            guard let state = hosted.cut else { return }
+            next.partitions.append(state)
+            let uploadedEnd = view.image.remote[hosted.key].offsets.upperBound
+            guard state.offsets.upperBound > uploadedEnd, view.image.isBackedUp(hosted.topicID) else { return }
+            hosted.backup.retainSegments(from: max(uploadedEnd, state.offsets.lowerBound))
+            next.retaining.append(hosted)
+        }
+        cut = next
+        enter(freezes ? .frozen : .waiting)
+        return true
+    }
+
+    /// Ends the freeze. False if it has ended already, so that the high watermarks may have moved since the cut.
+    func release(_ round: RoundID) -> Bool {
+        guard cut?.round == round, cut?.phase == .frozen else { return false }
+        enter(.waiting)
+        return true
+    }
+
+    /// Returns nil if the shard does not have the cut of this round.
+    func beginUpload(of round: RoundID) -> [PartitionCut]? {
+        guard cut?.round == round else { return nil }
+        enter(.uploading)
+        return cut?.partitions
+    }
+
+    func endUpload(of round: RoundID) {
+        if cut?.round == round { discard() }
+    }
+
+    func end() {
+        hasEnded = true
+        discard()
+    }
+
+    private func enter(_ phase: Phase) {
+        if let timer = cut?.timer.take() { loop.cancel(timer) }
+        if cut?.phase == .frozen { host.releaseHighWatermarks() }
+        cut?.phase = phase
+        switch phase {
+        case .frozen: cut?.timer = loop.schedule(after: Self.longestFreeze) { [self] in enter(.waiting) }
+        case .waiting: cut?.timer = loop.schedule(after: Self.longestWait) { [self] in discard() }
+        case .uploading: break
+        }
+    }
+
+    private func discard() {
+        guard let old = cut.take() else { return }
+        if let timer = old.timer { loop.cancel(timer) }
+        if old.phase == .frozen { host.releaseHighWatermarks() }
+        for hosted in old.retaining { hosted.backup.releaseSegments() }
+    }
+
+    /// The committed offsets of this shard's leaders that the bucket does not have yet.
+    var pendingOffsets: Int64 {
+        var sum: Int64 = 0
+        host.topics.forEachHosted { hosted in
+            guard hosted.replica.isLeader, view.image.isBackedUp(hosted.topicID) else { return }
+            let uploadedEnd = max(view.image.remote[hosted.key].offsets.upperBound, hosted.log.logStartOffset)
+            sum &+= max(hosted.replica.highWatermark - uploadedEnd, 0)
+        }
+        return sum
+    }
+}
+
+extension HostedPartition {
+    var led: LedPartition { LedPartition(key: key, leaderEpoch: replica.leaderEpoch) }
+
+    /// The state of the log; nil unless this broker leads it and knows all that was committed.
+    var cut: PartitionCut? {
+        guard replica.isHighWatermarkCurrent else { return nil }
+        let end = replica.highWatermark
+        return PartitionCut(
+            partition: led, offsets: min(log.logStartOffset, end)..<end, size: log.size,
+            cleanedOffset: log.cleanedOffset)
+    }
+}

@@ -1,0 +1,115 @@
+import BrokerCore
+import Bytes
+import MartletLogging
+import Metadata
+import Partitions
+import RemoteStorage
+import Replication
+import Runtime
+
+/// The elected leaders of one shard that recover from the bucket. It repeats an attempt until its partition serves, or has
+/// another leader.
+final class ShardRecoveries {
+    private static let firstBackoff = Interval.milliseconds(250)
+    private static let longestBackoff = Interval.seconds(10)
+
+    private struct Attempt {
+        /// The worker names it in each call, so that an attempt that was replaced changes the log no more.
+        let number: UInt64
+        let hosted: HostedPartition
+        let partition: LedPartition
+        let pointer: RemotePointer
+        /// The wait after this attempt.
+        let backoff: Interval
+    }
+
+    private let view: ClusterView
+    private let loop: EventLoop
+    private let peers: Peers<RemoteStorageService>
+    private var attempts: [PartitionKey: Attempt] = [:]
+    private var failures: [PartitionKey: String] = [:]
+    private var nextNumber: UInt64 = 0
+    private var hasEnded = false
+    private var log = LimitedLogger(Logger(label: "remote"), limit: 10)
+
+    init(view: ClusterView, loop: EventLoop, peers: Peers<RemoteStorageService>) {
+        self.view = view
+        self.loop = loop
+        self.peers = peers
+    }
+
+    /// Why some partition of this shard has not recovered yet; nil if no attempt has failed.
+    var problem: String? { failures.values.min() }
+
+    /// Begins an attempt, unless one with the same leader epoch and pointer is under way.
+    func begin(_ hosted: HostedPartition) {
+        if let known = attempts[hosted.key], known.hosted === hosted, known.partition == hosted.led,
+            known.pointer == view.image.remote[hosted.key]
+        {
+            return
+        }
+        beginAttempt(for: hosted, backoff: Self.firstBackoff)
+    }
+
+    func end() {
+        hasEnded = true
+        attempts = [:]
+    }
+
+    /// The partition of an attempt; nil if that was replaced, or the partition no longer recovers.
+    func partition(_ key: PartitionKey, ofAttempt number: UInt64) -> HostedPartition? {
+        guard let attempt = attempts[key], attempt.number == number, attempt.hosted.recovery.isActive,
+            attempt.hosted.led == attempt.partition
+        else { return nil }
+        return attempt.hosted
+    }
+
+    private func beginAttempt(for hosted: HostedPartition, backoff: Interval) {
+        guard !hasEnded else { return }
+        nextNumber += 1
+        let attempt = Attempt(
+            number: nextNumber, hosted: hosted, partition: hosted.led, pointer: view.image.remote[hosted.key],
+            backoff: backoff)
+        attempts[hosted.key] = attempt
+        let request = RemoteWorker.RecoveryRequest(
+            partition: attempt.partition, attempt: attempt.number, pointer: attempt.pointer,
+            isBackedUp: view.image.isBackedUp(hosted.topicID))
+        peers.call(0) { service, reply in
+            service.callWorker({ $0.recover(request, completion: $1) }, completion: reply)
+        } completion: { [self] (result: Result<Void, RemoteError>?) in
+            ended(attempt, with: result ?? .failure(.other("this broker has no martlet.remote.url, or is stopping")))
+        }
+    }
+
+    private func ended(_ attempt: Attempt, with result: Result<Void, RemoteError>) {
+        let key = attempt.partition.key
+        guard attempts[key]?.number == attempt.number else { return }
+        let name = attempt.hosted.id
+        switch result {
+        case .success where attempt.hosted.replica.isLeader:
+            log.info(
+                "recovered a partition from the bucket", at: loop.nowMs,
+                metadata: ["partition": "\(name)", "end": .init(attempt.pointer.offsets.upperBound)])
+        case .failure(let error) where attempt.hosted.recovery.isActive:
+            failures[key] = "\(name) cannot recover from the bucket: \(error)"
+            log.error(
+                "a partition does not serve, because it cannot recover from the bucket. If its objects are lost, set "
+                    + "martlet.remote.backup.enable=false on its topic",
+                at: loop.nowMs, metadata: ["partition": "\(name)", "error": "\(error)"])
+        case .success, .failure:
+            break
+        }
+        loop.schedule(after: attempt.hosted.recovery.isActive ? attempt.backoff : .zero) { [self] in retry(attempt) }
+    }
+
+    private func retry(_ attempt: Attempt) {
+        let key = attempt.partition.key
+        guard attempts[key]?.number == attempt.number else { return }
+        guard attempt.hosted.recovery.isActive else {
+            attempts[key] = nil
+            failures[key] = nil
+            return
+        }
+        beginAttempt(for: attempt.hosted, backoff: min(attempt.backoff + attempt.backoff, Self.longestBackoff))
+    }
+}

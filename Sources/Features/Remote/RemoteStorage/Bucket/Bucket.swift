@@ -1,0 +1,156 @@
+import Metadata
+import ObjectStorage
+
+/// Reads and writes the objects of backups. Requests are repeated, and everything that is read is verified.
+public final class Bucket {
+    /// How many small requests an operation has under way at a time.
+    static let parallelRequests = 32
+
+    let environment: any RemoteEnvironment
+    private let store: RetryingStore
+
+    public init(_ store: any ObjectStore, environment: any RemoteEnvironment) {
+        self.environment = environment
+        self.store = RetryingStore(store, environment: environment)
+    }
+
+    public var statistics: BucketStatistics { store.statistics }
+
+    // MARK: Objects
+
+    func put(_ bytes: [UInt8], at key: ObjectKey, completion: @escaping RemoteCompletion<Void>) {
+        store.put(bytes, at: key) { completion($0.mapError { .request(key, $0) }) }
+    }
+
+    func get(_ key: ObjectKey, range: Range<Int>? = nil, completion: @escaping RemoteCompletion<[UInt8]>) {
+        store.get(key, range: range) { result in
+            switch result {
+            case .success(let bytes): completion(.success(bytes))
+            case .failure(.noSuchObject): completion(.failure(.missing(key)))
+            case .failure(.rangeNotSatisfiable): completion(.failure(.tooShort(key)))
+            case .failure(let error): completion(.failure(.request(key, error)))
+            }
+        }
+    }
+
+    func get(_ location: ObjectRange, completion: @escaping RemoteCompletion<[UInt8]>) {
+        get(location.object.key, range: location.bytes) { completion($0.flatMap(location.verify)) }
+    }
+
+    func list(below prefix: ObjectKey, completion: @escaping RemoteCompletion<[ListedObject]>) {
+        store.list(below: prefix) { completion($0.mapError { .request(prefix, $0) }) }
+    }
+
+    func delete(_ keys: [ObjectKey], completion: @escaping RemoteCompletion<Void>) {
+        keys.forEach(
+            limit: Self.parallelRequests,
+            { [store] key, done in store.delete(key) { done($0.mapError { .request(key, $0) }) } },
+            completion: completion)
+    }
+
+    // MARK: Stores
+
+    /// Reads the identities of all stores, the oldest first.
+    public func listStores(completion: @escaping RemoteCompletion<[StoreIdentity]>) {
+        var identities: [StoreIdentity] = []
+        let read = { [self] (id: StoreID, done: @escaping RemoteCompletion<Void>) in
+            readIdentity(of: id) { done($0.map { identities.append($0) }) }
+        }
+        let listed = orFail(completion) { (objects: [ListedObject]) in
+            objects.compactMap(\.storeID).forEach(limit: Self.parallelRequests, read) { result in
+                completion(result.map { identities.sorted { $0.creationTime < $1.creationTime } })
+            }
+        }
+        list(below: BucketLayout.stores, completion: listed)
+    }
+
+    func readIdentity(of id: StoreID, completion: @escaping RemoteCompletion<StoreIdentity>) {
+        let key = BucketLayout.identity(of: id)
+        get(key) { result in
+            if case .failure(.missing(key)) = result {
+                let reason = "the bucket has no store \(id): it is another bucket, or the store was removed"
+                return completion(.failure(.other(reason)))
+            }
+            completion(result.flatMap { StoreIdentity.decode($0, of: key) })
+        }
+    }
+
+    func write(_ identity: StoreIdentity, completion: @escaping RemoteCompletion<Void>) {
+        put(identity.encoded, at: BucketLayout.identity(of: identity.id), completion: completion)
+    }
+
+    // MARK: Points and pins
+
+    /// Lists the restore points of a store.
+    public func listPoints(of store: StoreID, completion: @escaping RemoteCompletion<PointList>) {
+        list(below: BucketLayout.points(of: store)) { result in
+            completion(result.map { PointList($0.compactMap { $0.key.segments.last.flatMap(PointName.init) }) })
+        }
+    }
+
+    /// Lists the stores that have placed a pin in this one.
+    func listBorrowers(of store: StoreID, completion: @escaping RemoteCompletion<[StoreID]>) {
+        list(below: BucketLayout.pins(of: store)) { completion($0.map { $0.compactMap(\.storeID) }) }
+    }
+
+    /// Reads a restore point or a pin.
+    func readPoint(at key: ObjectKey, completion: @escaping RemoteCompletion<RestorePoint>) {
+        get(key) { completion($0.flatMap { RestorePoint.decode($0, of: key) }) }
+    }
+
+    // MARK: Manifests
+
+    /// Reads a manifest or a page.
+    func readManifest(at location: ObjectRange, completion: @escaping RemoteCompletion<Manifest>) {
+        get(location) { completion($0.flatMap { Manifest.decode($0, of: location.object.key) }) }
+    }
+
+    /// Reads the extents that a page has within its entry's offsets.
+    func readExtents(ofPage page: ManifestEntry, completion: @escaping RemoteCompletion<[ManifestEntry]>) {
+        readManifest(at: page.location) { result in
+            completion(result.map { $0.entries.compactMap { $0.clamped(to: page.offsets) } })
+        }
+    }
+
+    /// Reads all extents to which a pointer refers, by offset. They cover exactly the pointer's offsets.
+    func readExtents(of pointer: RemotePointer, completion: @escaping RemoteCompletion<[ManifestEntry]>) {
+        guard let location = pointer.manifest else { return completion(.success([])) }
+        let read = orFail(completion) { [self] (manifest: Manifest) in
+            var extents = manifest.entries.filter { $0.kind != .page }
+            let readPage = { [self] (page: ManifestEntry, done: @escaping RemoteCompletion<Void>) in
+                readExtents(ofPage: page) { done($0.map { extents += $0 }) }
+            }
+            manifest.entries.filter { $0.kind == .page }.forEach(limit: Self.parallelRequests, readPage) { result in
+                extents.sort { $0.offsets.lowerBound < $1.offsets.lowerBound }
+                if case .success = result, !Self.cover(pointer.offsets, extents) {
+                    return completion(.failure(.damaged(location.object.key, reason: "does not fit its pointer")))
+                }
+                completion(result.map { extents })
+            }
+        }
+        readManifest(at: location, completion: read)
+    }
+
+    private static func cover(_ offsets: Range<Int64>, _ extents: [ManifestEntry]) -> Bool {
+        let starts = extents.map(\.offsets.lowerBound) + [offsets.upperBound]
+        let ends = [offsets.lowerBound] + extents.map(\.offsets.upperBound)
+        return starts == ends && extents.allSatisfy { $0.kind != .page }
+    }
+}
+
+extension RemoteError {
+    static func missing(_ key: ObjectKey) -> RemoteError { .damaged(key, reason: "is missing") }
+    static func tooShort(_ key: ObjectKey) -> RemoteError { .damaged(key, reason: "is too short") }
+}
+
+extension ObjectRange {
+    /// Compares the bytes of this range with its checksum.
+    func verify(_ bytes: [UInt8]) -> Result<[UInt8], RemoteError> {
+        bytes.checksum == checksum ? .success(bytes) : .failure(.damaged(object.key, reason: "is corrupt"))
+    }
+}
+
+extension ListedObject {
+    /// The last segment of the key, for an identity or a pin.
+    fileprivate var storeID: StoreID? { key.segments.last.flatMap { StoreID(text: $0) } }
+}

@@ -1,0 +1,156 @@
+import Metadata
+import ObjectStorage
+
+/// Records that cannot be restored.
+public struct Damage: Sendable, CustomStringConvertible {
+    /// The partition's name, such as `orders-3`.
+    public let partition: String
+    public let offsets: Range<Int64>
+    public let error: RemoteError
+    /// The first of the scanned points that needs these records; nil for the present metadata.
+    let source: ObjectKey?
+
+    public var description: String {
+        "\(partition), offsets \(offsets.lowerBound) to \(offsets.upperBound - 1): \(error)"
+    }
+}
+
+/// Finds all objects to which some images refer, by reading their manifests and pages.
+final class ReferenceScan {
+    /// What a part of an object has.
+    struct Reference {
+        let partition: String
+        let offsets: Range<Int64>
+        /// false for a manifest or a page, which the scan has read and verified.
+        let isExtent: Bool
+        let source: ObjectKey?
+
+        func damage(_ error: RemoteError) -> Damage {
+            Damage(partition: partition, offsets: offsets, error: error, source: source)
+        }
+    }
+
+    /// Each of these may have a whole pack in memory.
+    private static let parallelObjects = 8
+
+    private let bucket: Bucket
+    private(set) var references: [ObjectRange: Reference] = [:]
+    /// The manifests and pages that cannot be read. What they refer to is not known.
+    private(set) var unreadable: [Damage] = []
+    /// The offsets for which each page was read. Another pointer may refer to more of it.
+    private var pageOffsets: [ObjectRange: Range<Int64>] = [:]
+    /// That of the image which is being added.
+    private var source: ObjectKey?
+
+    init(bucket: Bucket) { self.bucket = bucket }
+
+    var objects: Set<RemoteObjectID> { Set(references.keys.map(\.object)) }
+
+    /// Adds what the pointers of an image refer to. It fails only if a request does. One call may run at a time.
+    ///
+    /// - Parameter source: the key of the image's point or pin.
+    func add(_ image: ClusterImage, from source: ObjectKey? = nil, completion: @escaping RemoteCompletion<Void>) {
+        self.source = source
+        var packs: [RemoteObjectID: [ObjectRange]] = [:]
+        var order: [RemoteObjectID] = []
+        for change in image.remote.sortedPointers {
+            guard let location = change.pointer.manifest, references[location] == nil else { continue }
+            references[location] = Reference(
+                partition: image.topics.name(of: change.partition), offsets: change.pointer.offsets, isExtent: false,
+                source: source)
+            if packs[location.object] == nil { order.append(location.object) }
+            packs[location.object, default: []].append(location)
+        }
+        order.compactMap { packs[$0] }.forEach(limit: Self.parallelObjects, readManifests, completion: completion)
+    }
+
+    /// Reads manifests of one pack with one request.
+    private func readManifests(at locations: [ObjectRange], done: @escaping RemoteCompletion<Void>) {
+        let key = locations[0].object.key
+        bucket.get(key) { [self] result in
+            if case .failure(let error) = result, !error.isDamage { return done(.failure(error)) }
+            var pages: [(page: ManifestEntry, partition: String)] = []
+            for location in locations {
+                guard let reference = references[location] else { continue }
+                switch result.flatMap({ Self.manifest(at: location, in: $0) }) {
+                case .success(let manifest):
+                    add(manifest.entries, of: reference.partition)
+                    pages += manifest.entries.filter { $0.kind == .page }.map { ($0, reference.partition) }
+                case .failure(let error) where error.isDamage:
+                    unreadable.append(reference.damage(error))
+                case .failure(let error):
+                    return done(.failure(error))
+                }
+            }
+            pages.forEach(limit: Self.parallelObjects, readPage, completion: done)
+        }
+    }
+
+    private static func manifest(at location: ObjectRange, in pack: [UInt8]) -> Result<Manifest, RemoteError> {
+        let key = location.object.key
+        guard location.bytes.upperBound <= pack.count else { return .failure(.tooShort(key)) }
+        return location.verify(Array(pack[location.bytes])).flatMap { Manifest.decode($0, of: key) }
+    }
+
+    private func readPage(_ item: (page: ManifestEntry, partition: String), done: @escaping RemoteCompletion<Void>) {
+        let page = item.page
+        if let known = pageOffsets[page.location], page.offsets.clamped(to: known) == page.offsets {
+            return done(.success(()))
+        }
+        pageOffsets[page.location] = page.offsets
+        bucket.readExtents(ofPage: page) { [self] result in
+            switch result {
+            case .success(let extents):
+                add(extents, of: item.partition)
+            case .failure(let error) where error.isDamage:
+                unreadable.append(Damage(partition: item.partition, offsets: page.offsets, error: error, source: source))
+            case .failure(let error):
+                return done(.failure(error))
+            }
+            done(.success(()))
+        }
+    }
+
+    private func add(_ entries: [ManifestEntry], of partition: String) {
+        for entry in entries where references[entry.location] == nil {
+            references[entry.location] = Reference(
+                partition: partition, offsets: entry.offsets, isExtent: entry.kind != .page, source: source)
+        }
+    }
+
+    // MARK: Comparing with the bucket
+
+    /// Lists the objects of every store to which something refers, and of `own`, with their sizes.
+    func listObjects(including own: StoreID, completion: @escaping RemoteCompletion<[RemoteObjectID: Int]>) {
+        var sizes: [RemoteObjectID: Int] = [:]
+        let stores = Set(objects.map(\.store) + [own]).sorted { $0.rawValue < $1.rawValue }
+        let list = { [bucket] (store: StoreID, done: @escaping RemoteCompletion<Void>) in
+            let listed = orFail(done) { (objects: [ListedObject]) in
+                for object in objects {
+                    if let id = RemoteObjectID(object.key) { sizes[id] = object.size }
+                }
+                done(.success(()))
+            }
+            bucket.list(below: BucketLayout.data(of: store), completion: listed)
+        }
+        stores.forEach(limit: 1, list) { completion($0.map { sizes }) }
+    }
+
+    /// The unreadable manifests, and the extents that a listing shows to be missing or too short.
+    func damage(given sizes: [RemoteObjectID: Int]) -> [Damage] {
+        var found = unreadable
+        for (location, reference) in references where reference.isExtent {
+            let size = sizes[location.object]
+            guard size ?? 0 < location.bytes.upperBound else { continue }
+            let key = location.object.key
+            found.append(reference.damage(size == nil ? .missing(key) : .tooShort(key)))
+        }
+        return found.sortedByPlace
+    }
+}
+
+extension [Damage] {
+    var sortedByPlace: [Damage] {
+        sorted { ($0.partition, $0.offsets.lowerBound) < ($1.partition, $1.offsets.lowerBound) }
+    }
+}

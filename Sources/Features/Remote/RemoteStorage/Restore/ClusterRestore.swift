@@ -1,0 +1,144 @@
+import BugInjection
+import Metadata
+
+/// The part of a restore that works on the bucket: it *chooses* a point, and *prepares* the new cluster's store. The caller
+/// then stores the metadata, and the brokers do the rest.
+///
+/// Nothing of the original store is changed but for one pin, so its cluster may be running. A restore that is given up
+/// leaves that pin and an empty store, which `StoreRemoval` deletes.
+public struct ClusterRestore {
+    /// Which point is wanted.
+    public enum Selection: Sendable {
+        case newest
+        /// The newest that shows this time or an earlier one, in milliseconds since 1970.
+        case at(Int64)
+        case named(PointName)
+    }
+
+    public struct Choice: Sendable {
+        public let point: RestorePoint
+        /// Newer points that would have been chosen, each with the first damage that was found in it.
+        public let damagedPoints: [(name: PointName, problem: String)]
+    }
+
+    /// A missing object is usually needed by many points in a row, so trying all of them could take hours.
+    private static let mostAttempts = 10
+
+    private let bucket: Bucket
+    private let store: StoreID
+
+    public init(from store: StoreID, in bucket: Bucket) {
+        self.bucket = bucket
+        self.store = store
+    }
+
+    // MARK: Choosing
+
+    /// Finds the newest of the selected points whose objects all exist. It changes nothing.
+    public func choose(_ selection: Selection, allowsPartial: Bool, completion: @escaping RemoteCompletion<Choice>) {
+        let listed = orFail(completion) { (points: PointList) in
+            let selected = points.retained.filter(selection.includes)
+            let allowed = selected.filter { $0.isComplete || allowsPartial }
+            guard !allowed.isEmpty else {
+                return completion(.failure(refusal(of: selection, among: points, hasPartial: !selected.isEmpty)))
+            }
+            tryPoints(allowed.reversed().prefix(Self.mostAttempts), damaged: [], completion: completion)
+        }
+        bucket.listPoints(of: store, completion: listed)
+    }
+
+    private func refusal(of selection: Selection, among points: PointList, hasPartial: Bool) -> RemoteError {
+        if hasPartial {
+            return .other("no complete restore point fits. A partial one may tear transactions, and needs --allow-partial")
+        }
+        guard !points.retained.isEmpty else { return .other("the store \(store) has no restore point") }
+        return .other("no restore point fits. 'martlet remote points' lists those that the store has")
+    }
+
+    private func tryPoints(
+        _ names: ArraySlice<PointName>, damaged: [(name: PointName, problem: String)],
+        completion: @escaping RemoteCompletion<Choice>
+    ) {
+        guard let name = names.first else {
+            let first = damaged.first.map { ", such as \($0.problem)" } ?? ""
+            let advice = "'martlet remote verify' names all damage, and --at chooses an earlier point"
+            return completion(.failure(.other("the \(damaged.count) newest fitting points are damaged\(first). \(advice)")))
+        }
+        let skip = { (problem: String) in
+            tryPoints(names.dropFirst(), damaged: damaged + [(name, problem)], completion: completion)
+        }
+        bucket.readPoint(at: BucketLayout.point(name, of: store)) { result in
+            switch result {
+            case .success(let point):
+                let checked = orFail(completion) { (damage: [Damage]) in
+                    if let first = damage.first { return skip("\(first)") }
+                    completion(.success(Choice(point: point, damagedPoints: damaged)))
+                }
+                findDamage(in: point, completion: checked)
+            case .failure(let error) where error.isDamage:
+                skip("\(error)")
+            case .failure(let error):
+                completion(.failure(error))
+            }
+        }
+    }
+
+    private func findDamage(in point: RestorePoint, completion: @escaping RemoteCompletion<[Damage]>) {
+        let scan = ReferenceScan(bucket: bucket)
+        let scanned = orFail(completion) {
+            scan.listObjects(including: store) { completion($0.map(scan.damage)) }
+        }
+        scan.add(point.image, completion: scanned)
+    }
+
+    // MARK: Preparing
+
+    /// Creates the store of the new cluster, and keeps the original cluster from deleting the point's objects.
+    ///
+    /// - Parameters:
+    ///   - url: `martlet.remote.url` of the new cluster.
+    ///   - writesToBucket: false for a copy of the bucket that is read-only. Nothing protects the objects then, and the new
+    ///     cluster has no backup.
+    ///   - completion: gets the first metadata of the new cluster.
+    public func prepare(
+        _ point: RestorePoint, for target: RestoreTarget, url: String, writesToBucket: Bool,
+        completion: @escaping RemoteCompletion<ClusterImage>
+    ) {
+        let environment = bucket.environment
+        let newStore = RemoteStore(
+            id: StoreID(environment.randomNumber()), url: url, lender: store, creationTime: environment.wallClockMs)
+        let image = RestoredMetadata(from: point, for: target, store: newStore).image
+        guard writesToBucket else { return completion(.success(image)) }
+        let identity = StoreIdentity(id: newStore.id, clusterID: "", creationTime: newStore.creationTime, lender: store)
+        let created = orFail(completion) {
+            pin(point, for: newStore.id) { completion($0.map { image }) }
+        }
+        bucket.write(identity, completion: created)
+    }
+
+    /// Garbage collection announces its floor in a point, and then lists the pins. Here the order is the opposite. So
+    /// either that listing has the pin, or this one has the floor.
+    private func pin(_ point: RestorePoint, for borrower: StoreID, completion: @escaping RemoteCompletion<Void>) {
+        if PlantedBug.restoreWithoutPin.isOn { return completion(.success(())) }
+        let key = BucketLayout.pin(of: borrower, in: store)
+        let listed = orFail(completion) { (points: PointList) in
+            if points.retained.contains(point.name) { return completion(.success(())) }
+            // Garbage collection could not read the manifests of this pin, and would stop for ever.
+            bucket.delete([key, BucketLayout.identity(of: borrower)]) { _ in
+                completion(.failure(.other("the restore point \(point.name) has just expired: run the command again")))
+            }
+        }
+        let pinned = orFail(completion) { bucket.listPoints(of: store, completion: listed) }
+        bucket.put(point.encoded, at: key, completion: pinned)
+    }
+}
+
+extension ClusterRestore.Selection {
+    fileprivate func includes(_ point: PointName) -> Bool {
+        switch self {
+        case .newest: true
+        case .at(let time): point.time <= time
+        case .named(let name): point == name
+        }
+    }
+}

@@ -1,0 +1,134 @@
+import Bytes
+import Controller
+import MartletConfiguration
+import Metadata
+
+/// The brokers that a cluster is restored to.
+public enum RestoreTarget: Sendable {
+    /// One broker without etcd.
+    case standalone(NodeID)
+    /// Brokers that share an etcd. The list is not empty.
+    case cluster([NodeID])
+
+    public var brokers: [NodeID] {
+        switch self {
+        case .standalone(let id): [id]
+        case .cluster(let ids): ids
+        }
+    }
+}
+
+/// Turns a restore point into the first metadata of a new cluster. Its leaders then download their records.
+struct RestoredMetadata {
+    /// The original cluster has gone on after the point, and clients may remember its later epochs and producer ids.
+    private static let skippedEpochs: Int32 = 10_000
+    private static let skippedProducerIDs: Int64 = 1_000_000_000
+
+    private let point: RestorePoint
+    private let target: RestoreTarget
+    private let store: RemoteStore
+    private var original: ClusterImage { point.image }
+
+    /// - Parameter store: that of the new cluster.
+    init(from point: RestorePoint, for target: RestoreTarget, store: RemoteStore) {
+        self.point = point
+        self.target = target
+        self.store = store
+    }
+
+    var image: ClusterImage {
+        var placedPartitions = 0
+        var records = target.brokers.map(registration)
+        for record in original.snapshotRecords() {
+            switch record {
+            case .brokerRegistration, .producerIds, .remote:
+                break
+            case .partition(var partition):
+                partition.state = restored(partition.state, turn: placedPartitions)
+                placedPartitions += 1
+                records.append(.partition(partition))
+            case .configuration(let setting) where !isKept(setting):
+                break
+            case .mirror(.settings(let mirror, let values)):
+                records.append(.mirror(.settings(mirror: mirror, Self.paused(values))))
+            default:
+                records.append(record)
+            }
+        }
+        let firstProducerID = original.nextProducerId &+ Self.skippedProducerIDs
+        records.append(.producerIds(ProducerIdsRecord(brokerId: .none, brokerEpoch: .unknown, nextId: firstProducerID)))
+        records.append(.remote(.firstProducerID(firstProducerID)))
+        records.append(.remote(.state(.running(store))))
+        records += RemoteRecord.records(of: pointers).map { .remote($0) }
+        guard let image = ClusterImage(replaying: records) else { preconditionFailure("the point could be replayed") }
+        return image
+    }
+
+    // MARK: Brokers
+
+    /// A broker that has not started yet. It has the features of the old brokers, which include their protections: a
+    /// cluster that required logins must not come back open because a setting was forgotten.
+    private func registration(of id: NodeID) -> MetadataRecord {
+        let newestFirst = original.brokers.values.sorted { $0.epoch > $1.epoch }
+        // For a broker that was alone, other registrations remain from an earlier `node.id`.
+        let members = original.isShared ? newestFirst : Array(newestFirst.prefix(1))
+        var names: Set<String> = []
+        let features = members.flatMap(\.registration.features).filter { names.insert($0.name).inserted }
+        return .brokerRegistration(
+            BrokerRegistrationRecord(
+                brokerId: id, brokerEpoch: 0, incarnationId: .zero, endpoints: [], rack: nil, features: features,
+                logDirectories: [], isFenced: true))
+    }
+
+    /// Settings of single brokers belong to the old machines. The cluster's defaults may need more brokers than there are
+    /// now, and its first broker stores its own instead.
+    private func isKept(_ setting: ConfigurationRecord) -> Bool {
+        guard setting.resource.kind == .broker else { return true }
+        guard setting.resource == .allBrokers else { return false }
+        guard Controller.clusterDefaultNames.contains(setting.key) else { return true }
+        guard case .cluster(let brokers) = target else { return false }
+        return brokers.count >= original.brokers.count
+    }
+
+    /// The point lacks a mirror's passwords, and the original cluster may still be mirroring.
+    private static func paused(_ settings: [String: String]) -> [String: String] {
+        settings["state"] == "promoted" ? settings : settings.merging(["state": "paused"]) { $1 }
+    }
+
+    // MARK: Partitions
+
+    /// A partition without a leader. Its first replica is elected when that broker starts, as the last known leader.
+    ///
+    /// - Parameter turn: rises from partition to partition, so that the brokers take turns.
+    private func restored(_ state: PartitionState, turn: Int) -> PartitionState {
+        let brokers = target.brokers
+        var replicas = state.replicas.filter { !state.addingReplicas.contains($0) }
+        let keepsBrokers = Set(brokers) == Set(original.brokers.keys) && replicas.allSatisfy(brokers.contains)
+        if !keepsBrokers || replicas.isEmpty {
+            let count = min(max(replicas.count, 1), brokers.count)
+            replicas = (0..<count).map { brokers[(turn + $0) % brokers.count] }
+        }
+        var restored = PartitionState(
+            replicas: replicas, directories: replicas.map { _ in .zero }, inSyncReplicas: [], leader: .none,
+            leaderEpoch: LeaderEpoch(state.leaderEpoch.rawValue &+ Self.skippedEpochs),
+            partitionEpoch: state.partitionEpoch &+ Self.skippedEpochs)
+        restored.lastKnownLeader = replicas[0]
+        return restored
+    }
+
+    private var pointers: [PointerChange] {
+        let ends = Dictionary(point.shortfalls.map { ($0.partition, $0.endOffset ?? 0) }) { first, _ in first }
+        return original.topics.all.sorted { $0.name < $1.name }.flatMap(\.partitionKeys).map { partition in
+            var pointer = original.remote[partition]
+            let end = max(ends[partition] ?? 0, pointer.recovery?.minimumEndOffset ?? 0, pointer.offsets.upperBound)
+            if !original.isBackedUp(partition.topicID) {
+                pointer = RemotePointer()
+                pointer.offsets = end..<end
+            }
+            // A partition without records has nothing to wait for.
+            guard end > 0 else { return PointerChange(partition, to: RemotePointer()) }
+            pointer.recovery = PendingRecovery(abortsTransactions: !point.name.isComplete, minimumEndOffset: end)
+            return PointerChange(partition, to: pointer)
+        }
+    }
+}

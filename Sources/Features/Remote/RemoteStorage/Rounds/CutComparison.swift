@@ -1,0 +1,42 @@
+import Bytes
+import Metadata
+
+/// Compares the pointers at the end of a round with what the leaders have reported.
+struct CutComparison {
+    /// How many partitions a message names.
+    private static let namedPartitions = 5
+
+    private(set) var shortfalls: [RestorePoint.Shortfall] = []
+    /// Empty if the bucket has every backed-up partition exactly as it was at the cut.
+    private(set) var problems: [String] = []
+
+    /// - Parameter image: has the leaders of just after the cut, and the pointers of the end.
+    init(_ cuts: [ReportedCut], with image: ClusterImage) {
+        let reported = Dictionary(cuts.map { ($0.partition, $0.offsets) }) { first, _ in first }
+        var withoutLeader: [PartitionKey] = []
+        var notUploaded: [PartitionKey] = []
+        for topic in image.topics.all.sorted(by: { $0.name < $1.name }) {
+            let isBackedUp = image.isBackedUp(topic.id)
+            for (key, state) in zip(topic.partitionKeys, topic.partitions) {
+                // The report of a leader that was deposed does not count.
+                let cut = reported[LedPartition(key: key, leaderEpoch: state.leaderEpoch)]
+                let pointer = image.remote[key]
+                // A pointer beyond the cut would tear transactions just as one that is behind.
+                let isExact = cut?.raised(toStartOf: pointer.offsets) == pointer.offsets && pointer.recovery == nil
+                if isBackedUp, isExact { continue }
+                shortfalls.append(RestorePoint.Shortfall(partition: key, endOffset: cut?.upperBound))
+                guard isBackedUp else { continue }
+                if cut == nil { withoutLeader.append(key) } else { notUploaded.append(key) }
+            }
+        }
+        addProblem("no leader has reported", withoutLeader, topics: image.topics)
+        addProblem("the bucket does not yet have all records of", notUploaded, topics: image.topics)
+    }
+
+    private mutating func addProblem(_ text: String, _ partitions: [PartitionKey], topics: TopicsImage) {
+        guard !partitions.isEmpty else { return }
+        let names = partitions.prefix(Self.namedPartitions).map(topics.name).joined(separator: ", ")
+        let others = partitions.count - Self.namedPartitions
+        problems.append(others > 0 ? "\(text) \(names) and \(others) more partitions" : "\(text) \(names)")
+    }
+}

@@ -1,0 +1,181 @@
+import BugInjection
+import Bytes
+import Controller
+import Metadata
+
+/// What a round has achieved.
+public struct RoundOutcome: Sendable {
+    public let point: PointName
+    /// Why the point is partial, and what else has gone wrong.
+    public let problems: [String]
+    /// The points that the bucket had before.
+    let earlierPoints: PointList
+    /// The metadata at the end of the round.
+    let image: ClusterImage
+    /// The highest fence that the next round may set.
+    let fenceLimit: Int64
+}
+
+/// One round, as its driver runs it:
+///
+/// 1. *Begin*: list the points, and store the round's number and fence in the metadata.
+/// 2. *Cut*: have all brokers freeze their high watermarks, and release them once all have done so.
+/// 3. *Upload*: have each leader bring the bucket up to its cut, and commit its pointers.
+/// 4. *End*: write the metadata with the pointers as a restore point.
+///
+/// If the driver dies in step 2, the brokers release themselves. If it dies later, the pointers still count, and only
+/// the point is missing. The next round needs nothing from this one.
+final class Round {
+    private static let shortTimeoutMs: Int64 = 2_000
+    /// How long an upload may go on after its time limit, to finish its requests and commit.
+    private static let uploadGraceMs: Int64 = 180_000
+
+    private let storeID: StoreID
+    private let driver: RoundDriver.Parts
+    private let completion: RemoteCompletion<RoundOutcome>
+    private let token: UInt64
+    private let fenceLimit: Int64
+    private var points = PointList([])
+    private var number: Int64 = 0
+    /// The brokers that have taken the cut.
+    private var participants: [BrokerImage] = []
+    /// Whether there was an instant at which all brokers were frozen.
+    private var hasOneInstant = false
+    private var cutTime: Int64 = 0
+    private var problems: [String] = []
+
+    /// - Parameter fenceLimit: the highest fence that this round may set.
+    init(in store: StoreID, fenceLimit: Int64, driver: RoundDriver.Parts, completion: @escaping RemoteCompletion<RoundOutcome>) {
+        self.fenceLimit = PlantedBug.pointerCommittedBelowFence.isOn ? .max : fenceLimit
+        storeID = store
+        self.driver = driver
+        self.completion = completion
+        token = driver.bucket.environment.randomNumber()
+    }
+
+    private var id: RoundID { RoundID(store: storeID, number: number) }
+    private var bucket: Bucket { driver.bucket }
+
+    // MARK: Beginning
+
+    func run() {
+        let identified = orFail(completion) { [self] (_: StoreIdentity) in
+            bucket.listPoints(of: storeID, completion: orFail(completion, then: begin))
+        }
+        bucket.readIdentity(of: storeID, completion: identified)
+    }
+
+    private func begin(after points: PointList) {
+        self.points = points
+        let fence = min(points.nextFence(now: bucket.environment.expiryClockMs, settings: driver.settings), fenceLimit)
+        decide { [storeID, token] controller in
+            controller.beginRound(in: storeID, points: points, fence: fence, token: token)
+        } then: { [self] image in
+            number = (image.remote.store?.round ?? 0) + 1
+            // For a broker that is alone, other registrations remain from an earlier `node.id`.
+            let brokers = image.brokers.values.filter { image.isShared ? !$0.isFenced : $0.id == driver.nodeID }
+            participants = brokers.sorted { $0.id < $1.id }
+            takeCut()
+        }
+    }
+
+    // MARK: The cut
+
+    /// A record becomes committed only when its partition's high watermark passes it, and nobody acts on it earlier. So
+    /// the high watermarks of one instant are a state that the cluster could have crashed in. Those of different
+    /// instants are not:
+    ///
+    /// 1. Broker 1 reports `__transaction_state`, in which a transaction is ongoing.
+    /// 2. The transaction commits, and its marker reaches a partition of broker 2, which reports only then.
+    /// 3. A restore aborts the transaction in all other partitions.
+    private func takeCut() {
+        askParticipants(to: .ping, timeoutMs: Self.shortTimeoutMs) { [self] responses in
+            let haveAllResponded = responses.allSatisfy { $0.problem == nil }
+            participants = zip(participants, responses).filter { $1.problem == nil }.map(\.0)
+            if haveAllResponded, !PlantedBug.cutWithoutFreeze.isOn { return freeze() }
+            cutTime = bucket.environment.wallClockMs
+            hasOneInstant = haveAllResponded
+            askParticipants(to: .cut, timeoutMs: Self.shortTimeoutMs) { [self] _ in readMetadataOfCut() }
+        }
+    }
+
+    private func freeze() {
+        askParticipants(to: .freeze, timeoutMs: Self.shortTimeoutMs) { [self] frozen in
+            cutTime = bucket.environment.wallClockMs
+            askParticipants(to: .release, timeoutMs: Self.shortTimeoutMs) { [self] released in
+                hasOneInstant = (frozen + released).allSatisfy { $0.problem == nil }
+                readMetadataOfCut()
+            }
+        }
+    }
+
+    /// This metadata is at least as new as the instant. A leader that it still names was the only one at that instant.
+    private func readMetadataOfCut() {
+        decide { [id] controller in
+            controller.confirm(id)
+        } then: { [self] image in
+            upload(imageAtCut: image)
+        }
+    }
+
+    // MARK: The end
+
+    private func upload(imageAtCut: ClusterImage) {
+        let timeout = driver.settings.uploadTimeLimitMs + Self.uploadGraceMs
+        askParticipants(to: .upload, timeoutMs: timeout) { [self] responses in
+            decide { [id] controller in
+                controller.confirm(id)
+            } then: { [self] imageAtEnd in
+                writePoint(after: responses, imageAtCut: imageAtCut, imageAtEnd: imageAtEnd)
+            }
+        }
+    }
+
+    private func writePoint(after responses: [StepResponse], imageAtCut: ClusterImage, imageAtEnd: ClusterImage) {
+        let image = RestorePoint.image(atCut: imageAtCut, atEnd: imageAtEnd)
+        let comparison = CutComparison(responses.flatMap(\.cuts), with: image)
+        problems += comparison.problems
+        let name = PointName(
+            round: number, time: cutTime, isComplete: hasOneInstant && comparison.problems.isEmpty,
+            floor: points.nextFloor(now: bucket.environment.expiryClockMs, settings: driver.settings), token: token)
+        let point = RestorePoint(
+            name: name, clusterID: driver.clusterID, image: image, shortfalls: comparison.shortfalls)
+        let outcome = RoundOutcome(point: name, problems: problems, earlierPoints: points, image: imageAtEnd, fenceLimit: responses.compactMap(\.oldestRewriteRound).min() ?? number)
+        let written = orFail(completion) { [self] in
+            driver.metadata.decide { [storeID] controller in
+                controller.notePoint(name, in: storeID)
+            } completion: { [self] _ in
+                completion(.success(outcome))
+            }
+        }
+        bucket.put(point.encoded, at: BucketLayout.point(name, of: storeID), completion: written)
+    }
+
+    // MARK: Requests
+
+    /// - Parameter next: gets the responses in the order of `participants`.
+    private func askParticipants(to step: RoundStep, timeoutMs: Int64, then next: @escaping ([StepResponse]) -> Void) {
+        var responses = participants.map { _ in StepResponse() }
+        let requests = WorkQueue(limit: .max)
+        for (index, broker) in participants.enumerated() {
+            requests.add { [self] done in
+                driver.participants.send(
+                    step, of: id, to: broker, timeLimitMs: driver.settings.uploadTimeLimitMs, timeoutMs: timeoutMs
+                ) { [self] response in
+                    responses[index] = response
+                    if let problem = response.problem { problems.append("broker \(broker.id): \(problem)") }
+                    done()
+                }
+            }
+        }
+        requests.whenIdle { next(responses) }
+    }
+
+    private func decide(
+        _ decision: @escaping @Sendable (Controller) -> ControllerResult<Result<ClusterImage, RemoteError>>,
+        then next: @escaping (ClusterImage) -> Void
+    ) {
+        let decided = orFail(completion, then: next)
+        driver.metadata.decide(decision) { decided($0 ?? .failure(.metadataNotStored)) }
+    }
+}

@@ -1,0 +1,177 @@
+import Bytes
+import Controller
+import Metadata
+
+/// Runs the rounds and the garbage collections while its broker is the one that clients take for the controller.
+///
+/// Two brokers may believe that at the same time. That is safe, because a new round ends the one before it.
+public final class RoundDriver {
+    /// What a round works with.
+    public struct Parts {
+        let nodeID: NodeID
+        let clusterID: String
+        let settings: BackupSettings
+        let bucket: Bucket
+        let metadata: any MetadataChannel
+        let participants: any RoundParticipants
+
+        public init(
+            nodeID: NodeID, clusterID: String, settings: BackupSettings, bucket: Bucket,
+            metadata: any MetadataChannel, participants: any RoundParticipants
+        ) {
+            self.nodeID = nodeID
+            self.clusterID = clusterID
+            self.settings = settings
+            self.bucket = bucket
+            self.metadata = metadata
+            self.participants = participants
+        }
+    }
+
+    public enum Event {
+        case storeCreated(StoreID)
+        case roundEnded(Result<RoundOutcome, RemoteError>)
+        case collectionEnded(Result<GarbageCollection.Outcome, RemoteError>)
+    }
+
+    /// The most milliseconds until the first round, after a start or a change of the driver. Partitions get their
+    /// leaders meanwhile.
+    private static let firstRoundDelayMs: Int64 = 5_000
+
+    private let parts: Parts
+    private let report: (Event) -> Void
+    private var image = ClusterImage.empty
+    private var isDriving = false
+    private var isRoundRunning = false
+    /// Tells the newest timer from those that it has replaced.
+    private var timerNumber = 0
+    /// The requests for a round that begins after them.
+    private var waitingForRound: [RemoteCompletion<RoundOutcome>] = []
+    /// A new driver does not know which rewrites are under way, so its first round leaves the fence where it is.
+    private var fenceLimit: Int64 = 0
+    private var isCollecting = false
+    private var nextCollectionMs = Int64.min
+
+    /// What has gone wrong in the newest round; empty if it was complete, or this broker does not drive.
+    public private(set) var roundProblems: [String] = []
+    /// What the newest garbage collection has failed at, or has found to be missing.
+    public private(set) var collectionProblem: String?
+
+    public init(_ parts: Parts, report: @escaping (Event) -> Void) {
+        self.parts = parts
+        self.report = report
+    }
+
+    private var environment: any RemoteEnvironment { parts.bucket.environment }
+
+    /// Takes the broker's newest metadata.
+    ///
+    /// - Parameter isController: whether this run of the broker is the controller in it.
+    public func update(_ image: ClusterImage, isController: Bool) {
+        let wasDriving = isDriving
+        self.image = image
+        isDriving = isController && image.remote.state != .disabled
+        guard isDriving != wasDriving else { return }
+        fenceLimit = 0
+        roundProblems = []
+        collectionProblem = nil
+        if isDriving { scheduleRound(afterMilliseconds: min(parts.settings.intervalMs, Self.firstRoundDelayMs)) }
+    }
+
+    /// Runs a round that begins now, or when the present one has ended.
+    public func checkpoint(completion: @escaping RemoteCompletion<RoundOutcome>) {
+        waitingForRound.append(completion)
+        beginRound()
+    }
+
+    // MARK: Rounds
+
+    private func scheduleRound(afterMilliseconds wait: Int64) {
+        timerNumber += 1
+        environment.schedule(afterMilliseconds: wait) { [weak self, timerNumber] in
+            if self?.timerNumber == timerNumber { self?.beginRound() }
+        }
+    }
+
+    private func beginRound() {
+        guard !isRoundRunning else { return }
+        let waiting = exchange(&waitingForRound, with: [])
+        guard isDriving else {
+            let reason = image.remote.state == .disabled ? "the backup is disabled" : "another broker runs the rounds"
+            for completion in waiting { completion(.failure(.other(reason))) }
+            return
+        }
+        isRoundRunning = true
+        let nextRoundMs = environment.nowMs + parts.settings.intervalMs
+        let ended: RemoteCompletion<RoundOutcome> = { [self] result in
+            isRoundRunning = false
+            take(result)
+            for completion in waiting { completion(result) }
+            scheduleRound(afterMilliseconds: waitingForRound.isEmpty ? max(nextRoundMs - environment.nowMs, 0) : 0)
+        }
+        let found = orFail(ended) { [self] (store: StoreID) in
+            Round(in: store, fenceLimit: fenceLimit, driver: parts, completion: ended).run()
+        }
+        findStore(completion: found)
+    }
+
+    private func take(_ result: Result<RoundOutcome, RemoteError>) {
+        guard isDriving else { return }
+        report(.roundEnded(result))
+        switch result {
+        case .success(let outcome):
+            roundProblems = outcome.problems
+            fenceLimit = outcome.fenceLimit
+            collectGarbageIfDue(after: outcome)
+        case .failure(let error):
+            roundProblems = ["\(error)"]
+        }
+    }
+
+    /// Creates the store if the backup has not started yet. Its identity comes first, so that every store in the
+    /// metadata has one.
+    private func findStore(completion: @escaping RemoteCompletion<StoreID>) {
+        if let store = image.remote.store { return completion(.success(store.id)) }
+        let lacking = image.brokersWithoutBackup(seenBy: parts.nodeID)
+        guard lacking.isEmpty else {
+            let list = lacking.map(\.description).joined(separator: ", ")
+            return completion(.failure(.other("the backup begins when these brokers have martlet.remote.url: \(list)")))
+        }
+        let store = RemoteStore(
+            id: StoreID(environment.randomNumber()), url: parts.settings.url, creationTime: environment.wallClockMs)
+        let identity = StoreIdentity(
+            id: store.id, clusterID: parts.clusterID, creationTime: store.creationTime, lender: nil)
+        let written = orFail(completion) { [self] in
+            parts.metadata.decide { controller in
+                controller.startBackup(in: store)
+            } completion: { [self] isStarted in
+                guard isStarted == true else { return completion(.failure(.metadataNotStored)) }
+                report(.storeCreated(store.id))
+                completion(.success(store.id))
+            }
+        }
+        // SeaweedFS creates a misspelt bucket when it is first written to, but fails to list it.
+        let found = orFail(completion) { [self] (_: [StoreIdentity]) in
+            parts.bucket.write(identity, completion: written)
+        }
+        parts.bucket.listStores(completion: found)
+    }
+
+    // MARK: Garbage
+
+    private func collectGarbageIfDue(after round: RoundOutcome) {
+        guard !isCollecting, environment.nowMs >= nextCollectionMs,
+            let collection = GarbageCollection(after: round, bucket: parts.bucket)
+        else { return }
+        isCollecting = true
+        nextCollectionMs = environment.nowMs + parts.settings.quarterWindowMs
+        collection.run { [self] result in
+            isCollecting = false
+            switch result {
+            case .success(let outcome): collectionProblem = outcome.damage.first.map { "the backup is damaged: \($0)" }
+            case .failure(let error): collectionProblem = "old objects cannot be deleted: \(error)"
+            }
+            report(.collectionEnded(result))
+        }
+    }
+}

@@ -1,0 +1,48 @@
+import Bytes
+
+/// A partition that this broker leads, in one leader epoch.
+public struct LedPartition: Sendable, Hashable {
+    public let key: PartitionKey
+    public let leaderEpoch: LeaderEpoch
+
+    public init(key: PartitionKey, leaderEpoch: LeaderEpoch) {
+        self.key = key
+        self.leaderEpoch = leaderEpoch
+    }
+}
+
+/// The state of a leader's log at one moment.
+public struct PartitionCut: Sendable {
+    public let partition: LedPartition
+    /// From the log's start to its high watermark.
+    public let offsets: Range<Int64>
+    /// The bytes of the log's segments.
+    public let size: Int64
+    /// Everything below this offset was compacted.
+    public let cleanedOffset: Int64
+
+    public init(partition: LedPartition, offsets: Range<Int64>, size: Int64, cleanedOffset: Int64) {
+        self.partition = partition
+        self.offsets = offsets
+        self.size = size
+        self.cleanedOffset = cleanedOffset
+    }
+}
+
+/// The logs that this broker leads. A call fails if the broker no longer leads the partition in that epoch.
+public protocol LeaderLogs: AnyObject {
+    /// Reads whole batches from the one that holds the first offset on. The result is empty if the range has none.
+    ///
+    /// - Parameter maximumBytes: the most that is returned, unless the first batch alone is larger.
+    func read(
+        _ partition: LedPartition, offsets: Range<Int64>, maximumBytes: Int,
+        completion: @escaping RemoteCompletion<[UInt8]>)
+
+    /// Waits for the end of the log's compaction, and begins no other one until `resumeCompaction`.
+    ///
+    /// - Parameter completion: gets the state of the log after the last compaction.
+    func pauseCompaction(of partition: LedPartition, completion: @escaping RemoteCompletion<PartitionCut>)
+
+    /// Has to follow each `pauseCompaction`, also one that has failed.
+    func resumeCompaction(of partition: LedPartition)
+}

@@ -1,0 +1,130 @@
+import BugInjection
+import Bytes
+import Controller
+import Metadata
+
+/// One partition's part in a round: its next manifest, while that is being built.
+final class PartitionUpload {
+    /// How many extents a page lists. As many stay outside of pages, where merges can reach them.
+    private static var pageLength: Int { Threshold.backupManifest.isSmall ? 3 : 128 }
+
+    let partition: LedPartition
+    let previous: RemotePointer
+    /// The offsets that the bucket is to have after this round.
+    let target: Range<Int64>
+    /// nil until the previous manifest is loaded, and if it is damaged.
+    private(set) var manifest: Manifest?
+    /// Whether this round has uploaded an extent that is not small.
+    private(set) var isBusy = false
+    /// Set when nothing can be appended to what the bucket has.
+    var needsFullCopy = false
+    private let store: RemoteStore
+    private var rewrite: Rewrite?
+    private var loaded: Manifest?
+    private var oldestRound: Int64
+
+    /// - Parameter store: with the number of this round.
+    init(cut: PartitionCut, previous: RemotePointer, rewrite: Rewrite?, store: RemoteStore) {
+        partition = cut.partition
+        self.previous = previous
+        self.rewrite = rewrite
+        self.store = store
+        oldestRound = store.round
+        target = cut.offsets.raised(toStartOf: previous.offsets)
+    }
+
+    /// Whether there is anything to do. There is not if a later round has come first.
+    var isDue: Bool {
+        guard target.upperBound >= previous.offsets.upperBound else { return false }
+        return target != previous.offsets || rewrite != nil || isManifestOld
+    }
+
+    /// An idle partition would otherwise keep the whole pack of its manifest for ever.
+    private var isManifestOld: Bool {
+        guard let object = previous.manifest?.object else { return false }
+        return object.store != store.id || object.round < store.fence
+    }
+
+    /// Begins the next manifest from the previous one, which is nil if it is damaged.
+    func begin(with previousManifest: Manifest?) {
+        loaded = previousManifest
+        manifest = previousManifest
+        manifest?.removeRecords(before: target.lowerBound)
+        if let rewrite { apply(rewrite) }
+        needsFullCopy = manifest == nil
+    }
+
+    private func apply(_ rewrite: Rewrite) {
+        guard var next = rewrite.copied == nil ? manifest : manifest ?? Manifest() else { return }
+        guard next.replaceRecords(with: rewrite.extents) else { return }
+        next.removeRecords(before: target.lowerBound)
+        // The rewrite began at the log's start of its time, which may be later than that of the cut.
+        guard next.offsets?.lowerBound ?? target.lowerBound == target.lowerBound else { return }
+        guard next.offsets?.upperBound ?? target.lowerBound <= target.upperBound else { return }
+        guard next.offsets?.upperBound ?? target.lowerBound >= previous.offsets.upperBound else { return }
+        if let copied = rewrite.copied {
+            // What remained of the earlier manifest could have a value whose tombstone the copy no longer has.
+            guard copied.offsets.lowerBound <= target.lowerBound else { return }
+            next.copiedCleanedOffset = copied.cleanedOffset
+            next.copyRound = rewrite.round
+        }
+        manifest = next
+        oldestRound = rewrite.round
+    }
+
+    /// The offsets that have yet to be uploaded; nil if there are none, or they cannot be appended.
+    var missingOffsets: Range<Int64>? {
+        guard let manifest, !needsFullCopy else { return nil }
+        let end = manifest.offsets?.upperBound ?? target.lowerBound
+        return end < target.upperBound ? end..<target.upperBound : nil
+    }
+
+    func append(_ extent: ManifestEntry) {
+        manifest?.append(extent)
+        if extent.kind == .extent { isBusy = true }
+    }
+
+    /// Old extents that are to be moved into a page; nil if there are not enough.
+    var extentsForPage: [ManifestEntry]? {
+        guard let entries = manifest?.entries, entries.count >= 2 * Self.pageLength else { return nil }
+        let settled = entries.dropLast(Self.pageLength).split { entry in
+            entry.kind != .extent || entry.location.object.store != store.id
+        }
+        return settled.first { $0.count >= Self.pageLength }.map { Array($0.prefix(Self.pageLength)) }
+    }
+
+    func replaceByPage(_ extents: [ManifestEntry], at location: ObjectRange) {
+        let page = Manifest(entries: extents)
+        guard let offsets = page.offsets, let last = extents.last else { return }
+        let entry = ManifestEntry(
+            kind: .page, offsets: offsets, lastEpoch: last.lastEpoch, hasGaps: extents.contains(where: \.hasGaps),
+            size: page.size, location: location)
+        let isReplaced = manifest?.replaceRecords(with: [entry])
+        precondition(isReplaced == true, "a page has the offsets of its extents")
+    }
+
+    /// Whether the partition gets a new pointer.
+    var hasChanged: Bool {
+        guard let manifest else { return false }
+        return manifest != loaded || isManifestOld || target.lowerBound > previous.offsets.lowerBound
+    }
+
+    /// - Parameter location: where the new manifest is; nil if it has no entries.
+    func commit(manifestAt location: ObjectRange?) -> PointerCommit {
+        var next = RemotePointer()
+        next.offsets = manifest?.offsets ?? target.lowerBound..<target.lowerBound
+        next.lastEpoch = manifest?.entries.last?.lastEpoch ?? .unknown
+        next.size = manifest?.size ?? 0
+        next.manifest = location
+        return PointerCommit(
+            partition: partition.key, leaderEpoch: partition.leaderEpoch, previous: previous, next: next,
+            oldestRound: oldestRound)
+    }
+}
+
+extension Range<Int64> {
+    /// These offsets without those before the start of `other`. A new leader may not have deleted them yet.
+    func raised(toStartOf other: Range<Int64>) -> Range<Int64> {
+        Swift.min(Swift.max(lowerBound, other.lowerBound), upperBound)..<upperBound
+    }
+}

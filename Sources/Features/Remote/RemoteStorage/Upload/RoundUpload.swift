@@ -1,0 +1,195 @@
+import BugInjection
+import Bytes
+import Controller
+import Metadata
+
+/// A broker's uploads in one round. The steps follow each other, each for all partitions:
+///
+/// 1. *Load* the previous manifests that are not cached.
+/// 2. *Upload* the new records. Partitions take turns until the time is up.
+/// 3. *Write* the pages and the new manifests.
+/// 4. *Commit* the new pointers to the metadata.
+///
+/// Nothing refers to the new objects before step 4. A crash or a failed request leaves only garbage, and the next round
+/// goes on from the pointers. A partition whose log cannot be read keeps what it has uploaded so far.
+final class RoundUpload {
+    /// Each of these has up to `ExtentContent.largest` bytes in memory.
+    private static let parallelExtents = 4
+
+    private let uploads: [PartitionUpload]
+    private let writer: ObjectWriter
+    private let deadlineMs: Int64
+    private let logs: any LeaderLogs
+    private let metadata: any MetadataChannel
+    private let cache: ManifestCache
+    private let completion: RemoteCompletion<Void>
+    private let turns = WorkQueue(limit: RoundUpload.parallelExtents)
+    private let recordPacks: PackWriter
+    /// Manifests have packs of their own. An idle partition keeps its manifest's pack, which must not keep records.
+    private let manifestPacks: PackWriter
+    private var commits: [(commit: PointerCommit, manifest: Manifest)] = []
+    /// The first request to the bucket that has failed in step 2.
+    private var failure: RemoteError?
+    /// Why partitions have stopped before their cuts.
+    private(set) var problems: [(partition: PartitionKey, error: RemoteError)] = []
+
+    /// - Parameter deadlineMs: no further manifest is loaded and no further extent is read after this monotonic time.
+    init(
+        _ uploads: [PartitionUpload], writer: ObjectWriter, deadlineMs: Int64, logs: any LeaderLogs,
+        metadata: any MetadataChannel, cache: ManifestCache, completion: @escaping RemoteCompletion<Void>
+    ) {
+        self.uploads = uploads
+        self.writer = writer
+        self.deadlineMs = deadlineMs
+        self.logs = logs
+        self.metadata = metadata
+        self.cache = cache
+        self.completion = completion
+        recordPacks = PackWriter(writer)
+        manifestPacks = PackWriter(writer)
+    }
+
+    private var isTimeUp: Bool { writer.bucket.environment.nowMs >= deadlineMs }
+
+    func run() {
+        // Otherwise the same partitions would be left out of each round whose time does not suffice.
+        let first = uploads.isEmpty ? 0 : Int(writer.bucket.environment.randomNumber() % UInt64(uploads.count))
+        let order = Array(uploads[first...] + uploads[..<first])
+        let loaded = orFail(completion) { [self] in uploadRecords(of: order) }
+        order.forEach(limit: Bucket.parallelRequests, loadManifest, completion: loaded)
+    }
+
+    // MARK: Loading
+
+    private func loadManifest(of upload: PartitionUpload, done: @escaping RemoteCompletion<Void>) {
+        guard let location = upload.previous.manifest else {
+            upload.begin(with: Manifest())
+            return done(.success(()))
+        }
+        if let cached = cache.manifest(of: upload.partition.key) {
+            upload.begin(with: cached)
+            return done(.success(()))
+        }
+        guard !isTimeUp else { return done(.success(())) }
+        writer.bucket.readManifest(at: location) { [self] result in
+            switch result {
+            case .success(let manifest):
+                cache.set(manifest, of: upload.partition.key, at: location)
+                upload.begin(with: manifest)
+            case .failure(let error) where error.isDamage:
+                // The disk has all records, so a full copy repairs the backup.
+                problems.append((upload.partition.key, error))
+                upload.begin(with: nil)
+            case .failure(let error):
+                return done(.failure(error))
+            }
+            done(.success(()))
+        }
+    }
+
+    // MARK: Records
+
+    private func uploadRecords(of order: [PartitionUpload]) {
+        for upload in order { queueTurn(of: upload) }
+        turns.whenIdle { [self] in
+            if let failure { return completion(.failure(failure)) }
+            recordPacks.flush(completion: orFail(completion, then: writeManifests))
+        }
+    }
+
+    private func queueTurn(of upload: PartitionUpload) {
+        guard let offsets = upload.missingOffsets else { return }
+        turns.add { [self] done in
+            guard failure == nil, !isTimeUp else { return done() }
+            logs.readExtent(of: upload.partition, offsets: offsets) { [self] result in
+                switch result {
+                case .success(let content): append(content, to: upload, done: done)
+                case .failure(let error):
+                    problems.append((upload.partition.key, error))
+                    done()
+                }
+            }
+        }
+    }
+
+    /// A range with gaps is never appended, because compaction may have left them:
+    ///
+    /// 1. The bucket has a value for some key.
+    /// 2. During an outage the key gets a tombstone, which compaction later removes with the value.
+    /// 3. The bucket would keep the value for ever. Likewise it could keep an aborted batch, and miss its marker.
+    private func append(_ content: ExtentContent?, to upload: PartitionUpload, done: @escaping () -> Void) {
+        guard let content, !content.hasGaps || PlantedBug.compactedRangeAppended.isOn else {
+            upload.needsFullCopy = true
+            return done()
+        }
+        // The small rest of a busy partition is not packed. Its merge would cost a request too.
+        let isPacked = content.bytes.count < ExtentContent.smallLimit && !upload.isBusy
+        let written: RemoteCompletion<ObjectRange> = { [self] result in
+            switch result {
+            case .success(let location):
+                upload.append(content.entry(isPacked ? .packedExtent : .extent, at: location))
+                queueTurn(of: upload)
+            case .failure(let error):
+                failure = failure ?? error
+            }
+            done()
+        }
+        if isPacked {
+            recordPacks.add(content.bytes, completion: written)
+        } else {
+            writer.write(content.bytes, completion: written)
+        }
+    }
+
+    // MARK: Manifests
+
+    private func writeManifests() {
+        let written = orFail(completion) { [self] in
+            manifestPacks.flush(completion: orFail(completion, then: commitPointers))
+        }
+        let changed = uploads.filter(\.hasChanged)
+        changed.forEach(limit: Self.parallelExtents, writeManifest, completion: written)
+    }
+
+    private func writeManifest(of upload: PartitionUpload, done: @escaping RemoteCompletion<Void>) {
+        if let extents = upload.extentsForPage {
+            let written = orFail(done) { [self] (location: ObjectRange) in
+                upload.replaceByPage(extents, at: location)
+                writeManifest(of: upload, done: done)
+            }
+            return writer.write(Manifest(entries: extents).encoded, completion: written)
+        }
+        guard let manifest = upload.manifest, !manifest.entries.isEmpty else {
+            commits.append((upload.commit(manifestAt: nil), Manifest()))
+            return done(.success(()))
+        }
+        manifestPacks.add(manifest.encoded) { [self] result in
+            done(result.map { commits.append((upload.commit(manifestAt: $0), manifest)) })
+        }
+    }
+
+    // MARK: Committing
+
+    /// Each entry of the metadata log is small, so that elections can pass between them.
+    private func commitPointers() {
+        let starts = stride(from: 0, to: commits.count, by: RemoteImage.pointersPerRecord)
+        let groups = starts.map { Array(commits[$0...].prefix(RemoteImage.pointersPerRecord)) }
+        groups.forEach(limit: 1, commit, completion: completion)
+    }
+
+    private func commit(
+        _ group: [(commit: PointerCommit, manifest: Manifest)], done: @escaping RemoteCompletion<Void>
+    ) {
+        let requested = group.map(\.commit)
+        let store = writer.store
+        metadata.decide { controller in
+            controller.commitPointers(requested, in: store)
+        } completion: { [self] verdicts in
+            guard let verdicts else { return done(.failure(.metadataNotStored)) }
+            for ((commit, manifest), isAccepted) in zip(group, verdicts) where isAccepted {
+                cache.set(manifest, of: commit.partition, at: commit.next.manifest)
+            }
+            done(.success(()))
+        }
+    }
+}

@@ -1,0 +1,89 @@
+import Bytes
+import Metadata
+
+/// Uploads the partitions that one broker leads: their new records in each round, and rewrites between the rounds.
+public final class Uploader {
+    private let bucket: Bucket
+    private let logs: any LeaderLogs
+    private let metadata: any MetadataChannel
+    private let cache = ManifestCache()
+    private let rewriter: LogRewriter
+    /// nil between the rounds.
+    private var running: RoundUpload?
+
+    /// - Parameter onRewriteFailure: is called when a merge or a full copy has failed. A later round repeats it.
+    public init(
+        bucket: Bucket, logs: any LeaderLogs, metadata: any MetadataChannel,
+        onRewriteFailure: @escaping (PartitionKey, RemoteError) -> Void
+    ) {
+        self.bucket = bucket
+        self.logs = logs
+        self.metadata = metadata
+        rewriter = LogRewriter(logs: logs, bucket: bucket)
+        rewriter.onFailure = onRewriteFailure
+    }
+
+    /// The oldest round in the names of objects that this broker has yet to commit. The driver keeps the fence from passing
+    /// it. Otherwise a full copy that takes longer than a quarter window would be refused, and begin again for ever.
+    public var oldestRewriteRound: Int64? { rewriter.oldestRound }
+
+    /// Uploads the partitions up to their cuts, and commits their pointers.
+    ///
+    /// - Parameters:
+    ///   - image: this broker's metadata, which may not show the round yet.
+    ///   - timeLimitMs: after this time, what has been uploaded is committed.
+    ///   - completion: gets the first problem. Other partitions may have reached their cuts all the same.
+    public func upload(
+        _ cuts: [PartitionCut], in round: RoundID, image: ClusterImage, timeLimitMs: Int64,
+        completion: @escaping RemoteCompletion<Void>
+    ) {
+        guard running == nil else { return completion(.failure(.other("it is still uploading an earlier round"))) }
+        guard var store = image.remote.store, store.id == round.store else {
+            return completion(.failure(.other("its metadata does not have the store \(round.store)")))
+        }
+        store.round = round.number
+        let backedUp = cuts.filter { image.isBackedUp($0.partition.key.topicID) }
+        let uploads = prepareUploads(of: backedUp, image: image, store: store)
+
+        let finish: RemoteCompletion<Void> = { [self] result in
+            let problem = running?.problems.first
+            running = nil
+            guard case .success = result else { return completion(result) }
+            beginRewrites(of: backedUp, after: uploads, store: store)
+            guard let problem else { return completion(result) }
+            completion(.failure(.other("\(image.topics.name(of: problem.partition)): \(problem.error)")))
+        }
+        let upload = RoundUpload(
+            uploads, writer: ObjectWriter(bucket: bucket, store: store.id, round: round.number),
+            deadlineMs: bucket.environment.nowMs + timeLimitMs, logs: logs, metadata: metadata, cache: cache,
+            completion: finish)
+        running = upload
+        // Pointers must never refer to objects in another bucket than the one that the other brokers read.
+        bucket.readIdentity(of: store.id, completion: orFail(finish) { _ in upload.run() })
+    }
+
+    private func prepareUploads(of cuts: [PartitionCut], image: ClusterImage, store: RemoteStore) -> [PartitionUpload] {
+        let led = Set(cuts.map(\.partition.key))
+        cache.keep(only: led, asIn: image.remote)
+        rewriter.keep(only: led)
+        rewriter.currentRound = store.round
+        let uploads = cuts.map { cut in
+            PartitionUpload(
+                cut: cut, previous: image.remote[cut.partition.key],
+                rewrite: rewriter.takeFinished(for: cut, in: store), store: store)
+        }
+        return uploads.filter(\.isDue)
+    }
+
+    private func beginRewrites(of cuts: [PartitionCut], after uploads: [PartitionUpload], store: RemoteStore) {
+        for upload in uploads where upload.needsFullCopy {
+            rewriter.begin(.fullCopy, of: upload.partition, in: store.id)
+        }
+        for cut in cuts {
+            guard let manifest = cache.manifest(of: cut.partition.key),
+                let plan = RewritePlan(for: manifest, cut: cut, store: store)
+            else { continue }
+            rewriter.begin(plan, of: cut.partition, in: store.id)
+        }
+    }
+}

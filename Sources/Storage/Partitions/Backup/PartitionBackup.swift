@@ -1,0 +1,98 @@
+import Bytes
+import Files
+import LogStorage
+import MartletConfiguration
+import Metadata
+import Replication
+import Runtime
+
+extension HostedPartition {
+    public var backup: PartitionBackup { PartitionBackup(hosted: self) }
+}
+
+/// Lets an upload read a partition's log, and keeps retention and compaction from removing what it needs.
+public struct PartitionBackup {
+    /// Why records could not be read.
+    public struct ReadFailure: Error, Sendable {
+        public let reason: String
+    }
+
+    /// For so many intervals of the backup, compaction waits for the upload of a segment. Without a limit, an outage of
+    /// the bucket would let `__consumer_offsets` fill the disk.
+    private static let intervalsBeforeCompaction: Int64 = 10
+    private static let compactionPollInterval = Interval.milliseconds(100)
+
+    let hosted: HostedPartition
+    private var log: Log { hosted.log }
+    private var resources: PartitionResources { hosted.resources }
+
+    /// Reads whole batches from the one that holds the first offset on. The result is empty if the range has none.
+    ///
+    /// - Parameter maximumBytes: the most that is returned, unless the first batch alone is larger.
+    public func read(
+        _ offsets: Range<Int64>, maximumBytes: Int, completion: @escaping (Result<[UInt8], ReadFailure>) -> Void
+    ) {
+        resources.descriptors.touch(log)
+        hosted.consult(log.readForBackup(offsets, maximumBytes: maximumBytes)) { result in
+            switch result {
+            case .success(.batches(let reads)):
+                resources.runOnPool({ Self.load(reads) }, completion: completion)
+            case .success(.deleted):
+                completion(.failure(ReadFailure(reason: "its records were deleted before their upload")))
+            case .success(.corrupt(let lost)):
+                _ = hosted.repair.report(lost)
+                completion(.failure(ReadFailure(reason: "its records from offset \(lost.lowerBound) on are corrupt")))
+            case .failure(let error):
+                completion(.failure(ReadFailure(reason: "\(error)")))
+            }
+        }
+    }
+
+    private static func load(_ reads: [LogRead]) -> Result<[UInt8], ReadFailure> {
+        do {
+            guard let bytes = try reads.loadBytes() else { return .failure(ReadFailure(reason: "it was truncated")) }
+            return .success(bytes)
+        } catch {
+            return .failure(ReadFailure(reason: "\(error)"))
+        }
+    }
+
+    // MARK: Retention
+
+    /// Keeps the segments with records from `offset` on until `releaseSegments`. The log's start still moves.
+    ///
+    /// It does nothing if a retention check is still waiting. One upload follows the other while the bucket is slow, and
+    /// must not keep retention away for ever.
+    public func retainSegments(from offset: Int64) {
+        if hosted.beginning.postponedCheck == nil { log.retainedOffset = offset }
+    }
+
+    /// Deletes what retention had to leave.
+    public func releaseSegments() {
+        log.retainedOffset = nil
+        guard !hosted.replica.isClosed, let scope = hosted.beginning.checkAfterUpload.take() else { return }
+        hosted.retention.enforce(scope)
+    }
+
+    // MARK: Compaction
+
+    /// The offset up to which the log may be compacted. A segment waits until the bucket has it, because a compacted
+    /// range cannot be appended to the records that the bucket has already.
+    var compactionLimit: Int64 {
+        let stable = hosted.replica.lastStableOffset
+        guard resources.image.isBackedUp(hosted.topicID) else { return stable }
+        let longestWait = Self.intervalsBeforeCompaction * resources.configuration.atStart.settings[.remoteIntervalMs]
+        let overdueEnd = log.endOfSegments(rolledBefore: resources.loop.wallClockMs - longestWait)
+        let uploadedEnd = resources.image.remote[hosted.key].offsets.upperBound
+        return min(stable, max(uploadedEnd, overdueEnd))
+    }
+
+    /// Begins no compaction until `resumeCompaction`. `completion` runs when none is under way any more.
+    public func pauseCompaction(completion: @escaping () -> Void) {
+        hosted.status.isCompactionPaused = true
+        guard log.isCompacting, !hosted.replica.isClosed else { return completion() }
+        resources.loop.schedule(after: Self.compactionPollInterval) { pauseCompaction(completion: completion) }
+    }
+
+    public func resumeCompaction() { hosted.status.isCompactionPaused = false }
+}

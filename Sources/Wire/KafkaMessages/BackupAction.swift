@@ -1,0 +1,18 @@
+/// What a `ManageBackupRequest` asks for. The response has the backup's status afterwards.
+public enum BackupAction: Int8, Sendable {
+    case describe
+    /// Run a round, and respond when it has ended. Only the controller does that.
+    case checkpoint
+    case enable
+    case disable
+}
+
+/// The values of `ManageBackupResponse.state`.
+public enum BackupStatusKind: Int8, Sendable {
+    /// The broker has no `martlet.remote.url`.
+    case notConfigured
+    /// The store has not been created yet.
+    case starting
+    case running
+    case disabled
+}

@@ -1,0 +1,234 @@
+import Admin
+import BugInjection
+import Bytes
+import KafkaClientCore
+import KafkaMessages
+import KafkaProtocol
+import ObjectStorage
+import Runtime
+
+/// One cluster with a backup and busy writers, while its brokers, its etcd and its bucket fail.
+///
+/// Each life restores an earlier point while the writers go on, and the newest one when they have stopped. The last life
+/// of a cluster loses all replicas of a partition that are in sync, whose next leader then recovers from the bucket.
+package final class BackupModelRun: ModelRun {
+    package static let lives = 3
+
+    private enum Operation: CaseIterable {
+        case kill, losePower, pause, etcdAway, slowDisk, disturbBucket, move, deleteRecords, limitRetention
+        /// The bucket is away for so long that compaction stops waiting for it.
+        case longOutage
+    }
+
+    private let driver: SimulationDriver
+    private let backup: BackupWorkload
+    private let site: Site
+    private let history = Shared(RecordHistory())
+    private let smallThresholds: Set<Threshold>
+    private let operations: [Operation]
+    private var writers: [SiteClient] = []
+    private var generator: SeededGenerator
+    private var life = 0
+
+    package var trace: [String] { driver.trace }
+    package var duration: Interval { driver.simulation.duration }
+    package var restoreCount: Int { backup.restoreCount }
+
+    package init(seed: UInt64) throws {
+        var generator = SeededGenerator(seed: seed)
+        smallThresholds = Threshold.small(withSeed: seed)
+        driver = SimulationDriver(seed: generator.next())
+        backup = BackupWorkload(driver, seed: generator.next())
+        site = try Site(
+            "east", firstID: 1, size: generator.chance(0.25) ? 1 : 3, backup.settings, driver, seed: generator.next(),
+            bucket: backup.bucket)
+        operations = Operation.allCases.filter { _ in generator.chance(0.6) } + [.slowDisk]
+        self.generator = generator
+        driver.checkLasting = { [site, history] in
+            for member in site.members { try member.check() }
+            if let failure = history.change({ $0.failure }) { throw failure }
+        }
+    }
+
+    deinit {
+        driver.checkLasting = {}
+        for writer in writers { writer.kill() }
+        site.end()
+    }
+
+    package func live() throws {
+        life += 1
+        driver.note("life \(life) begins; \(backup.settings.sorted(by: <)); small: \(smallThresholds.map { "\($0)" }.sorted())")
+        try Threshold.withSmall(smallThresholds) {
+            do {
+                if life == 1 { try begin() }
+                if life == Self.lives, site.isCluster { try loseReplicas() } else { try work() }
+            } catch let obstacle as NotYet {
+                throw ModelFailure("a request fails without any fault: \(obstacle.reason)")
+            }
+        }
+    }
+
+    private func begin() throws {
+        try site.createTopics()
+        for number in 0..<3 {
+            let writer = try SiteClient(on: 200 + number, bootstrap: site.members.map(\.id), driver, seed: generator.next())
+            let id = number == 0 ? nil : "writer\(number)"
+            writer.post { [history, partitions = site.partitions, seed = generator.next()] links in
+                RecordWriter(links, history, to: partitions, transactionalID: id, seed: seed).run()
+            }
+            writers.append(writer)
+        }
+    }
+
+    private func work() throws {
+        history.change { $0.isPaused = false }
+        for _ in 0..<Int.random(in: 1...6, using: &generator) {
+            try perform(operations[Int.random(in: operations.indices, using: &generator)])
+            try passSome()
+            if generator.chance(0.3) { try repair() }
+        }
+        try repair()
+        try passSome()
+        try backup.checkEarlierPoint(of: site, history: history)
+        try settle()
+        try backup.checkNewestPoint(of: site, history: history)
+    }
+
+    private func passSome() throws { try driver.pass(.milliseconds(1 << Int64.random(in: 6...12, using: &generator))) }
+
+    private func repair() throws {
+        driver.note("all faults end")
+        backup.repair()
+        try site.repair()
+    }
+
+    private func settle() throws {
+        history.change { $0.isPaused = true }
+        try site.awaitHealth()
+        guard try driver.wait(atMost: .seconds(120), until: { history.change { $0.busyWriters == 0 } }) else {
+            throw ModelFailure("settling: a writer does not finish")
+        }
+    }
+
+    private func perform(_ operation: Operation) throws {
+        let member = site.members[Int.random(in: site.members.indices, using: &generator)]
+        driver.note("\(operation): broker \(member.id)")
+        do {
+            switch operation {
+            case .kill: member.kill()
+            case .losePower: member.losePower(using: &generator)
+            case .pause: member.isPaused = true
+            case .etcdAway: site.etcd.setAway(true)
+            case .slowDisk where member.hasStarted:
+                member.diskTrouble = .slow(.milliseconds(Int64.random(in: 6...60, using: &generator)))
+            case .slowDisk: break
+            case .disturbBucket: backup.disturbBucket()
+            case .longOutage:
+                backup.disturbBucket()
+                try driver.pass(.seconds(10))
+            case .move:
+                let partition = site.partitions[Int.random(in: site.partitions.indices, using: &generator)]
+                let count = Int.random(in: 1...3, using: &generator)
+                try site.client.move(partition, to: Array(site.brokers.shuffled(using: &generator).prefix(count)))
+            case .deleteRecords: try site.deleteSomeRecords(noting: history, using: &generator)
+            case .limitRetention: try site.limitRetention(noting: history, using: &generator)
+            }
+        } catch let obstacle as NotYet {
+            driver.note("\(operation) fails: \(obstacle.reason)")
+        }
+    }
+}
+
+// MARK: - Losing all replicas
+
+extension BackupModelRun {
+    /// The leader loses its disk, and is replaced by a replica that is far behind, or by itself. What the bucket had stays
+    /// where it was, and no aborted record becomes visible.
+    private func loseReplicas() throws {
+        let partition = site.partitions[Int.random(in: site.partitions.indices, using: &generator)]
+        let members = site.members.shuffled(using: &generator)
+        let replicas = Array(members.prefix(generator.chance(0.5) ? 1 : 2))
+        try confine(partition, to: replicas)
+        history.change { $0.isPaused = false }
+        // The follower falls behind in this partition alone, so that the others survive the loss of a disk.
+        try site.client.set("follower.replication.throttled.replicas", "\(partition.partition):\(members[1].id)", of: .topic(partition.topic))
+        try site.client.set("follower.replication.throttled.rate", "1", of: .broker(members[1].node.rawValue))
+        try driver.pass(.seconds(1))
+        members[1].kill()
+        try driver.pass(.seconds(8))
+        try members[1].repair()
+        try site.awaitHealth(except: partition)
+        let committed = history.change { $0 }
+        // The markers of these transactions follow their acknowledgements.
+        try driver.pass(.seconds(2))
+        try backup.checkpoint(site)
+        // The markers of the transactions that are open in the bucket are to be lost.
+        backup.bucket.state.change { $0.refusals[.put] = .accessDenied("for the test") }
+        try passSome()
+
+        driver.note("broker \(replicas[0].id) loses its disk, and with it \(partition)")
+        // A writer may send a lost record again, which then has another offset.
+        history.change { $0.allowsMovedRecords = true }
+        replicas[0].loseDisk(using: &generator)
+        replicas[0].acceptLostDirectories()
+        backup.bucket.state.change { $0.refusals = [:] }
+        try driver.pass(.seconds(Int64.random(in: 0...12, using: &generator)))
+        try repair()
+        try driver.eventually("unthrottling") {
+            try site.client.set("follower.replication.throttled.replicas", nil, of: .topic(partition.topic))
+        }
+        try driver.pass(.seconds(5))
+        try settle()
+        try checkRecovered(partition, committedBefore: committed)
+    }
+
+    /// Moves a partition to few brokers, and lets it take records with one of them.
+    private func confine(_ partition: TopicPartition, to replicas: [ClusterMember]) throws {
+        let ids = replicas.map(\.node.rawValue)
+        try driver.eventually("confining") {
+            for other in site.partitions where other != partition { try site.client.move(other, to: site.brokers) }
+            try site.client.set("min.insync.replicas", "1", of: .topic(partition.topic))
+            try site.client.set("unclean.leader.election.enable", "true", of: .topic(partition.topic))
+            try site.client.move(partition, to: ids)
+            guard try site.client.partitions()[partition]?.replicaNodes == ids else { throw NotYet("it is moving") }
+        }
+        try site.awaitHealth()
+    }
+
+    private func checkRecovered(_ partition: TopicPartition, committedBefore: RecordHistory) throws {
+        try driver.eventually("reading") {
+            let bounds = try site.client.bounds(of: partition)
+            for broker in try site.client.partitions()[partition]?.isrNodes ?? [] {
+                let place = "the recovered \(partition) on broker \(broker)"
+                let read = try CommittedRead(of: partition, bounds, isStable: true, on: broker, site.client)
+                try history.change { history in
+                    try history.take(read, of: partition, from: place)
+                    try history.checkRecordsRemain(of: committedBefore, in: read, of: partition, isCompacted: partition.topic == site.topics.compacted, place: place)
+                }
+            }
+        }
+        let store = try backup.checkpoint(site).store
+        try backup.verify(store, from: site)
+    }
+}
+
+extension RecordHistory {
+    /// Every record that was committed in an earlier history is read at its offset, unless it was deleted or compacted.
+    fileprivate func checkRecordsRemain(
+        of earlier: RecordHistory, in read: CommittedRead, of partition: TopicPartition, isCompacted: Bool, place: String
+    ) throws {
+        let offsets = Dictionary(read.records.map { ($0.number, $0.offset) }) { first, _ in first }
+        for (number, record) in earlier.records.enumerated() where record.partition == partition {
+            guard earlier.outcomes[record.transaction] == .committed, let offset = record.offset,
+                offset >= read.logStartOffset, offsets[number] != offset
+            else { continue }
+            let mayBeReplaced = records.indices.contains { other in
+                records[other].partition == partition && records[other].key == record.key && other != number
+                    && records[other].offset ?? .max > offset
+            }
+            if isCompacted, record.isTombstone || mayBeReplaced { continue }
+            throw ModelFailure("recovery: \(place) has lost \(earlier.describe(number))")
+        }
+    }
+}

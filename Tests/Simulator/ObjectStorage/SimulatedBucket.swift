@@ -1,0 +1,39 @@
+import ObjectStorage
+import Runtime
+
+/// The objects and the faults of one bucket, which all processes of a simulation share.
+package final class SimulatedBucket: Sendable {
+    struct State: Sendable {
+        var objects: [ObjectKey: [UInt8]] = [:]
+        var faults = BucketModel.Faults()
+        var refusals: [BucketModel.Operation: ObjectStoreError] = [:]
+    }
+
+    let state = Shared(State())
+
+    package init() {}
+
+    /// The client of one thread.
+    func makeClient(on loop: EventLoop) -> any ObjectStore {
+        var random = ProcessRandomNumberGenerator()
+        return BucketModel(of: self, timers: LoopTimers(loop: loop), seed: random.next())
+    }
+}
+
+/// What `BucketModel` needs of a clock, in milliseconds.
+package protocol ModelTimers {
+    var now: Int64 { get }
+    func schedule(at time: Int64, _ action: @escaping () -> Void)
+}
+
+extension ModelClock: ModelTimers {}
+
+private struct LoopTimers: ModelTimers {
+    unowned let loop: EventLoop
+
+    var now: Int64 { loop.now.nanoseconds / 1_000_000 }
+
+    func schedule(at time: Int64, _ action: @escaping () -> Void) {
+        loop.schedule(after: .milliseconds(max(time - now, 0)), action)
+    }
+}
