@@ -34,7 +34,8 @@ let unoptimized: Set = [
 /// Targets that are not on the path of a plain produce or fetch. A release optimizes them for size, which saves memory.
 let optimizedForSize: Set = [
     "Admin", "AvroSchemas", "ConsoleService", "EmbeddedStore", "GroupCoordinator", "HTTPServer", "JSONSchemas",
-    "KafkaMessages", "Metadata", "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryProtocol", "RegistryService", "RemoteStorage",
+    "KafkaMessages", "Metadata", "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryProtocol", "RegistryService",
+    "RemoteStorage",
     "SchemaRegistry", "ServerAdmin",
 ]
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
@@ -262,15 +263,18 @@ let serverTargets: [Target] = [
             "Authorization", "BugInjection", "Bytes", "Controller", "Coordination", "Cryptography", "DiskScheduler",
             "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "HTTPServer", "KafkaConnections", "KafkaMessages",
             "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
-            "MartletMetrics", "Metadata", "Mirroring", "ObjectStorage", "Partitions", "Quotas", "Records", "Replication", "Runtime",
+            "MartletMetrics", "Metadata", "Mirroring", "ObjectStorage", "Partitions", "Quotas", "Records",
+            "Replication", "Runtime",
             "SASL", "TLS", "TextFormats",
         ]),
     library(
         "Server/Broker",
         [
-            "BrokerCore", "Bytes", "ConsoleService", "ControlPlane", "DiskScheduler", "EmbeddedStore", "EtcdGateway", "EtcdStore",
+            "BrokerCore", "Bytes", "ConsoleService", "ControlPlane", "DiskScheduler", "EmbeddedStore", "EtcdGateway",
+            "EtcdStore",
             "Files", "GroupService", "HTTPServer", "LogStorage", "MartletConfiguration", "MartletLogging",
-            "MartletMetrics", "Metadata", "MirrorService", "Partitions", "RegistryService", "RemoteService", "Replication", "Runtime",
+            "MartletMetrics", "Metadata", "MirrorService", "Partitions", "RegistryService", "RemoteService",
+            "Replication", "Runtime",
             "SASL", "SchemaRegistry", "ShareService", "TLS", "TransactionService",
         ]),
     tests(
@@ -366,6 +370,7 @@ let featuresTargets: [Target] = [
             "BugInjection", "Bytes", "Controller", "MartletCollections", "MartletConfiguration", "Metadata",
             "ObjectStorage", "Records",
         ]),
+    tests("Features/Remote/RemoteStorage", ["Bytes", "Metadata", "ObjectStorage"]),
     library(
         "Features/Remote/RemoteService",
         [
@@ -504,7 +509,8 @@ let cliTargets: [Target] = [
             "CommandSession", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections",
             "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata",
             "MirrorTools", "Mirroring", "ObjectStorage", "ObjectStoreGateway", "OfflineTools", "PlainText",
-            "ProtobufSchemas", "RecordStreams", "Records", "RegistryProtocol", "RegularExpressions", "RemoteService", "RemoteStorage", "Runtime",
+            "ProtobufSchemas", "RecordStreams", "Records", "RegistryProtocol", "RegularExpressions", "RemoteService",
+            "RemoteStorage", "Runtime",
             "SchemaClient", "SchemaCore", "SchemaRegistry", "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats",
             "TopicRecords",
         ]),
@@ -550,7 +556,8 @@ let testTargets: [Target] = [
         [
             "Admin", "Broker", "BrokerCore", "BugInjection", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore",
             "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
-            "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "ObjectStorage", "Records", "RemoteService", "RemoteStorage",
+            "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "ObjectStorage", "Records",
+            "RemoteService", "RemoteStorage",
             "Replication", "Runtime", "SchemaRegistry", "ServerAdmin", "SimulatedDisk", "TopicRecords",
             "TransactionCoordinator", "WriteAheadLog",
         ], exclude: ["README.md"]),

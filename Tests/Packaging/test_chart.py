@@ -79,6 +79,14 @@ def test_the_monitor_finds_each_broker_once():
     assert {"name": monitor["endpoints"][0]["port"], "port": 9644} in service["spec"]["ports"]
 
 
+def test_only_the_brokers_get_the_service_account():
+    stateful_sets = named("StatefulSet", render("serviceAccountName=backup"))
+    accounts = {
+        name: each["spec"]["template"]["spec"].get("serviceAccountName") for name, each in stateful_sets.items()
+    }
+    assert accounts == {"martlet": "backup", "martlet-etcd": None}
+
+
 def test_settings_restart_the_pods_and_scaling_does_not():
     def templates(settings):
         return [each["spec"]["template"] for each in named("StatefulSet", render(settings)).values()]

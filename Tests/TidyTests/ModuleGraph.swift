@@ -9,7 +9,8 @@ struct ModuleGraph {
     static let cores: Set = [
         "Authorization", "AvroSchemas", "Controller", "Coordination", "EtcdStore", "GroupCoordinator", "JSONSchemas",
         "LogStorage", "MartletConfiguration", "Metadata", "Mirroring", "ObjectStorage", "Quotas", "Records",
-        "RemoteStorage", "Replication", "SASL", "SchemaCore", "SchemaRegistry", "ShareDelivery", "TransactionCoordinator",
+        "RemoteStorage", "Replication", "SASL", "SchemaCore", "SchemaRegistry", "ShareDelivery",
+        "TransactionCoordinator",
         "WriteAheadLog",
     ]
 

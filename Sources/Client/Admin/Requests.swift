@@ -94,7 +94,7 @@ extension Client {
 
 extension ErrorCode {
     /// Itself where a broker did nothing and may do it a little later, otherwise `none`.
-    var retriedByAdministration: ErrorCode {
+    package var retriedByAdministration: ErrorCode {
         self == .notController || self == .throttlingQuotaExceeded ? self : .none
     }
 }

@@ -24,7 +24,10 @@ package struct BackupAdmin {
             }
             completion(.success(response))
         }
-        guard action == .checkpoint else { return client.send(request, to: .controller, completion: responded) }
+        guard action == .checkpoint else {
+            return client.send(
+                request, to: .controller, refusal: \.errorCode.retriedByAdministration, completion: responded)
+        }
         // The first request finds the controller, with the usual retries.
         let found = orFail(completion) { (_: ManageBackupResponse) in
             client.attempt(request, to: .controller, timeout: Self.checkpointTimeout, completion: responded)

@@ -99,7 +99,9 @@ extension Controller {
     /// - Returns: for each commit, whether it was accepted.
     public func commitPointers(_ commits: [PointerCommit], in store: StoreID) -> ControllerResult<[Bool]> {
         let verdicts = commits.map { accepts($0, in: store) }
-        let accepted = zip(commits, verdicts).filter(\.1).map { PointerChange($0.0.partition, to: $0.0.next) }
+        let accepted = zip(commits, verdicts).compactMap { commit, isAccepted in
+            isAccepted ? PointerChange(commit.partition, to: commit.next) : nil
+        }
         return ControllerResult(records: RemoteRecord.records(of: accepted).map { .remote($0) }, reply: verdicts)
     }
 
@@ -109,6 +111,8 @@ extension Controller {
         guard current == commit.previous, current.recovery == nil else { return false }
         guard isCurrent(commit.leaderEpoch, of: commit.partition) else { return false }
         guard commit.oldestRound >= store.fence || PlantedBug.pointerCommittedBelowFence.isOn else { return false }
+        // Garbage collection would never reach the objects of a round that has not begun.
+        guard max(commit.oldestRound, commit.next.manifest?.object.round ?? 0) <= store.round else { return false }
         return commit.next.offsets.lowerBound >= current.offsets.lowerBound
             && commit.next.offsets.upperBound >= current.offsets.upperBound
     }

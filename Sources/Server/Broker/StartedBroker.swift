@@ -44,7 +44,8 @@ package struct StartedBroker: Sendable {
         completion: @escaping @Sendable (Outcome) -> Void
     ) throws(StartupError) -> StartedBroker {
         let startup = try BrokerStartup(
-            configuration, fileSystem: fileSystem, build: build, etcd: etcd, objectStore: objectStore, interruption: interruption, failed: failed)
+            configuration, fileSystem: fileSystem, build: build, etcd: etcd, objectStore: objectStore,
+            interruption: interruption, failed: failed)
         return try startup.run(completion: completion)
     }
 

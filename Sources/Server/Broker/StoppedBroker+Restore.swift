@@ -60,7 +60,8 @@ extension StoppedBroker {
 
     private func refusal(_ problem: LogFounder.Problem) -> StartupError {
         if case .unavailable = problem { return StartupError(.environment, "\(problem)") }
-        return StartupError(.configuration, "\(problem): give the restored cluster a new name in martlet.metadata.store")
+        return StartupError(
+            .configuration, "\(problem): give the restored cluster a new name in martlet.metadata.store")
     }
 
     private func checkThatDirectoriesAreEmpty() throws {

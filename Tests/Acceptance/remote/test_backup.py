@@ -1,6 +1,5 @@
 """The backup of one broker: what a restore brings back, what leaves the bucket, and what bad days do."""
 
-import json
 import os
 import re
 import shutil

@@ -1,15 +1,16 @@
 """Restore points of three brokers that are killed under a transactional load."""
 
-import contextlib
+import operator
 import os
-import random
+import select
 import shutil
+import subprocess
+import sys
 import threading
 
 import pytest
-from confluent_kafka import KafkaException, TopicPartition
 
-from testkit import backups, brokers
+from testkit import backups, bookkeeper, brokers
 from testkit.backups import Backup, await_recovery, checkpoint, values
 from testkit.cli import call, run
 from testkit.clients import Background, create_topic
@@ -24,18 +25,23 @@ RESTORES = int(os.environ.get("RESTORES", 6))
 
 
 class Payments:
-    """Writes orders without transactions, and books each in two ledgers in transactions, with its offset.
-
-    Every fourth transaction is aborted. Each ledger is on another broker than the other one, or than the order.
-    """
+    """Writes orders without transactions, and has bookkeepers enter each in two ledgers, in transactions."""
 
     def __init__(self, cluster):
         self.cluster = cluster
         for topic in ("orders", "debits", "credits"):
             create_topic(cluster, topic, PARTITIONS, 3)
         self.is_ending = threading.Event()
-        self.commits = 0
-        self.threads = [Background(self.order), *(Background(self.book, index) for index in range(PARTITIONS))]
+        self.commits = [0] * PARTITIONS
+
+    def __enter__(self):
+        self.threads = [Background(self.order), *(Background(self.keep_books, index) for index in range(PARTITIONS))]
+        return self
+
+    def __exit__(self, *_):
+        self.is_ending.set()
+        for thread in self.threads:
+            thread.finish()
 
     def order(self):
         client = backups.producer(self.cluster)
@@ -46,47 +52,19 @@ class Payments:
             number += 1
         client.flush(60)
 
-    def book(self, partition):
+    def keep_books(self, partition):
+        """Starts a bookkeeper, and another one whenever that has ended."""
+        command = [sys.executable, bookkeeper.__file__, self.cluster.address, str(partition), str(PARTITIONS)]
         while not self.is_ending.is_set():
-            # After any error, a new instance goes on from the committed offset.
-            with contextlib.suppress(KafkaException):
-                self.book_until_error(partition)
-
-    def book_until_error(self, partition):
-        writer = backups.producer(self.cluster, **{"transactional.id": f"books-{partition}", "linger.ms": 0})
-        writer.init_transactions(30)
-        with contextlib.closing(backups.consumer(self.cluster, "books")) as reader:
-            (position,) = reader.committed([TopicPartition("orders", partition)], 30)
-            reader.assign([TopicPartition("orders", partition, max(position.offset, 0))])
-            while not self.is_ending.is_set():
-                orders = [message for message in reader.consume(5, 0.05) if not message.error()]
-                if orders and random.random() < 0.25:
-                    self.write(writer, reader, orders, prefix="aborted ")
-                    writer.abort_transaction(30)
-                if orders:
-                    self.write(writer, reader, orders)
-                    writer.commit_transaction(30)
-                    self.commits += 1
-
-    @staticmethod
-    def write(writer, reader, orders, prefix=""):
-        partition = orders[0].partition()
-        writer.begin_transaction()
-        for order in orders:
-            writer.produce("debits", prefix + order.value().decode(), partition=partition)
-            writer.produce("credits", prefix + order.value().decode(), partition=(partition + 1) % PARTITIONS)
-        writer.flush(30)
-        position = TopicPartition("orders", partition, orders[-1].offset() + 1)
-        writer.send_offsets_to_transaction([position], reader.consumer_group_metadata(), 30)
+            with subprocess.Popen(command, stdout=subprocess.PIPE, bufsize=0) as process:
+                while not self.is_ending.is_set() and process.poll() is None:
+                    if select.select([process.stdout], [], [], 0.1)[0] and process.stdout.readline():
+                        self.commits[partition] += 1
+                process.kill()
 
     def await_progress(self):
-        wanted = self.commits + 10
-        wait_until(lambda: self.commits >= wanted, 120)
-
-    def end(self):
-        self.is_ending.set()
-        for thread in self.threads:
-            thread.finish()
+        wanted = [count + 3 for count in self.commits]
+        wait_until(lambda: all(map(operator.ge, self.commits, wanted)), 120, what=lambda: self.commits)
 
 
 def check_books(restored):
@@ -130,8 +108,7 @@ def check_restore(backup, store, point, folder, as_cluster):
 def test_each_restore_point_shows_one_instant(tmp_path):
     backup = Backup.in_directory(tmp_path / "bucket", interval_ms=100)
     (tmp_path / "original").mkdir()
-    with Cluster(tmp_path / "original", backup.settings) as cluster:
-        payments = Payments(cluster)
+    with Cluster(tmp_path / "original", backup.settings) as cluster, Payments(cluster) as payments:
         payments.await_progress()
         first = checkpoint(cluster)
 
@@ -145,7 +122,6 @@ def test_each_restore_point_shows_one_instant(tmp_path):
             cluster.kill([cluster.brokers[kills % 3]], meanwhile=payments.await_progress)
             cluster.heal()
             kills += 1
-        payments.end()
         points = complete_points()
     assert backup.verify("--read")["damage"] == []
 
@@ -172,7 +148,10 @@ def test_a_partition_without_a_leader_makes_points_partial(tmp_path, make_broker
         refusal = run(cluster.brokers[0], "remote", "checkpoint", "--retry-for", "0", status=1).stderr
         assert "no leader has reported single-" in refusal
 
-    for name, arguments, expected in [("complete", [], ["before"]), ("partial", ["--allow-partial"], ["before", "after"])]:
+    for name, arguments, expected in [
+        ("complete", [], ["before"]),
+        ("partial", ["--allow-partial"], ["before", "after"]),
+    ]:
         restored = make_broker(name, settings=backup.settings)
         backup.restore(restored, "--store", backup.stores()[0]["store"], *arguments)
         assert values(restored.start(), "orders") == expected

@@ -1,9 +1,6 @@
 """`martlet remote check` against real S3 servers, directories, and servers that are not what they should be."""
 
-import contextlib
-import functools
 import json
-import os
 import shutil
 import ssl
 import subprocess
@@ -12,11 +9,9 @@ import pytest
 
 from testkit.certificates import Identity
 from testkit.cli import martlet
-from testkit.object_stores import ACCESS_KEY, BUCKET, SECRET, SERVERS, ScriptedServer, s3_error
-from testkit.pages import code_blocks, run_script
+from testkit.object_stores import ACCESS_KEY, BUCKET, SECRET, ScriptedServer, s3_error
 from testkit.paths import BINARY
 from testkit.reserved_ports import reserve_port
-from testkit.selection import need
 
 pytestmark = pytest.mark.martlet
 

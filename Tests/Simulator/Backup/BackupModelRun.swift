@@ -58,7 +58,8 @@ package final class BackupModelRun: ModelRun {
 
     package func live() throws {
         life += 1
-        driver.note("life \(life) begins; \(backup.settings.sorted(by: <)); small: \(smallThresholds.map { "\($0)" }.sorted())")
+        driver.note(
+            "life \(life) begins; \(backup.settings.sorted(by: <)); small: \(smallThresholds.map { "\($0)" }.sorted())")
         try Threshold.withSmall(smallThresholds) {
             do {
                 if life == 1 { try begin() }
@@ -72,7 +73,8 @@ package final class BackupModelRun: ModelRun {
     private func begin() throws {
         try site.createTopics()
         for number in 0..<3 {
-            let writer = try SiteClient(on: 200 + number, bootstrap: site.members.map(\.id), driver, seed: generator.next())
+            let writer = try SiteClient(
+                on: 200 + number, bootstrap: site.members.map(\.id), driver, seed: generator.next())
             let id = number == 0 ? nil : "writer\(number)"
             writer.post { [history, partitions = site.partitions, seed = generator.next()] links in
                 RecordWriter(links, history, to: partitions, transactionalID: id, seed: seed).run()
@@ -152,7 +154,9 @@ extension BackupModelRun {
         try confine(partition, to: replicas)
         history.change { $0.isPaused = false }
         // The follower falls behind in this partition alone, so that the others survive the loss of a disk.
-        try site.client.set("follower.replication.throttled.replicas", "\(partition.partition):\(members[1].id)", of: .topic(partition.topic))
+        try site.client.set(
+            "follower.replication.throttled.replicas", "\(partition.partition):\(members[1].id)",
+            of: .topic(partition.topic))
         try site.client.set("follower.replication.throttled.rate", "1", of: .broker(members[1].node.rawValue))
         try driver.pass(.seconds(1))
         members[1].kill()
@@ -204,7 +208,9 @@ extension BackupModelRun {
                 let read = try CommittedRead(of: partition, bounds, isStable: true, on: broker, site.client)
                 try history.change { history in
                     try history.take(read, of: partition, from: place)
-                    try history.checkRecordsRemain(of: committedBefore, in: read, of: partition, isCompacted: partition.topic == site.topics.compacted, place: place)
+                    try history.checkRecordsRemain(
+                        of: committedBefore, in: read, of: partition,
+                        isCompacted: partition.topic == site.topics.compacted, place: place)
                 }
             }
         }
@@ -216,7 +222,8 @@ extension BackupModelRun {
 extension RecordHistory {
     /// Every record that was committed in an earlier history is read at its offset, unless it was deleted or compacted.
     fileprivate func checkRecordsRemain(
-        of earlier: RecordHistory, in read: CommittedRead, of partition: TopicPartition, isCompacted: Bool, place: String
+        of earlier: RecordHistory, in read: CommittedRead, of partition: TopicPartition, isCompacted: Bool,
+        place: String
     ) throws {
         let offsets = Dictionary(read.records.map { ($0.number, $0.offset) }) { first, _ in first }
         for (number, record) in earlier.records.enumerated() where record.partition == partition {

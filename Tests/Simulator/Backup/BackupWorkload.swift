@@ -82,7 +82,8 @@ final class BackupWorkload {
         from site: Site, _ operation: @escaping @Sendable (Bucket, @escaping RemoteCompletion<Value>) -> Void
     ) throws -> Value {
         try site.client.call(within: .seconds(600)) { [bucket] links, done in
-            let client = Bucket(bucket.makeClient(on: links.eventLoop), environment: EventLoopEnvironment(links.eventLoop))
+            let client = Bucket(
+                bucket.makeClient(on: links.eventLoop), environment: EventLoopEnvironment(links.eventLoop))
             operation(client) { done($0.mapError { ClientError(.disconnected, "\($0)") }) }
         }
     }
@@ -107,7 +108,9 @@ final class BackupWorkload {
     /// Restores a point that is taken now, while nobody writes, and checks that it has everything.
     ///
     /// - Parameter check: for what else the restored site has to have.
-    func checkNewestPoint(of site: Site, history: Shared<RecordHistory>, _ check: (Site) throws -> Void = { _ in }) throws {
+    func checkNewestPoint(of site: Site, history: Shared<RecordHistory>, _ check: (Site) throws -> Void = { _ in })
+        throws
+    {
         var restored: Site = try driver.eventually("restoring") {
             let (store, point) = try checkpoint(site)
             return try restore(point, of: store, site: site)
@@ -185,7 +188,8 @@ final class BackupWorkload {
                 guard let broker = states[partition]?.isrNodes.randomElement(using: &generator) else { continue }
                 let bounds = try restored.client.bounds(of: partition)
                 let read = try CommittedRead(of: partition, bounds, isStable: true, on: broker, restored.client)
-                contents[partition] = RestoredPartition(read: read, isCompacted: partition.topic == restored.topics.compacted)
+                contents[partition] = RestoredPartition(
+                    read: read, isCompacted: partition.topic == restored.topics.compacted)
             }
             try history.change { history in
                 for (partition, content) in contents.sorted(by: { $0.key < $1.key }) {

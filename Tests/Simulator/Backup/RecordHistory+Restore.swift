@@ -57,6 +57,8 @@ extension RecordHistory {
             later.partition == record.partition && later.key == record.key && later.isTombstone
                 && outcomes[later.transaction] != .aborted && later.offset ?? .max >= offset
         }
-        if !mayBeDeleted { throw ModelFailure("restore: \(describe(newest)) is missing, although its instant is restored") }
+        if !mayBeDeleted {
+            throw ModelFailure("restore: \(describe(newest)) is missing, although its instant is restored")
+        }
     }
 }

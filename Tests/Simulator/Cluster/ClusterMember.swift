@@ -54,7 +54,8 @@ final class ClusterMember {
     func start() throws {
         simulation.withNetworkFaults { $0.join(address) }
         do {
-            broker = try SimulatedBroker(BrokerConfiguration(input), at: address, on: disk, in: simulation, etcd: etcd, bucket: bucket)
+            broker = try SimulatedBroker(
+                BrokerConfiguration(input), at: address, on: disk, in: simulation, etcd: etcd, bucket: bucket)
             broker?.observeReplicas(observe)
             (diskTrouble, hadDiskTrouble) = (nil, false)
         } catch {

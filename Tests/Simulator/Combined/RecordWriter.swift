@@ -77,7 +77,8 @@ final class RecordWriter {
         let (number, outcome) = history.change { history in
             let outcome = transaction ?? history.beginTransaction()
             let record = RecordHistory.Record(
-                partition: partition, key: key, isTombstone: size == nil, isTransactional: transaction != nil, transaction: outcome)
+                partition: partition, key: key, isTombstone: size == nil, isTransactional: transaction != nil,
+                transaction: outcome)
             return (history.add(record), outcome)
         }
         let record = ProducerRecord(

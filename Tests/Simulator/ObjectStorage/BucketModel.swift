@@ -45,7 +45,9 @@ package final class BucketModel: ObjectStore {
     private var listings: [String: [ObjectKey]] = [:]
 
     /// A bucket with one client.
-    package convenience init(clock: ModelClock, seed: UInt64) { self.init(of: SimulatedBucket(), timers: clock, seed: seed) }
+    package convenience init(clock: ModelClock, seed: UInt64) {
+        self.init(of: SimulatedBucket(), timers: clock, seed: seed)
+    }
 
     /// One of several clients of a bucket.
     init(of bucket: SimulatedBucket, timers: any ModelTimers, seed: UInt64) {

@@ -14,6 +14,9 @@ config: {}
 # Further variables of the brokers, for example a setting from a secret.
 extraEnv: []
 
+# An existing service account for the brokers, for example one whose role may write to the bucket of the backup.
+serviceAccountName: ""
+
 # The DNS domain of the Kubernetes cluster. The console and the HTTP API accept the full names of their services in it.
 clusterDomain: cluster.local
 

@@ -13,7 +13,8 @@ extension Diagnosis {
         case .starting, .running: break
         }
         let age = status.completePointAgeMs
-        observe("backup", age < 0 ? "\(status.url), no complete restore point" : "\(status.url), \(Waiting.text(age)) old")
+        observe(
+            "backup", age < 0 ? "\(status.url), no complete restore point" : "\(status.url), \(Waiting.text(age)) old")
         if status.recoveringPartitions > 0 {
             find(
                 .warning, "backup.recovering",
@@ -23,7 +24,8 @@ extension Diagnosis {
         let isOld = age < 0 || age / Self.toleratedIntervals > status.intervalMs
         let reasons = status.problems.joined(separator: "; ")
         if isOld, age >= 0 || !reasons.isEmpty {
-            let what = age < 0 ? "there is no complete restore point" : "the newest restore point is \(Waiting.text(age)) old"
+            let what =
+                age < 0 ? "there is no complete restore point" : "the newest restore point is \(Waiting.text(age)) old"
             find(
                 .error, "backup.stale", reasons.isEmpty ? what : "\(what): \(reasons)",
                 why: "A restore would lose all records since then.",

@@ -139,7 +139,8 @@ struct MetadataOpening {
 
     private func adopt(_ metadataLog: any MetadataLog, _ follower: MetadataFollower, _ place: Place) {
         let controller = Controller(configuration: context.configuration, image: follower.image)
-        if let refusal = controller.refusalOfOpenStart(isAlone: place.isAlone) ?? controller.refusalOfStartWithoutBucket {
+        if let refusal = controller.refusalOfOpenStart(isAlone: place.isAlone) ?? controller.refusalOfStartWithoutBucket
+        {
             return completion(.failure(StartupError(.configuration, refusal)))
         }
         admitDirectories(follower, isAlone: place.isAlone) { marker in

@@ -31,7 +31,8 @@ struct BackupReport: Sendable {
         writer.begin("martlet_remote_size_bytes", .gauge, "Records of the whole cluster in the newest backup.")
         if let facts { writer.sample(facts.remote.size) }
         writer.begin(
-            "martlet_remote_pending_offsets", .gauge, "Committed offsets of this broker's leaders that the bucket lacks.")
+            "martlet_remote_pending_offsets", .gauge,
+            "Committed offsets of this broker's leaders that the bucket lacks.")
         if let facts { writer.sample(facts.pendingOffsets) }
         writer.begin(
             "martlet_remote_recovering_partitions", .gauge,

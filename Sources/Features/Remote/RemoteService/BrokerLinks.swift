@@ -26,7 +26,8 @@ final class BrokerLinks: RoundParticipants {
         completion: @escaping (StepResponse) -> Void
     ) {
         guard broker.id != context.nodeID else {
-            return shards.call(0, { $0.serve(step, of: round, timeLimitMs: timeLimitMs, completion: $1) }, completion: completion)
+            return shards.call(
+                0, { $0.serve(step, of: round, timeLimitMs: timeLimitMs, completion: $1) }, completion: completion)
         }
         guard let connection = connection(to: broker) else {
             return completion(StepResponse(problem: "it has no listener for other brokers"))
@@ -45,7 +46,9 @@ final class BrokerLinks: RoundParticipants {
     /// Gives up the requests to brokers that were fenced. A round would otherwise wait minutes for their uploads.
     func closeConnections(toBrokersFencedIn image: ClusterImage) {
         for (id, link) in connections.sorted(by: { $0.key < $1.key }) {
-            if let broker = image.brokers[id], broker.epoch < link.epoch || broker.epoch == link.epoch && !broker.isFenced {
+            if let broker = image.brokers[id],
+                broker.epoch < link.epoch || broker.epoch == link.epoch && !broker.isFenced
+            {
                 continue
             }
             connections[id] = nil
@@ -57,7 +60,8 @@ final class BrokerLinks: RoundParticipants {
         if let known = connections[broker.id], known.epoch == broker.epoch { return known.connection }
         guard let address = InterBrokerListeners(context.configuration).address(of: broker) else { return nil }
         let connection = BrokerConnection(
-            endpoint: address, loop: sockets, configuration: .init(clientId: "broker-\(context.nodeID)-backup"), seed: 0)
+            endpoint: address, loop: sockets, configuration: .init(clientId: "broker-\(context.nodeID)-backup"), seed: 0
+        )
         connections.updateValue((broker.epoch, connection), forKey: broker.id)?.connection.shut()
         return connection
     }

@@ -38,7 +38,9 @@ package final class RemoteStorageService: ShardService {
         controllerChannel = shard.controllerChannel
         loop = shard.loop
         self.peers = peers
-        cuts = ShardCuts(host: shard.partitions, view: shard.view, loop: shard.loop)
+        cuts = ShardCuts(
+            host: shard.partitions, view: shard.view, loop: shard.loop,
+            longestUpload: .milliseconds(shared?.settings.uploadTimeoutMs ?? 0))
         recoveries = ShardRecoveries(view: shard.view, loop: shard.loop, peers: peers)
     }
 
@@ -49,8 +51,11 @@ package final class RemoteStorageService: ShardService {
         ]
     }
 
-    package func brokerStarted(logins _: LoginManager) {
-        guard let setup else { return }
+    package func brokerStarted(logins _: LoginManager) { startWorkerIfNeeded() }
+
+    /// A partition may have to recover while other logs are still being opened, so a call starts the worker too.
+    private func startWorkerIfNeeded() {
+        guard let setup, worker == nil, !hasEnded else { return }
         let shards = (0..<view.context.shardCount).map { peers.sender(ShardIndex($0)) }
         do {
             let (thread, mailbox) = try RemoteWorker.start(setup, context: view.context, shards: shards)
@@ -88,13 +93,15 @@ package final class RemoteStorageService: ShardService {
         _ work: @escaping @Sendable (RemoteWorker, _ reply: @escaping (Reply) -> Void) -> Void,
         completion: @escaping (Reply?) -> Void
     ) {
-        peers.call(0, { service, reply in service.callWorkerFromFirstShard(work, completion: reply) }, completion: completion)
+        peers.call(
+            0, { service, reply in service.callWorkerFromFirstShard(work, completion: reply) }, completion: completion)
     }
 
     private func callWorkerFromFirstShard<Reply: Sendable>(
         _ work: @escaping @Sendable (RemoteWorker, _ reply: @escaping (Reply) -> Void) -> Void,
         completion: @escaping (Reply?) -> Void
     ) {
+        startWorkerIfNeeded()
         guard let worker else { return completion(nil) }
         let number = nextCall
         nextCall += 1

@@ -111,7 +111,8 @@ final class RemoteWorker {
     }
 
     var status: Status {
-        let problems = [probeProblem].compactMap { $0 } + driver.roundProblems + [driver.collectionProblem].compactMap { $0 }
+        let problems =
+            [probeProblem].compactMap { $0 } + driver.roundProblems + [driver.collectionProblem].compactMap { $0 }
         return Status(
             statistics: bucket.statistics, problems: problems, hasCollectionFailed: driver.collectionProblem != nil)
     }
@@ -148,7 +149,10 @@ final class RemoteWorker {
             log.info("the backup has begun", metadata: ["url": "\(url)", "store": "\(id)"])
         case .roundEnded(.success(let outcome)):
             log.debug("wrote a restore point", metadata: ["point": "\(outcome.point)"])
-            reportRound(problems: outcome.point.isComplete ? [] : outcome.problems)
+            // Without a problem, a point is partial only because partitions recover, which is logged by itself.
+            if outcome.point.isComplete || !outcome.problems.isEmpty {
+                reportRound(problems: outcome.point.isComplete ? [] : outcome.problems)
+            }
         case .roundEnded(.failure(let error)):
             reportRound(problems: ["\(error)"])
         case .collectionEnded(.success(let outcome)):

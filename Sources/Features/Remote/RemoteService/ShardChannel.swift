@@ -24,18 +24,18 @@ final class ShardChannel {
 
     /// Runs `work` on a shard, and `completion` here with its reply.
     func call<Reply: Sendable>(
-        _ shard: ShardIndex, _ work: @escaping @Sendable (RemoteStorageService, _ reply: @escaping (Reply) -> Void) -> Void,
+        _ shard: ShardIndex,
+        _ work: @escaping @Sendable (RemoteStorageService, _ reply: @escaping (Reply) -> Void) -> Void,
         completion: @escaping (Reply) -> Void
     ) {
         let reply = loop.expect(completion)
-        send(to: shard) { work($0, reply) }
+        let send = shards[shard.rawValue]
+        send { work($0, reply) }
     }
 
-    private func send(to shard: ShardIndex, _ message: @escaping @Sendable (RemoteStorageService) -> Void) {
-        shards[shard.rawValue](message)
+    func shard(of partition: PartitionKey) -> ShardIndex {
+        partitions.owner(of: partition.topicID, partition.partition)
     }
-
-    func shard(of partition: PartitionKey) -> ShardIndex { partitions.owner(of: partition.topicID, partition.partition) }
 }
 
 extension ShardChannel: MetadataChannel {
@@ -46,7 +46,8 @@ extension ShardChannel: MetadataChannel {
             0,
             { service, reply in
                 guard !service.hasEnded else { return reply(nil) }
-                service.controllerChannel.decide({ controller, _ in decision(controller) }, completion: { value, _ in reply(value) })
+                service.controllerChannel.decide(
+                    { controller, _ in decision(controller) }, completion: { value, _ in reply(value) })
             }, completion: completion)
     }
 }
@@ -70,9 +71,14 @@ extension ShardChannel: LeaderLogs {
         }
     }
 
-    func resumeCompaction(of partition: LedPartition) {
+    func resumeCompaction(of partition: LedPartition, completion: @escaping RemoteCompletion<Void>) {
         let key = partition.key
-        send(to: shard(of: key)) { $0.topics.hosted(key.topicID, key.partition)?.backup.resumeCompaction() }
+        call(
+            shard(of: key),
+            { service, reply in
+                let wasPaused = service.topics.hosted(key.topicID, key.partition)?.backup.resumeCompaction() ?? false
+                reply(wasPaused ? .success(()) : .failure(.other("its log was moved during the copy")))
+            }, completion: completion)
     }
 
     private func withLeader<Value: Sendable>(
@@ -112,7 +118,7 @@ final class ShardRecoveringLog: RecoveringLog {
         withPartition(completion: completion) { hosted, reply in
             let common = ends.filter { hosted.recovery.hasRecords(before: $0.offset, lastEpoch: $0.lastEpoch) }
             let comparison = LogComparison(
-                commonEnd: common.map(\.offset).max(), logStartOffset: hosted.log.logStartOffset,
+                commonEnd: common.map(\.offset).max(), offsets: hosted.log.logStartOffset..<hosted.log.logEndOffset,
                 isCompacted: hosted.log.isCompacted)
             reply(.success(comparison))
         }

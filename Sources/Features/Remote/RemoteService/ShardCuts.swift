@@ -9,8 +9,8 @@ import Runtime
 
 /// The cut that one shard has taken for the newest round.
 ///
-/// It is *frozen*, then *waiting* for the upload, then *uploading*, and then gone. The first two states end by
-/// themselves, because the driver may die. Until the cut is gone, retention leaves the segments that its upload needs.
+/// It is *frozen*, then *waiting* for the upload, then *uploading*, and then gone. Each state ends by itself,
+/// because the driver may die and the bucket may hang. Until the cut is gone, retention leaves the segments that its upload needs.
 final class ShardCuts {
     /// The longest time for which a round delays acknowledgements.
     static let longestFreeze = Interval.milliseconds(100)
@@ -30,10 +30,12 @@ final class ShardCuts {
     private let host: PartitionHost
     private let view: ClusterView
     private let loop: EventLoop
+    private let longestUpload: Interval
     private var cut: Cut?
     private var hasEnded = false
 
-    init(host: PartitionHost, view: ClusterView, loop: EventLoop) {
+    init(host: PartitionHost, view: ClusterView, loop: EventLoop, longestUpload: Interval) {
+        self.longestUpload = longestUpload
         self.host = host
         self.view = view
         self.loop = loop
@@ -88,7 +90,7 @@ final class ShardCuts {
         switch phase {
         case .frozen: cut?.timer = loop.schedule(after: Self.longestFreeze) { [self] in enter(.waiting) }
         case .waiting: cut?.timer = loop.schedule(after: Self.longestWait) { [self] in discard() }
-        case .uploading: break
+        case .uploading: cut?.timer = loop.schedule(after: longestUpload) { [self] in discard() }
         }
     }
 

@@ -92,10 +92,12 @@ final class ShardRecoveries {
                 metadata: ["partition": "\(name)", "end": .init(attempt.pointer.offsets.upperBound)])
         case .failure(let error) where attempt.hosted.recovery.isActive:
             failures[key] = "\(name) cannot recover from the bucket: \(error)"
+            let advice =
+                error.isDamage
+                ? ". To give up its records in the bucket, set martlet.remote.backup.enable=false on its topic" : ""
             log.error(
-                "a partition does not serve, because it cannot recover from the bucket. If its objects are lost, set "
-                    + "martlet.remote.backup.enable=false on its topic",
-                at: loop.nowMs, metadata: ["partition": "\(name)", "error": "\(error)"])
+                "a partition does not serve yet, because it cannot recover from the bucket\(advice)", at: loop.nowMs,
+                metadata: ["partition": "\(name)", "error": "\(error)"])
         case .success, .failure:
             break
         }

@@ -45,6 +45,8 @@ public struct BackupSettings: Sendable {
 
     /// After this time a round commits what it has uploaded, and leaves the rest to the next one.
     var uploadTimeLimitMs: Int64 { max(intervalMs, Self.leastUploadTimeMs) }
+    /// After this time an upload is given up. It has three minutes to finish its requests and commit.
+    public var uploadTimeoutMs: Int64 { uploadTimeLimitMs + 180_000 }
     /// The age of the fence, and the time between two garbage collections.
     var quarterWindowMs: Int64 { windowMs / 4 }
 }

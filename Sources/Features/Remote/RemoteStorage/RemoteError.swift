@@ -16,7 +16,9 @@ public enum RemoteError: Error, Sendable, Equatable, CustomStringConvertible {
         }
     }
 
-    var isDamage: Bool { if case .damaged = self { true } else { false } }
+    /// Whether an object is missing, too short or corrupt.
+    public var isDamage: Bool { if case .damaged = self { true } else { false } }
+    var isOfRequest: Bool { if case .request = self { true } else { false } }
 }
 
 public typealias RemoteCompletion<Value> = (Result<Value, RemoteError>) -> Void

@@ -40,7 +40,8 @@ package final class BrokerContext: Sendable {
 
     package init(
         configuration: BrokerConfiguration, build: BuildInfo, cluster: ClusterSettings?,
-        makeEtcdClient: EtcdClientMaker?, makeObjectStore: ObjectStoreMaker?, status: BrokerStatus, connectionLimit: Int, partitions: PartitionEnvironment,
+        makeEtcdClient: EtcdClientMaker?, makeObjectStore: ObjectStoreMaker?, status: BrokerStatus,
+        connectionLimit: Int, partitions: PartitionEnvironment,
         resolvers: BlockingPool, searches: BlockingPool, logins: BlockingPool, batchWorkers: BlockingPool,
         assignors: BlockingPool
     ) {

@@ -31,7 +31,7 @@ extension Log {
     /// offset, and have no records newer than `min.compaction.lag.ms` allows.
     ///
     /// - Parameters:
-    ///   - lastStableOffset: every transaction below it is decided.
+    ///   - lastStableOffset: every transaction below it is decided. A lower one keeps records as they are for a backup.
     ///   - now: milliseconds since 1970.
     public func compactionNeed(lastStableOffset: Int64, now: Int64) -> LogQueryResult<CompactionNeed> {
         var need = CompactionNeed(

@@ -94,5 +94,6 @@ public struct PartitionBackup {
         resources.loop.schedule(after: Self.compactionPollInterval) { pauseCompaction(completion: completion) }
     }
 
-    public func resumeCompaction() { hosted.status.isCompactionPaused = false }
+    /// Returns whether it was paused.
+    public func resumeCompaction() -> Bool { exchange(&hosted.status.isCompactionPaused, with: false) }
 }

@@ -96,6 +96,8 @@ public struct PartitionRecovery {
 
     /// Builds the abort markers, and the empty batches that advance the log to `minimumEnd`.
     private func closingBatches(for pending: PendingRecovery, minimumEnd: Int64) -> [UInt8] {
+        // A mirror gets the markers and the missing records from its source.
+        if hosted.isReadOnly { return [] }
         var batches: [UInt8] = []
         var end = log.logEndOffset
         func add(_ batch: [UInt8], at offset: Int64) {
@@ -103,22 +105,26 @@ public struct PartitionRecovery {
             end = offset + 1
         }
 
-        // A mirror gets the markers from its source.
-        let aborts = pending.abortsTransactions && !hosted.isReadOnly && !PlantedBug.recoveryLeavesTransactionsOpen.isOn
-        for producer in log.openTransactions where aborts {
-            let marker = EndTransactionMarker(.abort, coordinatorEpoch: max(producer.coordinatorEpoch, 0))
-            let batch = marker.batch(
-                producerId: producer.id, producerEpoch: producer.epoch, timestamp: resources.loop.wallClockMs)
-            add(batch.withUnsafeBytes { Array($0) }, at: end)
+        if pending.abortsTransactions, !PlantedBug.recoveryLeavesTransactionsOpen.isOn {
+            for producer in log.openTransactions { add(abortMarker(for: producer), at: end) }
         }
-        // It also fetches the records that are missing here.
-        while end < minimumEnd, !hosted.isReadOnly {
-            let offset = min(minimumEnd - 1, end + Self.longestGap)
-            var empty = [UInt8](repeating: 0, count: RecordBatchHeader.size)
-            empty.withUnsafeMutableBytes { RecordBatchHeader(emptyAt: offset, leaderEpoch: -1).store(in: $0) }
-            add(empty, at: offset)
-        }
+        // An epoch begins with its first batch. Behind a gap, a former leader would keep the records that it has in that gap.
+        if batches.isEmpty, end < minimumEnd { add(Self.emptyBatch, at: end) }
+        while end < minimumEnd { add(Self.emptyBatch, at: min(minimumEnd - 1, end + Self.longestGap)) }
         return batches
+    }
+
+    private func abortMarker(for producer: Log.Producer) -> [UInt8] {
+        let marker = EndTransactionMarker(.abort, coordinatorEpoch: max(producer.coordinatorEpoch, 0))
+        let batch = marker.batch(
+            producerId: producer.id, producerEpoch: producer.epoch, timestamp: resources.loop.wallClockMs)
+        return batch.withUnsafeBytes { Array($0) }
+    }
+
+    private static var emptyBatch: [UInt8] {
+        var batch = [UInt8](repeating: 0, count: RecordBatchHeader.size)
+        batch.withUnsafeMutableBytes { RecordBatchHeader(emptyAt: 0, leaderEpoch: -1).store(in: $0) }
+        return batch
     }
 
     private static func placing(_ batch: [UInt8], at offset: Int64, epoch: LeaderEpoch) -> [UInt8] {

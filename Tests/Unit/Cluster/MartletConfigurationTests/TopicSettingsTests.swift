@@ -42,7 +42,9 @@ import Testing
             "confluent.value.subject.name.strategy": "RecordNameStrategy",
             "errors.deadletterqueue.group.enable": "true",
         ]
-        #expect(Set(overrides.keys) == Set(TopicKey.allCases.filter { ![.mirrorOrigins, .remoteBackupEnable].contains($0) }.map(\.name)))
+        #expect(
+            Set(overrides.keys)
+                == Set(TopicKey.allCases.filter { ![.mirrorOrigins, .remoteBackupEnable].contains($0) }.map(\.name)))
         for (name, text) in overrides {
             #expect(TopicConfiguration.standard.overridden(by: [name: text]) != .standard, "\(name)")
         }

@@ -79,7 +79,42 @@ import Testing
             ClientQuotaRecord(
                 entity: ClientQuotaEntity([.init(kind: .address, name: "::1")]), key: "connection_creation_rate",
                 value: nil)),
+        .remote(.state(.notStarted)),
+        .remote(.state(.disabled)),
+        .remote(.state(.running(restoredStore))),
+        .remote(.pointers(pointerChanges(count: 3) + [pendingRecovery])),
+        .remote(.firstProducerID(1 << 32)),
     ]
+
+    private static var restoredStore: RemoteStore {
+        var store = RemoteStore(id: StoreID(.max), url: "s3://bucket/prefix", lender: StoreID(2), creationTime: 3)
+        store.round = 9
+        store.roundToken = 4
+        store.fence = 5
+        store.newestPoint = "8-6-complete-0-0000000000000007"
+        store.completePointTime = 6
+        return store
+    }
+
+    /// Pointers to a terabyte each, with their manifests in one pack.
+    private static func pointerChanges(count: Int) -> [PointerChange] {
+        (0..<count).map { index in
+            var pointer = RemotePointer()
+            pointer.offsets = 5_000_000_000..<9_000_000_000
+            pointer.lastEpoch = 200
+            pointer.size = 1 << 40
+            pointer.manifest = ObjectRange(
+                object: RemoteObjectID(store: StoreID(1), round: 500_000, random: .max),
+                bytes: index * 3_000..<(index + 1) * 3_000, checksum: .max)
+            return PointerChange(PartitionKey(topicID: UUID(high: 5, low: 6), partition: Int32(index)), to: pointer)
+        }
+    }
+
+    private static var pendingRecovery: PointerChange {
+        var pointer = RemotePointer()
+        pointer.recovery = PendingRecovery(abortsTransactions: true, minimumEndOffset: 7)
+        return PointerChange(PartitionKey(topicID: UUID(high: 7, low: 8), partition: 0), to: pointer)
+    }
 
     private static let copiedRule = MirroredRule.acl(
         AclBinding(.allow, .user("u"), .read, ResourcePattern(.group, "g")))
@@ -120,6 +155,12 @@ import Testing
 
     @Test(arguments: samples) func comesBackAsItWas(_ record: MetadataRecord) throws {
         #expect(try decode(bytes(record)) == record)
+    }
+
+    @Test func aRoundAddsFewBytesForEachPartition() {
+        let records = RemoteRecord.records(of: MetadataRecordTests.pointerChanges(count: 2_500))
+        #expect(records.count == 3)
+        #expect(records.flatMap { bytes(.remote($0)) }.count <= 2_500 * 35)
     }
 
     /// Brokers of earlier versions ignore records about a mirror or a topic that does not exist.

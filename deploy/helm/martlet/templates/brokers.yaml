@@ -22,6 +22,9 @@ spec:
       annotations: {{ merge (dict "checksum/config" $checksum) .Values.podAnnotations | toJson }}
     spec:
       {{- include "martlet.podSpec" (list . "broker") | nindent 6 }}
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       terminationGracePeriodSeconds: 120
       containers:
         - name: martlet

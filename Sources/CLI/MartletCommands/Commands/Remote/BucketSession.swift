@@ -64,7 +64,8 @@ struct BucketSession {
         guard !all.isEmpty else { throw RemoteError.other("\(options.url) has no backup") }
         guard let wanted = options.store else { return all }
         guard let store = all.first(where: { $0.id == wanted }) else {
-            throw RemoteError.other("\(options.url) has no store \(wanted). 'martlet remote points' lists those that it has")
+            throw RemoteError.other(
+                "\(options.url) has no store \(wanted). 'martlet remote points' lists those that it has")
         }
         return [store]
     }

@@ -31,8 +31,11 @@ struct ObjectStoreOptions: ParsableArguments {
     ///
     /// - Parameter defaults: for the options that are not given.
     /// - Throws: `ValidationError` if the options, or AWS's variables and files, do not allow that.
-    func open(_ url: ObjectStoreURL, defaults: S3Options = S3Options(), eventLoop: EventLoop, pool: BlockingPool) throws -> any ObjectStore {
-        let hasBucketOption = endpoint != nil || region != nil || addressing != .auto || encryption != nil || kmsKey != nil
+    func open(_ url: ObjectStoreURL, defaults: S3Options = S3Options(), eventLoop: EventLoop, pool: BlockingPool) throws
+        -> any ObjectStore
+    {
+        let hasBucketOption =
+            endpoint != nil || region != nil || addressing != .auto || encryption != nil || kmsKey != nil
         if case .directory = url, hasBucketOption {
             throw ValidationError("--endpoint, --region, --addressing, --encryption and --kms-key need s3://")
         }

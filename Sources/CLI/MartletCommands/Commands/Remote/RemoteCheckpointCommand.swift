@@ -40,7 +40,8 @@ struct RemoteCheckpointCommand: ParsableCommand {
                 return session.finish()
             }
             guard session.eventLoop.now + backoff < deadline else {
-                return session.refuse("the restore point is partial: \(status.problems.joined(separator: "; "))", nil)
+                let reasons = status.problems + (status.recoveringPartitions > 0 ? [status.recoveryText] : [])
+                return session.refuse("the restore point is partial: \(reasons.joined(separator: "; "))", nil)
             }
             session.eventLoop.schedule(after: backoff) {
                 runRound(session, deadline: deadline, backoff: min(backoff + backoff, Self.longestBackoff))

@@ -19,7 +19,7 @@ struct RemoteRemoveCommand: ParsableCommand {
             ], seeAlso: ["martlet remote points", "martlet remote disable"])
     }
 
-    @Flag(help: "Also if the store was written in the last \(StoreRemoval.quietTimeMs / 60_000) minutes.")
+    @Flag(help: "Also if the store was written in the last 10 minutes, or within three of its intervals.")
     var force = false
     @OptionGroup var options: StoreOptions
     @OptionGroup var confirmation: ConfirmationOptions
@@ -33,7 +33,8 @@ struct RemoteRemoveCommand: ParsableCommand {
     func run() throws {
         let session = try BucketSession(options)
         let identity = try session.chooseStore()
-        try confirmation.requireConfirmation(warning: "Nothing can be restored from the store \(identity.id) afterwards")
+        try confirmation.requireConfirmation(
+            warning: "Nothing can be restored from the store \(identity.id) afterwards")
         let count: Int = try session.run { StoreRemoval(of: identity, in: $0).run(isForced: force, completion: $1) }
         try Terminal.current().write(
             output.choose(

@@ -38,7 +38,8 @@ struct RemoteRestoreCommand: ParsableCommand {
     var brokers: BrokersArgument?
     @Option(
         valueName: "TIME",
-        help: "Take the last point before this time, such as 2026-12-24T18:00Z, or 2h for two hours ago. (default: now)")
+        help: "Take the last point before this time, such as 2026-12-24T18:00Z, or 2h for two hours ago. (default: now)"
+    )
     var at: String?
     @Option(valueName: "NAME", help: "Take this restore point.")
     var point: PointName?
@@ -68,13 +69,15 @@ struct RemoteRestoreCommand: ParsableCommand {
         let session = try BucketSession(options, defaults: S3Options(configuration.settings))
         let store = try session.chooseStore().id
         let choice: ClusterRestore.Choice = try session.run { bucket, completion in
-            ClusterRestore(from: store, in: bucket).choose(selection, allowsPartial: allowPartial, completion: completion)
+            ClusterRestore(from: store, in: bucket).choose(
+                selection, allowsPartial: allowPartial, completion: completion)
         }
         let plan = RestorePlan(choice: choice, target: target, configuration: configuration, nowMs: nowMs)
         if output.json { terminal.writeError(plan.text) } else { try terminal.write(plan.text) }
         guard !dryRun else {
             let subject: KeyValuePairs<String, JSON?> = ["point": .string("\(choice.point.name)")]
-            return try terminal.write(output.choose("\nnothing was changed: this was a dry run\n", result: "planned", subject))
+            return try terminal.write(
+                output.choose("\nnothing was changed: this was a dry run\n", result: "planned", subject))
         }
 
         let image: ClusterImage = try session.run { bucket, completion in

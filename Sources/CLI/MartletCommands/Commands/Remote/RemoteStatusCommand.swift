@@ -33,9 +33,7 @@ struct RemoteStatusCommand: ParsableCommand {
                 session.write(output.choose(status.text, object: status.json))
                 return session.finish()
             }
-            // Partial points are no news during a restore.
-            let failures = status.problems.filter { $0.contains("cannot") }
-            let progress = ([status.recoveryText] + failures).map { "\($0.printable)\n" }.joined()
+            let progress = ([status.recoveryText] + status.problems).map { "\($0.printable)\n" }.joined()
             if progress != lastProgress { session.terminal.writeError(progress) }
             session.eventLoop.schedule(after: Self.pollInterval) { describe(session, lastProgress: progress) }
         }
@@ -54,7 +52,7 @@ extension ManageBackupResponse {
         }
     }
 
-    fileprivate var recoveryText: String {
+    var recoveryText: String {
         "\(counted(recoveringPartitions, "partition")) with \(byteCountText(recoveringSize)) must still be downloaded"
     }
 

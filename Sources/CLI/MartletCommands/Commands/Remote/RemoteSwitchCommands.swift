@@ -28,7 +28,8 @@ struct RemoteDisableCommand: ParsableCommand {
         try ClusterSession.run(connection) { session in
             let disabled = session.orFail { (status: ManageBackupResponse) in
                 guard status.kind == .disabled else {
-                    return session.refuse("no backup has begun", "Remove martlet.remote.url from the brokers' settings.")
+                    return session.refuse(
+                        "no backup has begun", "Remove martlet.remote.url from the brokers' settings.")
                 }
                 session.write(output.choose("the backup is disabled\n", result: "disabled"))
                 session.finish()

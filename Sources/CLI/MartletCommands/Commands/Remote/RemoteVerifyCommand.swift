@@ -17,7 +17,8 @@ struct RemoteVerifyCommand: ParsableCommand {
                 """,
             examples: [
                 Example("check all points", "martlet remote verify s3://backups/production"),
-                Example("compare all records with their checksums", "martlet remote verify s3://backups/production --read"),
+                Example(
+                    "compare all records with their checksums", "martlet remote verify s3://backups/production --read"),
             ], seeAlso: ["martlet remote points", "martlet remote restore"])
     }
 
@@ -41,7 +42,8 @@ struct RemoteVerifyCommand: ParsableCommand {
 
     private func text(of report: StoreVerification.Report) -> String {
         var lines = report.damagedPoints.map { "damaged: \($0)" } + report.damage.map { "damaged: \($0)" }
-        let checked = "\(counted(report.checkedPoints, "restore point")) with \(counted(report.checkedObjects, "object"))"
+        let checked =
+            "\(counted(report.checkedPoints, "restore point")) with \(counted(report.checkedObjects, "object"))"
         if report.isIntact {
             lines.append(read ? "checked \(checked): all records are intact" : "checked \(checked): nothing is missing")
         } else {
@@ -49,7 +51,8 @@ struct RemoteVerifyCommand: ParsableCommand {
         }
         if !report.orphans.isEmpty {
             let size = byteCountText(Int64(report.orphans.reduce(0) { $0 &+ $1.size }))
-            lines.append("no point refers to \(counted(report.orphans.count, "object")) with \(size); --json lists them")
+            lines.append(
+                "no point refers to \(counted(report.orphans.count, "object")) with \(size); --json lists them")
         }
         return lines.map { "\($0.printable)\n" }.joined()
     }

@@ -38,13 +38,21 @@ struct RestorePlan {
         }
         add("These newer points are damaged", choice.damagedPoints.map { "\($0.name): \($0.problem)" })
         if !point.name.isComplete {
-            lines.append("THIS POINT IS PARTIAL. Transactions may be incomplete, and groups may be ahead of their topics.")
+            lines.append(
+                "THIS POINT IS PARTIAL. Transactions may be incomplete, and groups may be ahead of their topics.")
         }
         add("These partitions lack records", incompletePartitions)
-        add("These topics were not backed up, and come back empty", topics.filter { !image.isBackedUp($0.id) }.map(\.name))
+        add(
+            "These topics were not backed up, and come back empty",
+            topics.filter { !image.isBackedUp($0.id) }.map(\.name))
+        add(
+            "These of their partitions had no leader, and begin at offset 0. Reset the groups that read them",
+            partitionsWithoutEnd)
         add("Retention will delete all records of these topics at once", expiredTopics)
         add("These topics get fewer replicas", topicsWithFewerReplicas)
-        add("These mirrors are paused, and need their passwords and certificates again", image.mirrors.settings.keys.sorted())
+        add(
+            "These mirrors are paused, and need their passwords and certificates again",
+            image.mirrors.settings.keys.sorted())
         add("These settings of single brokers do not come back", brokerSettings)
         lines.append("Permissions and passwords that were revoked since that time are valid again.")
         return lines.map { "\($0.printable)\n" }.joined()
@@ -57,6 +65,11 @@ struct RestorePlan {
             guard let end = shortfall.endOffset else { return "\(name), perhaps from offset \(uploadedEnd) on" }
             return end > uploadedEnd ? "\(name), offsets \(uploadedEnd) to \(end - 1)" : nil
         }
+    }
+
+    private var partitionsWithoutEnd: [String] {
+        let unknown = point.shortfalls.filter { $0.endOffset == nil && !image.isBackedUp($0.partition.topicID) }
+        return unknown.map { image.topics.name(of: $0.partition) }
     }
 
     /// Those whose `retention.ms` is less than the point's age.
@@ -72,7 +85,8 @@ struct RestorePlan {
         let count = topics.count { topic in
             topic.partitions.contains { $0.replicas.count - $0.addingReplicas.count > target.brokers.count }
         }
-        return count > 0 ? ["\(counted(count, "topic")) with more than \(counted(target.brokers.count, "replica"))"] : []
+        return count > 0
+            ? ["\(counted(count, "topic")) with more than \(counted(target.brokers.count, "replica"))"] : []
     }
 
     private var brokerSettings: [String] {

@@ -23,7 +23,12 @@ enum ManageBackupHandler {
             return context.respond(ManageBackupResponse(denial))
         }
         guard action == .describe || service.setup != nil else {
-            return context.respond(ManageBackupResponse(ControllerError(.invalidConfig, "martlet.remote.url is not set.")))
+            return context.respond(
+                ManageBackupResponse(ControllerError(.invalidConfig, "martlet.remote.url is not set.")))
+        }
+        // Only the controller runs the rounds, and knows why they fail.
+        guard service.setup == nil || ClientsView(context).controller == context.view.nodeID else {
+            return context.respond(ManageBackupResponse(ControllerError(.notController, nil)))
         }
         switch action {
         case .describe: describe(context.shard, service: service, respond: context.respondLater())
@@ -34,9 +39,6 @@ enum ManageBackupHandler {
     }
 
     private static func checkpoint(_ context: RequestContext, service: RemoteStorageService) {
-        guard !context.image.isShared || context.image.controllerID == context.view.nodeID else {
-            return context.respond(ManageBackupResponse(ControllerError(.notController, nil)))
-        }
         let respond: Respond = context.respondLater()
         service.callWorker { worker, reply in
             worker.checkpoint(completion: reply)
@@ -88,7 +90,8 @@ enum ManageBackupHandler {
             return ManageBackupResponse(state: BackupStatusKind.notConfigured.rawValue)
         }
         let remote = shard.view.image.remote
-        var response = ManageBackupResponse(url: settings.url, intervalMs: settings.intervalMs, windowMs: settings.windowMs)
+        var response = ManageBackupResponse(
+            url: settings.url, intervalMs: settings.intervalMs, windowMs: settings.windowMs)
         response.problems = problems
         guard let store = remote.store else {
             response.state = (remote.state == .disabled ? BackupStatusKind.disabled : .starting).rawValue

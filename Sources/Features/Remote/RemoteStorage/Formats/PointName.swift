@@ -31,7 +31,7 @@ extension PointName {
             let floor = Int64(fields[3]), let token = UInt64(fields[4], radix: 16)
         else { return nil }
         self.init(round: round, time: time, isComplete: fields[2] == "complete", floor: floor, token: token)
-        guard description == text else { return nil }
+        guard description == text, time < .max / 4 else { return nil }
     }
 }
 
@@ -53,13 +53,19 @@ public struct PointList: Sendable {
     /// The floor for the next point: the newest complete point that is older than the window. So every time within the
     /// window has a complete point before it, and the last complete point is never given up.
     func nextFloor(now: Int64, settings: BackupSettings) -> Int64 {
-        let expired = all.last { $0.isComplete && $0.time <= now - settings.windowMs }
+        let expired = points(olderThan: settings.windowMs, now: now).last(where: \.isComplete)
         return max(floor, expired?.round ?? 0)
     }
 
     /// The fence for the next round: the round of a quarter window ago.
     func nextFence(now: Int64, settings: BackupSettings) -> Int64 {
-        all.last { $0.time <= now - settings.quarterWindowMs }?.round ?? 0
+        points(olderThan: settings.quarterWindowMs, now: now).last?.round ?? 0
+    }
+
+    /// A driver with a wrong clock gives its points wrong times. One that seems old must not make its younger predecessors
+    /// expire, and one from the future must not keep its successors for years.
+    private func points(olderThan ageMs: Int64, now: Int64) -> [PointName] {
+        Array(all.filter { $0.time <= now }.prefix { $0.time <= now - ageMs })
     }
 
     /// A point that the cluster with this metadata cannot have written; nil if there is none. The metadata has to be at

@@ -39,27 +39,34 @@ public final class GarbageCollection {
         scan = ReferenceScan(bucket: bucket)
     }
 
+    /// Scans the pins, the floor point and the present metadata, and then deletes the garbage.
     func run(completion: @escaping RemoteCompletion<Outcome>) {
-        let read = orFail(completion) { [self] (floorPoint: RestorePoint) in
-            let scanned = orFail(completion) { [self] in deleteGarbage(below: floorPoint.fence, completion: completion) }
-            findReferences(of: floorPoint, completion: scanned)
+        let listed = orFail(completion) { [self] (borrowers: [StoreID]) in
+            let scanned = orFail(completion) { [self] in scanFloorPoint(completion: completion) }
+            borrowers.forEach(limit: 1, scanPin, completion: scanned)
+        }
+        bucket.listBorrowers(of: store.id, completion: listed)
+    }
+
+    private func scanPin(of borrower: StoreID, done: @escaping RemoteCompletion<Void>) {
+        let key = BucketLayout.pin(of: borrower, in: store.id)
+        bucket.readPoint(at: key, completion: orFail(done) { [scan] pin in scan.add(pin.image, completion: done) })
+    }
+
+    private func scanFloorPoint(completion: @escaping RemoteCompletion<Outcome>) {
+        let read = orFail(completion) { [self] (point: RestorePoint) in
+            let scanned = orFail(completion) { [self] in scanPresentMetadata(fence: point.fence, completion: completion)
+            }
+            scan.add(point.image, completion: scanned)
         }
         bucket.readPoint(at: BucketLayout.point(floor, of: store.id), completion: read)
     }
 
-    private func findReferences(of floorPoint: RestorePoint, completion: @escaping RemoteCompletion<Void>) {
-        let addPin = { [self] (borrower: StoreID, done: @escaping RemoteCompletion<Void>) in
-            let read = orFail(done) { [self] (pin: RestorePoint) in scan.add(pin.image, completion: done) }
-            bucket.readPoint(at: BucketLayout.pin(of: borrower, in: store.id), completion: read)
-        }
-        let listed = orFail(completion) { [self] (borrowers: [StoreID]) in
-            let pinsAdded = orFail(completion) { [self] in
-                let floorAdded = orFail(completion) { [self] in scan.add(presentImage, completion: completion) }
-                scan.add(floorPoint.image, completion: floorAdded)
-            }
-            borrowers.forEach(limit: 1, addPin, completion: pinsAdded)
-        }
-        bucket.listBorrowers(of: store.id, completion: listed)
+    /// The rule would be safe without this, unless a clone of the cluster has written the floor point unnoticed.
+    private func scanPresentMetadata(fence: Int64, completion: @escaping RemoteCompletion<Outcome>) {
+        scan.add(
+            presentImage,
+            completion: orFail(completion) { [self] in deleteGarbage(below: fence, completion: completion) })
     }
 
     private func deleteGarbage(below fence: Int64, completion: @escaping RemoteCompletion<Outcome>) {

@@ -103,7 +103,8 @@ final class ReferenceScan {
             case .success(let extents):
                 add(extents, of: item.partition)
             case .failure(let error) where error.isDamage:
-                unreadable.append(Damage(partition: item.partition, offsets: page.offsets, error: error, source: source))
+                unreadable.append(
+                    Damage(partition: item.partition, offsets: page.offsets, error: error, source: source))
             case .failure(let error):
                 return done(.failure(error))
             }

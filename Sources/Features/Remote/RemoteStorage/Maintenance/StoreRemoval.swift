@@ -3,8 +3,7 @@ import ObjectStorage
 
 /// Deletes a store that no cluster uses any more. After an interruption it can be run again.
 public struct StoreRemoval {
-    /// A store that was written within so many milliseconds probably has a running cluster.
-    public static let quietTimeMs: Int64 = 10 * 60_000
+    private static let leastQuietTimeMs: Int64 = 10 * 60_000
 
     private let bucket: Bucket
     private let identity: StoreIdentity
@@ -19,14 +18,21 @@ public struct StoreRemoval {
     ///   - completion: gets the number of the deleted objects with records or manifests.
     public func run(isForced: Bool, completion: @escaping RemoteCompletion<Int>) {
         let listed = orFail(completion) { (points: PointList) in
-            let lastWrite = points.all.last?.time ?? identity.creationTime
-            guard isForced || bucket.environment.wallClockMs - lastWrite >= Self.quietTimeMs else {
-                let reason = "the store was written less than \(Self.quietTimeMs / 60_000) minutes ago"
-                return completion(.failure(.other("\(reason), so a cluster may still use it. If none does, add --force")))
+            guard isForced || !mayBeInUse(points) else {
+                let reason = "the store was written recently, so a cluster may still use it. If none does, add --force"
+                return completion(.failure(.other(reason)))
             }
             deletePoints(points, completion: orFail(completion) { deleteData(completion: completion) })
         }
         bucket.listPoints(of: identity.id, completion: listed)
+    }
+
+    /// Whether the next point may still come. The cluster's interval is not known, but shows in the last points.
+    private func mayBeInUse(_ points: PointList) -> Bool {
+        let times = ([identity.creationTime] + points.all.map(\.time)).suffix(100)
+        let longestGap = zip(times, times.dropFirst()).map { $1 - $0 }.max() ?? 0
+        let quietTime = bucket.environment.wallClockMs - (times.last ?? 0)
+        return quietTime < Self.leastQuietTimeMs || quietTime / 3 < longestGap
     }
 
     /// A restore places its pin and then looks for its point. Here the order is the opposite, so one sees the other.
@@ -39,7 +45,8 @@ public struct StoreRemoval {
     private func checkForPins(completion: @escaping RemoteCompletion<Void>) {
         let listed = orFail(completion) { (borrowers: [StoreID]) in
             guard let borrower = borrowers.first else { return completion(.success(())) }
-            completion(.failure(.other("the store \(borrower) was restored from this one, and still needs its objects")))
+            completion(
+                .failure(.other("the store \(borrower) was restored from this one, and still needs its objects")))
         }
         bucket.listBorrowers(of: identity.id, completion: listed)
     }

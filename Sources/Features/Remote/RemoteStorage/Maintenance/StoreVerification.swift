@@ -45,7 +45,8 @@ public final class StoreVerification {
             if let point, !points.retained.contains(point) {
                 return completion(.failure(.other("the store \(store) has no restore point \(point)")))
             }
-            let checked = orFail(completion) { [self] in dropExpiredDamage(listedBefore: points, completion: completion) }
+            let checked = orFail(completion) { [self] in dropExpiredDamage(listedBefore: points, completion: completion)
+            }
             scanPoints(points, completion: orFail(checked) { [self] in checkObjects(completion: checked) })
         }
         bucket.listPoints(of: store, completion: listed)

@@ -27,13 +27,13 @@ public struct RecordEnd: Sendable {
 public struct LogComparison: Sendable {
     /// The highest of the compared offsets up to which the log has the same records; nil if there is none.
     public let commonEnd: Int64?
-    /// The log counts as having the records that it has deleted.
-    public let logStartOffset: Int64
+    /// The offsets of the log. It counts as having the records that it has deleted.
+    public let offsets: Range<Int64>
     /// Whether compaction may have removed records from the log.
     public let isCompacted: Bool
 
-    public init(commonEnd: Int64?, logStartOffset: Int64, isCompacted: Bool) {
-        self.logStartOffset = logStartOffset
+    public init(commonEnd: Int64?, offsets: Range<Int64>, isCompacted: Bool) {
+        self.offsets = offsets
         self.commonEnd = commonEnd
         self.isCompacted = isCompacted
     }
@@ -63,21 +63,31 @@ public final class LeaderRecoveries {
         completion: @escaping RemoteCompletion<Void>
     ) {
         guard let pending = pointer.recovery else {
-            return decide(completion: completion) { $0.beginRecovery(of: partition.key, leaderEpoch: partition.leaderEpoch) }
-        }
-        let downloads = isBackedUp || pointer.manifest == nil
-        let finished = orFail(completion) { [self] in
-            decide(completion: completion) {
-                $0.endRecovery(of: partition.key, leaderEpoch: partition.leaderEpoch, hasRecords: downloads)
+            return decide(completion: completion) {
+                $0.beginRecovery(of: partition.key, leaderEpoch: partition.leaderEpoch)
             }
         }
+        let givesUpRecords = !isBackedUp && pointer.manifest != nil
+        let downloaded = orFail(completion) { [self] in
+            let finished = orFail(completion) { [self] in
+                endRecovery(of: partition, hasRecords: !givesUpRecords, completion: completion)
+            }
+            log.finish(pending, offsets: pointer.offsets, completion: finished)
+        }
+        guard !givesUpRecords else { return downloaded(.success(())) }
         queue.add { [bucket] done in
-            let downloaded: RemoteCompletion<Void> = { result in
+            let download = LogDownload(pointer: pointer, log: log, bucket: bucket) { result in
                 done()
-                orFail(completion) { log.finish(pending, offsets: pointer.offsets, completion: finished) }(result)
+                downloaded(result)
             }
-            guard downloads else { return downloaded(.success(())) }
-            LogDownload(pointer: pointer, log: log, bucket: bucket, completion: downloaded).run()
+            download.run()
+        }
+    }
+
+    private func endRecovery(of partition: LedPartition, hasRecords: Bool, completion: @escaping RemoteCompletion<Void>)
+    {
+        decide(completion: completion) { controller in
+            controller.endRecovery(of: partition.key, leaderEpoch: partition.leaderEpoch, hasRecords: hasRecords)
         }
     }
 

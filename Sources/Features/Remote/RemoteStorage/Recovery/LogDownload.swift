@@ -10,6 +10,7 @@ final class LogDownload {
     /// The most bytes and the most extents that are downloaded ahead of the log, if there is more than one extent.
     private static let readAheadBytes: Int64 = 32 << 20
     private static let readAheadExtents = 16
+    private static let parallelVerifications = 2
 
     private let pointer: RemotePointer
     private let log: any RecoveringLog
@@ -33,8 +34,9 @@ final class LogDownload {
 
     func run() {
         let compared = orFail(end) { [self] (comparison: LogComparison) in
-            // Such a log does not need the bucket, which may be away.
-            guard comparison.commonEnd == nil else { return end(with: .success(())) }
+            // A log that has all records does not need the bucket, which may be away.
+            let hasAllRecords = comparison.commonEnd != nil
+            if hasAllRecords { return end(with: .success(())) }
             bucket.readExtents(of: pointer, completion: orFail(end, then: findCommonEnd))
         }
         let whole = RecordEnd(offset: pointer.offsets.upperBound, lastEpoch: pointer.lastEpoch)
@@ -43,20 +45,31 @@ final class LogDownload {
 
     private func findCommonEnd(with all: [ManifestEntry]) {
         let compared = orFail(end) { [self] (comparison: LogComparison) in
-            let truncated = orFail(end, then: proceed)
             // Where either copy was compacted, the beginning of one could have a value whose tombstone the end of the
             // other no longer has.
             let mayContinue = !comparison.isCompacted && !all.contains(where: \.hasGaps)
-            if let commonEnd = comparison.commonEnd, commonEnd > comparison.logStartOffset, mayContinue {
+            if let commonEnd = comparison.commonEnd, commonEnd > comparison.offsets.lowerBound, mayContinue {
                 extents = all.filter { $0.offsets.lowerBound >= commonEnd }
-                log.truncate(to: commonEnd, completion: truncated)
+                log.truncate(to: commonEnd, completion: orFail(end, then: proceed))
             } else {
                 extents = all
-                log.restart(at: pointer.offsets.lowerBound, completion: truncated)
+                restartLog(hasRecords: !comparison.offsets.isEmpty)
             }
         }
         let known = all.filter { $0.lastEpoch != .unknown }
-        log.compare(with: known.map { RecordEnd(offset: $0.offsets.upperBound, lastEpoch: $0.lastEpoch) }, completion: compared)
+        log.compare(
+            with: known.map { RecordEnd(offset: $0.offsets.upperBound, lastEpoch: $0.lastEpoch) }, completion: compared)
+    }
+
+    /// The log may be the last replica. So it is given up only when every extent has been read once, and is known to be intact.
+    private func restartLog(hasRecords: Bool) {
+        let verified = orFail(end) { [self] in
+            log.restart(at: pointer.offsets.lowerBound, completion: orFail(end, then: proceed))
+        }
+        let verify = { [bucket] (extent: ManifestEntry, done: @escaping RemoteCompletion<Void>) in
+            bucket.get(extent.location) { done($0.map { _ in }) }
+        }
+        (hasRecords ? extents : []).forEach(limit: Self.parallelVerifications, verify, completion: verified)
     }
 
     /// Begins the downloads that there is room for, and appends the next extent if it has arrived.
@@ -92,14 +105,15 @@ final class LogDownload {
 
     /// The batches that have records within a range.
     private static func batches(in offsets: Range<Int64>, of bytes: [UInt8]) -> [UInt8] {
-        var wanted = 0..<0
+        var start = 0
+        var end = 0
         bytes.withUnsafeBytes { memory in
             var batches = RecordBatches(memory)
             while let batch = try? batches.next(), batch.header.baseOffset < offsets.upperBound {
-                let end = memory.count - batches.remaining
-                wanted = (batch.header.nextOffset <= offsets.lowerBound ? end : wanted.lowerBound)..<end
+                end += batch.bytes.count
+                if batch.header.nextOffset <= offsets.lowerBound { start = end }
             }
         }
-        return wanted == bytes.indices ? bytes : Array(bytes[wanted])
+        return end - start == bytes.count ? bytes : Array(bytes[start..<end])
     }
 }

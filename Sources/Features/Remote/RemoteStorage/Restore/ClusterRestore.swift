@@ -49,7 +49,8 @@ public struct ClusterRestore {
 
     private func refusal(of selection: Selection, among points: PointList, hasPartial: Bool) -> RemoteError {
         if hasPartial {
-            return .other("no complete restore point fits. A partial one may tear transactions, and needs --allow-partial")
+            return .other(
+                "no complete restore point fits. A partial one may tear transactions, and needs --allow-partial")
         }
         guard !points.retained.isEmpty else { return .other("the store \(store) has no restore point") }
         return .other("no restore point fits. 'martlet remote points' lists those that the store has")
@@ -62,7 +63,8 @@ public struct ClusterRestore {
         guard let name = names.first else {
             let first = damaged.first.map { ", such as \($0.problem)" } ?? ""
             let advice = "'martlet remote verify' names all damage, and --at chooses an earlier point"
-            return completion(.failure(.other("the \(damaged.count) newest fitting points are damaged\(first). \(advice)")))
+            return completion(
+                .failure(.other("the \(damaged.count) newest fitting points are damaged\(first). \(advice)")))
         }
         let skip = { (problem: String) in
             tryPoints(names.dropFirst(), damaged: damaged + [(name, problem)], completion: completion)

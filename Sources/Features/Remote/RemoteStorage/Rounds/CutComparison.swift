@@ -1,4 +1,5 @@
 import Bytes
+import MartletCollections
 import Metadata
 
 /// Compares the pointers at the end of a round with what the leaders have reported.
@@ -7,11 +8,16 @@ struct CutComparison {
     private static let namedPartitions = 5
 
     private(set) var shortfalls: [RestorePoint.Shortfall] = []
-    /// Empty if the bucket has every backed-up partition exactly as it was at the cut.
+    /// Why the point is partial. Partitions that recover from the bucket are left out, because they are reported anyway.
     private(set) var problems: [String] = []
+    private let hasRecoveries: Bool
+
+    /// Whether the bucket has every backed-up partition exactly as it was at the cut.
+    var isExact: Bool { problems.isEmpty && !hasRecoveries }
 
     /// - Parameter image: has the leaders of just after the cut, and the pointers of the end.
     init(_ cuts: [ReportedCut], with image: ClusterImage) {
+        hasRecoveries = image.remote.recovering.keys.contains { image.isBackedUp($0.topicID) }
         let reported = Dictionary(cuts.map { ($0.partition, $0.offsets) }) { first, _ in first }
         var withoutLeader: [PartitionKey] = []
         var notUploaded: [PartitionKey] = []
@@ -25,9 +31,13 @@ struct CutComparison {
                 let isExact = cut?.raised(toStartOf: pointer.offsets) == pointer.offsets && pointer.recovery == nil
                 if isBackedUp, isExact { continue }
                 shortfalls.append(RestorePoint.Shortfall(partition: key, endOffset: cut?.upperBound))
-                guard isBackedUp else { continue }
+                guard isBackedUp, pointer.recovery == nil else { continue }
                 if cut == nil { withoutLeader.append(key) } else { notUploaded.append(key) }
             }
+        }
+        // Its records were there at the instant, and somebody who wants them back must be given an earlier point.
+        if cuts.contains(where: { !$0.offsets.isEmpty && image.topics[$0.partition.key] == nil }) {
+            problems.append("a topic was deleted during the round")
         }
         addProblem("no leader has reported", withoutLeader, topics: image.topics)
         addProblem("the bucket does not yet have all records of", notUploaded, topics: image.topics)

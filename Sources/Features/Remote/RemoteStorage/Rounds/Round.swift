@@ -27,8 +27,6 @@ public struct RoundOutcome: Sendable {
 /// the point is missing. The next round needs nothing from this one.
 final class Round {
     private static let shortTimeoutMs: Int64 = 2_000
-    /// How long an upload may go on after its time limit, to finish its requests and commit.
-    private static let uploadGraceMs: Int64 = 180_000
 
     private let storeID: StoreID
     private let driver: RoundDriver.Parts
@@ -45,7 +43,10 @@ final class Round {
     private var problems: [String] = []
 
     /// - Parameter fenceLimit: the highest fence that this round may set.
-    init(in store: StoreID, fenceLimit: Int64, driver: RoundDriver.Parts, completion: @escaping RemoteCompletion<RoundOutcome>) {
+    init(
+        in store: StoreID, fenceLimit: Int64, driver: RoundDriver.Parts,
+        completion: @escaping RemoteCompletion<RoundOutcome>
+    ) {
         self.fenceLimit = PlantedBug.pointerCommittedBelowFence.isOn ? .max : fenceLimit
         storeID = store
         self.driver = driver
@@ -121,7 +122,7 @@ final class Round {
     // MARK: The end
 
     private func upload(imageAtCut: ClusterImage) {
-        let timeout = driver.settings.uploadTimeLimitMs + Self.uploadGraceMs
+        let timeout = driver.settings.uploadTimeoutMs
         askParticipants(to: .upload, timeoutMs: timeout) { [self] responses in
             decide { [id] controller in
                 controller.confirm(id)
@@ -136,11 +137,14 @@ final class Round {
         let comparison = CutComparison(responses.flatMap(\.cuts), with: image)
         problems += comparison.problems
         let name = PointName(
-            round: number, time: cutTime, isComplete: hasOneInstant && comparison.problems.isEmpty,
+            round: number, time: cutTime, isComplete: hasOneInstant && comparison.isExact,
             floor: points.nextFloor(now: bucket.environment.expiryClockMs, settings: driver.settings), token: token)
         let point = RestorePoint(
             name: name, clusterID: driver.clusterID, image: image, shortfalls: comparison.shortfalls)
-        let outcome = RoundOutcome(point: name, problems: problems, earlierPoints: points, image: imageAtEnd, fenceLimit: responses.compactMap(\.oldestRewriteRound).min() ?? number)
+        let oldestRewriteRound = responses.compactMap(\.oldestRewriteRound).min()
+        let outcome = RoundOutcome(
+            point: name, problems: problems, earlierPoints: points, image: imageAtEnd,
+            fenceLimit: oldestRewriteRound ?? number)
         let written = orFail(completion) { [self] in
             driver.metadata.decide { [storeID] controller in
                 controller.notePoint(name, in: storeID)
@@ -163,12 +167,16 @@ final class Round {
                     step, of: id, to: broker, timeLimitMs: driver.settings.uploadTimeLimitMs, timeoutMs: timeoutMs
                 ) { [self] response in
                     responses[index] = response
-                    if let problem = response.problem { problems.append("broker \(broker.id): \(problem)") }
+                    if let problem = response.problem { addProblem("broker \(broker.id): \(problem)") }
                     done()
                 }
             }
         }
         requests.whenIdle { next(responses) }
+    }
+
+    private func addProblem(_ problem: String) {
+        if !problems.contains(problem) { problems.append(problem) }
     }
 
     private func decide(

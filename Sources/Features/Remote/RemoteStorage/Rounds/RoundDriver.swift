@@ -128,8 +128,9 @@ public final class RoundDriver {
         }
     }
 
-    /// Creates the store if the backup has not started yet. Its identity comes first, so that every store in the
-    /// metadata has one.
+    // MARK: The store
+
+    /// Creates the store if the backup has not started yet.
     private func findStore(completion: @escaping RemoteCompletion<StoreID>) {
         if let store = image.remote.store { return completion(.success(store.id)) }
         let lacking = image.brokersWithoutBackup(seenBy: parts.nodeID)
@@ -137,24 +138,28 @@ public final class RoundDriver {
             let list = lacking.map(\.description).joined(separator: ", ")
             return completion(.failure(.other("the backup begins when these brokers have martlet.remote.url: \(list)")))
         }
+        // SeaweedFS creates a misspelt bucket when it is first written to, but fails to list it.
+        parts.bucket.listStores(completion: orFail(completion) { [self] _ in writeIdentity(completion: completion) })
+    }
+
+    /// The identity comes first, so that every store in the metadata has one.
+    private func writeIdentity(completion: @escaping RemoteCompletion<StoreID>) {
         let store = RemoteStore(
             id: StoreID(environment.randomNumber()), url: parts.settings.url, creationTime: environment.wallClockMs)
         let identity = StoreIdentity(
             id: store.id, clusterID: parts.clusterID, creationTime: store.creationTime, lender: nil)
-        let written = orFail(completion) { [self] in
-            parts.metadata.decide { controller in
-                controller.startBackup(in: store)
-            } completion: { [self] isStarted in
-                guard isStarted == true else { return completion(.failure(.metadataNotStored)) }
-                report(.storeCreated(store.id))
-                completion(.success(store.id))
-            }
+        parts.bucket.write(
+            identity, completion: orFail(completion) { [self] in startBackup(in: store, completion: completion) })
+    }
+
+    private func startBackup(in store: RemoteStore, completion: @escaping RemoteCompletion<StoreID>) {
+        parts.metadata.decide { controller in
+            controller.startBackup(in: store)
+        } completion: { [self] isStarted in
+            guard isStarted == true else { return completion(.failure(.metadataNotStored)) }
+            report(.storeCreated(store.id))
+            completion(.success(store.id))
         }
-        // SeaweedFS creates a misspelt bucket when it is first written to, but fails to list it.
-        let found = orFail(completion) { [self] (_: [StoreIdentity]) in
-            parts.bucket.write(identity, completion: written)
-        }
-        parts.bucket.listStores(completion: found)
     }
 
     // MARK: Garbage

@@ -44,5 +44,7 @@ public protocol LeaderLogs: AnyObject {
     func pauseCompaction(of partition: LedPartition, completion: @escaping RemoteCompletion<PartitionCut>)
 
     /// Has to follow each `pauseCompaction`, also one that has failed.
-    func resumeCompaction(of partition: LedPartition)
+    ///
+    /// - Parameter completion: gets a failure if the pause has not lasted, as after a move to another log directory.
+    func resumeCompaction(of partition: LedPartition, completion: @escaping RemoteCompletion<Void>)
 }

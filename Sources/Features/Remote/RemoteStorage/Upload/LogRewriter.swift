@@ -19,14 +19,15 @@ struct Rewrite {
 /// Nothing of it is stored but its objects. After a failure, a crash or a change of the leader they are garbage, and a
 /// later round plans the rewrite again.
 final class LogRewriter {
-    /// After a failed full copy, compaction gets this many milliseconds before the next one pauses it again.
-    private static let copyBackoffMs: Int64 = 30_000
+    /// The wait after a failed full copy lets compaction run. It doubles, because each attempt leaves garbage, and a log
+    /// with corrupt records fails every time.
+    private static let copyBackoffMs: ClosedRange<Int64> = 15_000...3_600_000
 
     private enum State {
         case queued
         case running(round: Int64)
         case finished(Rewrite)
-        case backingOff(LedPartition, untilMs: Int64)
+        case backingOff(LedPartition, sinceMs: Int64, waitMs: Int64)
     }
 
     private let logs: any LeaderLogs
@@ -46,14 +47,21 @@ final class LogRewriter {
 
     /// Begins a rewrite, unless the partition has one already.
     func begin(_ plan: RewritePlan, of partition: LedPartition, in store: StoreID) {
+        var backoffMs = Self.copyBackoffMs.lowerBound
         switch states[partition.key] {
-        case .queued, .running, .finished: return
-        case .backingOff(partition, let untilMs) where bucket.environment.nowMs < untilMs: return
-        case .backingOff, nil: states[partition.key] = .queued
+        case .queued, .running, .finished:
+            return
+        case .backingOff(partition, let sinceMs, let waitMs):
+            guard bucket.environment.nowMs >= sinceMs + waitMs else { return }
+            backoffMs = min(2 * waitMs, Self.copyBackoffMs.upperBound)
+        case .backingOff, nil:
+            break
         }
+        states[partition.key] = .queued
         switch plan {
         case .merge(let offsets): merges.add { [self] in merge(offsets, of: partition, in: store, done: $0) }
-        case .fullCopy: fullCopies.add { [self] in copy(partition, in: store, done: $0) }
+        case .fullCopy:
+            fullCopies.add { [self, backoffMs] in copy(partition, in: store, backoffMs: backoffMs, done: $0) }
         }
     }
 
@@ -99,7 +107,9 @@ final class LogRewriter {
         return ObjectWriter(bucket: bucket, store: store, round: currentRound)
     }
 
-    private func merge(_ offsets: Range<Int64>, of partition: LedPartition, in store: StoreID, done: @escaping () -> Void) {
+    private func merge(
+        _ offsets: Range<Int64>, of partition: LedPartition, in store: StoreID, done: @escaping () -> Void
+    ) {
         let writer = beginWriting(partition, in: store)
         upload(offsets, of: partition, allowsGaps: false, with: writer) { [self] result in
             states[partition.key] = nil
@@ -123,25 +133,35 @@ final class LogRewriter {
     /// 1. The first segment is uploaded, with a value for some key.
     /// 2. Compaction removes that value, and later the key's tombstone from the last segment.
     /// 3. The last segment is uploaded. A restore brings the deleted value back.
-    private func copy(_ partition: LedPartition, in store: StoreID, done: @escaping () -> Void) {
+    ///
+    /// - Parameter backoffMs: the wait before the next attempt, if this one fails.
+    private func copy(_ partition: LedPartition, in store: StoreID, backoffMs: Int64, done: @escaping () -> Void) {
         let writer = beginWriting(partition, in: store)
-        let finish: RemoteCompletion<Rewrite> = { [self] result in
-            logs.resumeCompaction(of: partition)
-            switch result {
-            case .success(let rewrite):
-                states[partition.key] = .finished(rewrite)
-            case .failure(let error):
-                states[partition.key] = .backingOff(partition, untilMs: bucket.environment.nowMs + Self.copyBackoffMs)
-                onFailure(partition.key, error)
+        uploadWithoutCompaction(partition, with: writer) { [self] uploaded in
+            logs.resumeCompaction(of: partition) { [self] resumed in
+                switch uploaded.flatMap({ rewrite in resumed.map { rewrite } }) {
+                case .success(let rewrite):
+                    states[partition.key] = .finished(rewrite)
+                case .failure(let error):
+                    // A bucket that is away lets the rounds fail too, which then begin no copy.
+                    let waitMs = error.isOfRequest ? Self.copyBackoffMs.lowerBound : backoffMs
+                    states[partition.key] = .backingOff(partition, sinceMs: bucket.environment.nowMs, waitMs: waitMs)
+                    onFailure(partition.key, error)
+                }
+                done()
             }
-            done()
         }
-        let paused = orFail(finish) { [self] (state: PartitionCut) in
-            let uploaded = orFail(finish) { (extents: [ManifestEntry]?) in
-                guard let extents else { return finish(.failure(.other("its log ends with a gap"))) }
+    }
+
+    private func uploadWithoutCompaction(
+        _ partition: LedPartition, with writer: ObjectWriter, completion: @escaping RemoteCompletion<Rewrite>
+    ) {
+        let paused = orFail(completion) { [self] (state: PartitionCut) in
+            let uploaded = orFail(completion) { (extents: [ManifestEntry]?) in
+                guard let extents else { return completion(.failure(.other("its log ends with a gap"))) }
                 let rewrite = Rewrite(
-                    partition: partition, store: store, round: writer.round, extents: extents, copied: state)
-                finish(.success(rewrite))
+                    partition: partition, store: writer.store, round: writer.round, extents: extents, copied: state)
+                completion(.success(rewrite))
             }
             upload(state.offsets, of: partition, allowsGaps: true, with: writer, completion: uploaded)
         }

@@ -54,16 +54,19 @@ final class PartitionUpload {
         needsFullCopy = manifest == nil
     }
 
+    /// A rewrite that does not fit is dropped, and a later round plans another one.
     private func apply(_ rewrite: Rewrite) {
-        guard var next = rewrite.copied == nil ? manifest : manifest ?? Manifest() else { return }
+        // A full copy needs no earlier manifest.
+        guard manifest != nil || rewrite.copied != nil else { return }
+        var next = manifest ?? Manifest()
         guard next.replaceRecords(with: rewrite.extents) else { return }
         next.removeRecords(before: target.lowerBound)
-        // The rewrite began at the log's start of its time, which may be later than that of the cut.
-        guard next.offsets?.lowerBound ?? target.lowerBound == target.lowerBound else { return }
-        guard next.offsets?.upperBound ?? target.lowerBound <= target.upperBound else { return }
-        guard next.offsets?.upperBound ?? target.lowerBound >= previous.offsets.upperBound else { return }
+        // The bucket must lose no record that it had, and must not get ahead of the cut.
+        let offsets = next.offsets ?? target.lowerBound..<target.lowerBound
+        let allowedEnds = previous.offsets.upperBound...target.upperBound
+        guard offsets.lowerBound == target.lowerBound, allowedEnds.contains(offsets.upperBound) else { return }
         if let copied = rewrite.copied {
-            // What remained of the earlier manifest could have a value whose tombstone the copy no longer has.
+            // Earlier extents before the copy could have a value whose tombstone the copy no longer has.
             guard copied.offsets.lowerBound <= target.lowerBound else { return }
             next.copiedCleanedOffset = copied.cleanedOffset
             next.copyRound = rewrite.round

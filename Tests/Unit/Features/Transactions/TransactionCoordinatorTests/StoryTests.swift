@@ -45,6 +45,7 @@ import Transcripts
     private func play(_ story: StoryFile) throws -> Transcript {
         var adapter = TransactionTranscripts()
         if story.name == "limits.txt" { (adapter.firstEpoch, adapter.rules.maximumBytes) = (32_765, 1_000) }
+        if story.name == "restore.txt" { adapter.beginAfterRestore() }
         adapter.isReplicated = story.name == "replicas.txt"
         return try story.play(adapter)
     }

@@ -20,6 +20,12 @@ struct TransactionTranscripts: TranscriptAdapter {
     private var producers: [String: ProducerIDAndEpoch] = [:]
     private var highestID: Int64 = 0
 
+    /// `t` has producer 0 in epoch 5, from a cluster that was restored since.
+    mutating func beginAfterRestore() {
+        firstEpoch = 5
+        rules.firstProducerID = 1
+    }
+
     func makeMachine() -> TransactionMachine {
         var machine = TransactionMachine(
             rules: rules, isReplicated: { isReplicated }, exists: { ["orders", "payments"].contains($0.topic) }
