@@ -55,16 +55,32 @@ extension Controller {
 
     /// Ends the backup. The objects stay in the bucket.
     ///
-    /// - Parameter isForced: whether leaders that still recover from the bucket are to serve what they have.
+    /// - Parameter isForced: whether leaders that still recover from the bucket are to serve what they have. They first have
+    ///   to abort their transactions and advance their logs, so the backup goes on and the caller has to ask again.
     public func disableBackup(isForced: Bool) -> ControllerResult<ControllerError?> {
         // Earlier versions cannot read the record, so it is written only where a backup has been running.
         guard image.remote.store != nil else { return ControllerResult(reply: nil) }
         let recovering = image.remote.recovering.count
-        guard recovering == 0 || isForced else {
+        guard recovering > 0 else { return ControllerResult(records: [.remote(.state(.disabled))], reply: nil) }
+        guard isForced else {
             let message = "\(recovering) partitions still recover from the bucket, and would lose their records."
             return ControllerResult(reply: ControllerError(.policyViolation, message))
         }
-        return ControllerResult(records: [.remote(.state(.disabled))], reply: nil)
+        return ControllerResult(records: recordsGivingUpDownloads, reply: nil)
+    }
+
+    /// The records that leave the pending recoveries nothing to download.
+    private var recordsGivingUpDownloads: [MetadataRecord] {
+        let changes = image.remote.sortedPointers.compactMap { change -> PointerChange? in
+            let offsets = change.pointer.offsets
+            guard let recovery = change.pointer.recovery, change.pointer.manifest != nil else { return nil }
+            var pointer = RemotePointer()
+            pointer.offsets = offsets.lowerBound..<offsets.lowerBound
+            pointer.recovery = PendingRecovery(
+                abortsTransactions: true, minimumEndOffset: max(recovery.minimumEndOffset, offsets.upperBound))
+            return PointerChange(change.partition, to: pointer)
+        }
+        return RemoteRecord.records(of: changes).map { .remote($0) }
     }
 
     /// Lets a backup that was disabled begin again, in a new store.
@@ -125,6 +141,15 @@ extension Controller {
             return pointer != RemotePointer() && pointer.recovery == nil
         }
         return RemoteRecord.records(of: obsolete.map { PointerChange($0, to: RemotePointer()) }).map { .remote($0) }
+    }
+
+    /// Removes the pointers of partitions whose objects are missing, so that their leaders upload all records again.
+    public func resetPointers(of partitions: [PartitionKey], in store: StoreID) -> ControllerResult<Void> {
+        guard image.remote.store?.id == store else { return ControllerResult(reply: ()) }
+        // A leader that has yet to recover has nothing to upload.
+        let served = partitions.filter { image.remote[$0].recovery == nil }
+        let changes = served.map { PointerChange($0, to: RemotePointer()) }
+        return ControllerResult(records: RemoteRecord.records(of: changes).map { .remote($0) }, reply: ())
     }
 
     private func isCurrent(_ leaderEpoch: LeaderEpoch, of partition: PartitionKey) -> Bool {

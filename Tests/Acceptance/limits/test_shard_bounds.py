@@ -254,14 +254,15 @@ def test_requests_that_ask_for_much(start):
     assert call("all topics", "DescribeTopicPartitions", 0, responsePartitionLimit=2_000)
     assert call("all partitions", "DescribeLogDirs", 4, topics=None)
     for kind, name in ((2, "wide"), (4, "1"), (32, "g")):
-        assert call(
-            f"all settings of {name}, 9,000 times",
-            "DescribeConfigs",
-            4,
-            resources=resources(kind, name),
-            includeSynonyms=1,
-            includeDocumentation=1,
-        )
+        for has_documentation in (False, True):
+            assert call(
+                f"all settings of {name}, 9,000 times{', with documentation' if has_documentation else ''}",
+                "DescribeConfigs",
+                4,
+                resources=resources(kind, name),
+                includeSynonyms=1,
+                includeDocumentation=int(has_documentation),
+            )
         assert call(
             f"one setting of {name}, 500 times",
             "DescribeConfigs",

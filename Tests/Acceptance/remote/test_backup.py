@@ -141,6 +141,7 @@ def test_a_dry_run_changes_nothing_and_names_what_is_lost(make_broker, backup, r
 
     plan = backup.command("restore", "--dry-run", "--data", str(tmp_path / "new")).stdout
 
+    assert "\ntopics    cache, fleeting" in plan
     assert "come back empty:\n  cache\n" in plan
     assert "at once:\n  fleeting\n" in plan
     assert not (tmp_path / "new").exists()
@@ -289,6 +290,105 @@ def test_a_partition_whose_objects_are_corrupt_does_not_look_empty(make_broker, 
     await_recovery(restored)
     produce(restored, "orders", ["new"])
     assert read(restored, "orders") == [(1, None, "new")]
+
+
+@pytest.mark.parametrize(
+    "way_out",
+    [
+        ("config", "set", "--topic", "orders", "martlet.remote.backup.enable=false"),
+        ("remote", "disable", "--force", "--yes"),
+    ],
+    ids=["topic", "cluster"],
+)
+def test_giving_up_records_ends_transactions_and_keeps_offsets(make_broker, backup, way_out):
+    broker = make_broker(settings=backup.settings).start()
+    create_topic(broker, "orders")
+    create_topic(broker, "payments")
+    writer = backups.producer(broker, **{"transactional.id": "writer"})
+    writer.init_transactions(60)
+    writer.begin_transaction()
+    writer.produce("orders", "its marker is lost")
+    writer.flush(60)
+    checkpoint(broker)
+    writer.commit_transaction(60)
+    produce(broker, "orders", ["doomed"] * 10)
+    checkpoint(broker)
+    produce(broker, "payments", ["intact"])
+    checkpoint(broker)
+    broker.stop()
+    (extent,) = backup.files_with(b"doomed")
+    extent.write_bytes(extent.read_bytes().replace(b"doomed", b"DOOMED"))
+    restored = make_broker("restored", settings=backup.settings)
+    backup.restore(restored)
+    restored.start()
+    wait_until(lambda: backups.status(restored)["recoveringPartitions"] == 1)
+    wait_until(lambda: "cannot recover from the bucket" in restored.log_text())
+
+    call(restored, *way_out)
+
+    await_recovery(restored)
+    produce(restored, "orders", ["new"])
+    assert read(restored, "orders") == [(12, None, "new")]
+    assert values(restored, "payments") == ["intact"]
+
+
+def test_a_missing_object_does_not_block_the_other_topics(make_broker, backup):
+    broker = make_broker(settings=backup.settings).start()
+    for topic in ("orders", "payments"):
+        create_topic(broker, topic)
+        produce(broker, topic, [f"a record of {topic}"])
+        status = checkpoint(broker)
+    broker.stop()
+    (extent,) = backup.files_with(b"a record of orders")
+    extent.unlink()
+    (backup.folder / "stores" / "00000000000000ab").write_bytes(b"")
+    restored = make_broker("restored", settings=backup.settings)
+    arguments = ["--store", status["store"], "--point", status["point"], "--data", str(restored.data)]
+    assert "--allow-damage" in backup.command("restore", *arguments, status=1).stderr
+
+    plan = backup.command("restore", *arguments, "--allow-damage").stdout
+
+    assert "orders-0, offsets 0 to 0" in plan
+    assert values(restored.start(), "payments") == ["a record of payments"]
+    assert "unknown" in backup.command("points").stdout
+    backup.command("remove", "--store", "00000000000000ab", "--yes")
+
+
+def test_a_missing_object_is_uploaded_again(make_broker, backup, restore):
+    broker = make_broker(settings=backup.settings).start()
+    create_topic(broker, "orders")
+    produce(broker, "orders", ["the only record"])
+    checkpoint(broker)
+    broker.stop()
+    (extent,) = backup.files_with(b"the only record")
+    extent.unlink()
+
+    # The first round after a start is followed by a garbage collection.
+    broker.start()
+    wait_until(lambda: checkpoint(broker) and backup.files_with(b"the only record"))
+
+    assert "objects of the backup are missing" in broker.log_text()
+    assert values(restore(backup), "orders") == ["the only record"]
+
+
+def test_the_bucket_keeps_what_the_disk_has_lost(make_broker, backup, restore):
+    broker = make_broker(settings=backup.settings).start()
+    create_topic(broker, "orders", **{"segment.ms": "1"})
+    for value in numbers(0, 4):
+        produce(broker, "orders", [value])
+    checkpoint(broker)
+    broker.stop()
+    for path in (broker.data / "orders-0").glob(f"{1:020}.*"):
+        path.unlink()
+
+    # With this window, the records are merged at once.
+    broker.settings = broker.settings | {"martlet.remote.interval.ms": 100, "martlet.remote.restore.window.ms": 1_000}
+    broker.start()
+    wait_until(lambda: "its records from offset 1 on are corrupt" in broker.log_text())
+    checkpoint(broker)
+    broker.stop()
+
+    assert values(restore(backup), "orders") == numbers(0, 4)
 
 
 def test_a_lost_partition_is_recovered_from_the_bucket(make_broker, backup):

@@ -12,6 +12,7 @@ import ServerAdmin
 /// Gives a site a backup, disturbs its bucket, restores it into new sites, and checks what they serve.
 final class BackupWorkload {
     private static let url = "file:///simulated"
+    private static let healthyLatencyMs: Int64 = 20
 
     let bucket = SimulatedBucket()
     /// For the brokers of the site.
@@ -33,6 +34,8 @@ final class BackupWorkload {
             "martlet.remote.url": Self.url, "martlet.remote.interval.ms": "\(intervalMs)",
             "martlet.remote.restore.window.ms": "\(windowMs)",
         ]
+        // A healthy bucket is faster than the writers, even if each request uploads only 2 KiB.
+        bucket.state.change { $0.longestLatencyMs = Self.healthyLatencyMs }
     }
 
     // MARK: Faults
@@ -44,13 +47,19 @@ final class BackupWorkload {
             driver.note("the bucket is away")
             faults.overload = 1
         } else {
-            driver.note("the bucket fails now and then")
+            driver.note("the bucket is slow, and fails now and then")
+            bucket.state.change { $0.longestLatencyMs = 200 }
             (faults.overload, faults.lostResponse, faults.lateArrival) = (0.1, 0.05, 0.05)
         }
         bucket.state.change { [faults] in $0.faults = faults }
     }
 
-    func repair() { bucket.state.change { $0.faults = BucketModel.Faults() } }
+    func repair() {
+        bucket.state.change { state in
+            state.faults = BucketModel.Faults()
+            state.longestLatencyMs = Self.healthyLatencyMs
+        }
+    }
 
     // MARK: Commands
 

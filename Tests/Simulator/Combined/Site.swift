@@ -18,6 +18,7 @@ final class Site {
     let client: SiteClient
     /// nil while the first broker is alone, or about to be.
     private var metadata: CurrentMetadata?
+    private var hasUnauditedMetadata = false
     private let audit = Shared(DurabilityAudit())
     let settings: [String: String]
     private let bucket: SimulatedBucket?
@@ -110,7 +111,8 @@ final class Site {
     /// Throws if a broker may lead that lacks committed records.
     func checkDurability() throws {
         guard let metadata else { return }
-        let hasChanged = metadata.update()
+        let hasChanged = metadata.update() || hasUnauditedMetadata
+        hasUnauditedMetadata = false
         try audit.change { if hasChanged || $0.hasChanges { try $0.check(metadata.image) } }
     }
 
@@ -123,6 +125,7 @@ final class Site {
     /// Waits until every broker serves, and every replica is in sync. Internal topics of a cluster have three of them.
     func awaitHealth(except ignored: TopicPartition? = nil) throws {
         try driver.eventually("healing: \(name)") {
+            if metadata?.update() == true { hasUnauditedMetadata = true }
             for member in members where !member.hasStarted || metadata?.image.brokers[member.node]?.isFenced == true {
                 throw NotYet("broker \(member.id) does not serve")
             }

@@ -23,7 +23,6 @@ package final class BucketModel: ObjectStore {
     }
 
     /// In milliseconds.
-    private static let latency: ClosedRange<Int64> = 1...200
     private static let timeout: Int64 = 1_000
     private static let lateness: ClosedRange<Int64> = 1...60_000
 
@@ -111,8 +110,9 @@ package final class BucketModel: ObjectStore {
         _ operation: Operation, completion: @escaping (ObjectStoreResult<Value>) -> Void,
         effect: @escaping () -> ObjectStoreResult<Value>
     ) {
-        let arrival = clock.now + Int64.random(in: Self.latency, using: &random)
-        let response = arrival + Int64.random(in: Self.latency, using: &random)
+        let latency = 1...bucket.state.change { $0.longestLatencyMs }
+        let arrival = clock.now + Int64.random(in: latency, using: &random)
+        let response = arrival + Int64.random(in: latency, using: &random)
         let deadline = clock.now + Self.timeout
         if let refusal = refusals[operation] {
             clock.schedule(at: response) { completion(.failure(refusal)) }

@@ -6,6 +6,8 @@ package final class SimulatedBucket: Sendable {
     struct State: Sendable {
         var objects: [ObjectKey: [UInt8]] = [:]
         var faults = BucketModel.Faults()
+        /// Of a request on its way to the bucket, and again of its response.
+        var longestLatencyMs: Int64 = 200
         var refusals: [BucketModel.Operation: ObjectStoreError] = [:]
     }
 

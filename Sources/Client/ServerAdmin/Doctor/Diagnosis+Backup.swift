@@ -9,7 +9,10 @@ extension Diagnosis {
     mutating func examineBackup(_ status: ManageBackupResponse) {
         switch status.kind {
         case .notConfigured, nil: return
-        case .disabled: return observe("backup", "disabled")
+        case .disabled:
+            return find(
+                .warning, "backup.disabled", "the backup is disabled, but the brokers still have martlet.remote.url",
+                why: "No restore points are written.", fix: "remove that setting, or run: martlet remote enable")
         case .starting, .running: break
         }
         let age = status.completePointAgeMs

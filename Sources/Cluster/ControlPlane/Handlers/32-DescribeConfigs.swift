@@ -17,18 +17,19 @@ enum DescribeConfigsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(DescribeConfigsRequest.self, maximumElements: RequestLimits.settings)
         let live = context.view.liveSettings
-        var rowsLeft = RequestLimits.describedSettings
+        let limit = body.includeDocumentation ? RequestLimits.documentedSettings : RequestLimits.describedSettings
+        var rowsLeft = limit
         context.respondInSlices(body.resources) { resource in
             var result = DescribeConfigsResponse.DescribeConfigsResult()
             result.resourceType = resource.resourceType
             result.resourceName = resource.resourceName
             do throws(ControllerError) {
-                guard rowsLeft > 0 else { throw tooMany }
+                guard rowsLeft > 0 else { throw tooMany(limit: limit) }
                 let wanted = (resource.configurationKeys ?? []).isEmpty ? nil : resource.configurationKeys.map(Set.init)
                 let isWanted = { (name: String) in wanted?.contains(name) ?? true }
                 let found = try settings(of: resource, context, live, isWanted).filter { isWanted($0.name) }
                 rowsLeft -= found.count
-                guard rowsLeft >= 0 else { throw tooMany }
+                guard rowsLeft >= 0 else { throw tooMany(limit: limit) }
                 result.configs = found.map {
                     Row($0, synonyms: body.includeSynonyms, documentation: body.includeDocumentation)
                 }
@@ -45,10 +46,10 @@ enum DescribeConfigsHandler {
     }
 
     /// Limits the size of a response. A client can name many resources, and each of them many times.
-    private static var tooMany: ControllerError {
+    private static func tooMany(limit: Int) -> ControllerError {
         ControllerError(
             .invalidRequest,
-            "a response describes at most \(RequestLimits.describedSettings) settings: request fewer resources at a time"
+            "a response describes at most \(limit) settings: request fewer resources at a time"
         )
     }
 

@@ -10,6 +10,7 @@ import Runtime
 package struct RemoteSetup: Sendable {
     let settings: BackupSettings
     let openStore: ObjectStoreMaker
+    let isSimulated: Bool
 
     /// Returns nil for a broker without a bucket.
     ///
@@ -27,6 +28,7 @@ package struct RemoteSetup: Sendable {
         }
         settings = BackupSettings(
             url: url.description, intervalMs: values[.remoteIntervalMs], windowMs: values[.remoteRestoreWindowMs])
+        isSimulated = context.makeObjectStore != nil
         if let makeStore = context.makeObjectStore {
             openStore = makeStore
         } else {

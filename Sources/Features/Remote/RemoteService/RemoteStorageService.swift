@@ -62,7 +62,8 @@ package final class RemoteStorageService: ShardService {
             worker = mailbox
             loop.onEnd {
                 thread.stop()
-                thread.join()
+                // A simulated event loop cannot wait for another one.
+                if !setup.isSimulated { thread.join() }
             }
             sendMetadataToWorker()
         } catch {

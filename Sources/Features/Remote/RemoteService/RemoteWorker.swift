@@ -80,6 +80,9 @@ final class RemoteWorker {
     // MARK: Jobs
 
     func update(_ image: ClusterImage) {
+        if image.remote.state == .disabled, self.image.remote.state != .disabled {
+            log.warning("the backup is disabled: 'martlet remote enable' begins it again")
+        }
         self.image = image
         links.closeConnections(toBrokersFencedIn: image)
         // The image may name another process with this broker's id.
@@ -156,9 +159,11 @@ final class RemoteWorker {
         case .roundEnded(.failure(let error)):
             reportRound(problems: ["\(error)"])
         case .collectionEnded(.success(let outcome)):
-            log.info(
-                "deleted expired objects",
-                metadata: ["objects": .init(outcome.deletedObjects), "bytes": .init(outcome.deletedBytes)])
+            if outcome.deletedObjects > 0 {
+                log.info(
+                    "deleted expired objects",
+                    metadata: ["objects": .init(outcome.deletedObjects), "bytes": .init(outcome.deletedBytes)])
+            }
             guard let first = outcome.damage.first else { return }
             log.error(
                 "objects of the backup are missing; 'martlet remote verify' names them",

@@ -71,12 +71,13 @@ extension ShardChannel: LeaderLogs {
         }
     }
 
-    func resumeCompaction(of partition: LedPartition, completion: @escaping RemoteCompletion<Void>) {
+    func resumeCompaction(of partition: LedPartition, isCopied: Bool, completion: @escaping RemoteCompletion<Void>) {
         let key = partition.key
         call(
             shard(of: key),
             { service, reply in
-                let wasPaused = service.topics.hosted(key.topicID, key.partition)?.backup.resumeCompaction() ?? false
+                let hosted = service.topics.hosted(key.topicID, key.partition)
+                let wasPaused = hosted?.backup.resumeCompaction(isCopied: isCopied) ?? false
                 reply(wasPaused ? .success(()) : .failure(.other("its log was moved during the copy")))
             }, completion: completion)
     }

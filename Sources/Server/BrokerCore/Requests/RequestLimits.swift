@@ -45,6 +45,9 @@ package struct RequestLimits {
     /// How many settings one response may describe.
     package static let describedSettings = 35_000
 
+    /// The same with their documentation, which makes them twice as long. A response is encoded in one tick.
+    package static let documentedSettings = 15_000
+
     package init(_ table: TopicTable) {
         partitions = table.count + table.partitionCount + 1_000
         topics = table.count + 20_000

@@ -3,6 +3,7 @@ import Files
 import LogStorage
 import MartletConfiguration
 import Metadata
+import Records
 import Replication
 import Runtime
 
@@ -36,7 +37,8 @@ public struct PartitionBackup {
         hosted.consult(log.readForBackup(offsets, maximumBytes: maximumBytes)) { result in
             switch result {
             case .success(.batches(let reads)):
-                resources.runOnPool({ Self.load(reads) }, completion: completion)
+                let expectedOffset = log.isCompacted ? nil : offsets.lowerBound
+                resources.runOnPool({ Self.load(reads, withoutGapFrom: expectedOffset) }, completion: completion)
             case .success(.deleted):
                 completion(.failure(ReadFailure(reason: "its records were deleted before their upload")))
             case .success(.corrupt(let lost)):
@@ -48,13 +50,36 @@ public struct PartitionBackup {
         }
     }
 
-    private static func load(_ reads: [LogRead]) -> Result<[UInt8], ReadFailure> {
+    /// - Parameter offset: nil for a log that may have gaps.
+    private static func load(_ reads: [LogRead], withoutGapFrom offset: Int64?) -> Result<[UInt8], ReadFailure> {
         do {
             guard let bytes = try reads.loadBytes() else { return .failure(ReadFailure(reason: "it was truncated")) }
-            return .success(bytes)
+            guard let offset else { return .success(bytes) }
+            return batchesBeforeGap(in: bytes, from: offset)
         } catch {
             return .failure(ReadFailure(reason: "\(error)"))
         }
+    }
+
+    /// In a log that is not compacted, a gap is damage. The next read begins at the gap, where the log notices that and
+    /// has it repaired. Otherwise:
+    ///
+    /// 1. The bucket has the offsets 0 to 7. The file of the segment with the offsets 2 and 3 is lost.
+    /// 2. A merge reads 0, 1, 4 and so on, and takes the gap for the work of compaction.
+    /// 3. A full copy replaces the extents, and garbage collection deletes the last copy of 2 and 3.
+    private static func batchesBeforeGap(in bytes: [UInt8], from offset: Int64) -> Result<[UInt8], ReadFailure> {
+        var expectedOffset = offset
+        var size = 0
+        bytes.withUnsafeBytes { memory in
+            var batches = RecordBatches(memory)
+            while let batch = try? batches.next(), batch.header.baseOffset <= expectedOffset {
+                expectedOffset = batch.header.nextOffset
+                size += batch.bytes.count
+            }
+        }
+        if size == bytes.count { return .success(bytes) }
+        guard size > 0 else { return .failure(ReadFailure(reason: "its records from offset \(offset) on are missing")) }
+        return .success(Array(bytes[..<size]))
     }
 
     // MARK: Retention
@@ -82,9 +107,12 @@ public struct PartitionBackup {
         let stable = hosted.replica.lastStableOffset
         guard resources.image.isBackedUp(hosted.topicID) else { return stable }
         let longestWait = Self.intervalsBeforeCompaction * resources.configuration.atStart.settings[.remoteIntervalMs]
-        let overdueEnd = log.endOfSegments(rolledBefore: resources.loop.wallClockMs - longestWait)
+        let overdueTime = resources.loop.wallClockMs - longestWait
         let uploadedEnd = resources.image.remote[hosted.key].offsets.upperBound
-        return min(stable, max(uploadedEnd, overdueEnd))
+        // The segments that were rolled during a long full copy are overdue when it ends. If they were compacted before a
+        // round could append them, each copy would be followed by another one.
+        if hosted.status.fullCopyEndTime > overdueTime { return min(stable, uploadedEnd) }
+        return min(stable, max(uploadedEnd, log.endOfSegments(rolledBefore: overdueTime)))
     }
 
     /// Begins no compaction until `resumeCompaction`. `completion` runs when none is under way any more.
@@ -95,5 +123,10 @@ public struct PartitionBackup {
     }
 
     /// Returns whether it was paused.
-    public func resumeCompaction() -> Bool { exchange(&hosted.status.isCompactionPaused, with: false) }
+    ///
+    /// - Parameter isCopied: whether the whole log was uploaded during the pause.
+    public func resumeCompaction(isCopied: Bool) -> Bool {
+        if isCopied { hosted.status.fullCopyEndTime = resources.loop.wallClockMs }
+        return exchange(&hosted.status.isCompactionPaused, with: false)
+    }
 }

@@ -96,21 +96,30 @@ public struct PartitionRecovery {
 
     /// Builds the abort markers, and the empty batches that advance the log to `minimumEnd`.
     private func closingBatches(for pending: PendingRecovery, minimumEnd: Int64) -> [UInt8] {
-        // A mirror gets the markers and the missing records from its source.
-        if hosted.isReadOnly { return [] }
+        let firstOwnOffset = hosted.isReadOnly ? hosted.status.mirrorFence?.firstOwnOffset : nil
+        // A mirror gets the markers and the missing records from its source, or writes them when it is promoted.
+        if let firstOwnOffset, minimumEnd < firstOwnOffset { return [] }
         var batches: [UInt8] = []
         var end = log.logEndOffset
         func add(_ batch: [UInt8], at offset: Int64) {
             batches += Self.placing(batch, at: offset, epoch: hosted.replica.leaderEpoch)
             end = offset + 1
         }
+        func advance(to offset: Int64) {
+            // An epoch begins with its first batch. Behind a gap, a former leader would keep the records that it has in that gap.
+            if batches.isEmpty, end < offset { add(Self.emptyBatch, at: end) }
+            while end < offset { add(Self.emptyBatch, at: min(offset - 1, end + Self.longestGap)) }
+        }
 
-        if pending.abortsTransactions, !PlantedBug.recoveryLeavesTransactionsOpen.isOn {
+        if pending.abortsTransactions || firstOwnOffset != nil, !PlantedBug.recoveryLeavesTransactionsOpen.isOn {
             for producer in log.openTransactions { add(abortMarker(for: producer), at: end) }
         }
-        // An epoch begins with its first batch. Behind a gap, a former leader would keep the records that it has in that gap.
-        if batches.isEmpty, end < minimumEnd { add(Self.emptyBatch, at: end) }
-        while end < minimumEnd { add(Self.emptyBatch, at: min(minimumEnd - 1, end + Self.longestGap)) }
+        if let firstOwnOffset {
+            // The topic was promoted, and the log lacks the end of its mirrored part.
+            advance(to: firstOwnOffset - 1)
+            add(MirrorEndMarker.batch(timestamp: resources.loop.wallClockMs).withUnsafeBytes { Array($0) }, at: end)
+        }
+        advance(to: minimumEnd)
         return batches
     }
 

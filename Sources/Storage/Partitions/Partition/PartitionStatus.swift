@@ -16,6 +16,8 @@ struct PartitionStatus {
     var isTruncatingForRecovery = false
     /// Whether an upload copies the whole log, which must not be compacted meanwhile.
     var isCompactionPaused = false
+    /// When the last full copy to the bucket has ended, in milliseconds since 1970.
+    var fullCopyEndTime = Int64.min
     /// How many truncations of the log have begun.
     var truncations = 0
     /// Queries of the log that wait for the end of its truncation.

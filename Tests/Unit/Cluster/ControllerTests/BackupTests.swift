@@ -33,6 +33,8 @@ import Testing
     ) throws -> Bool {
         var next = RemotePointer()
         next.offsets = offsets
+        next.manifest = ObjectRange(
+            object: RemoteObjectID(store: store, round: 10, random: 0), bytes: 0..<1, checksum: 0)
         let commit = PointerCommit(
             partition: partition, leaderEpoch: epoch ?? leaderEpoch, previous: previous ?? pointer, next: next,
             oldestRound: oldestRound)
@@ -81,14 +83,22 @@ import Testing
         #expect(pointer.recovery == PendingRecovery(abortsTransactions: true))
         #expect(try !commit(0..<9))
         #expect(cluster.controller.endRecovery(of: partition, leaderEpoch: earlier, hasRecords: true).records.isEmpty)
-        try cluster.take(cluster.controller.endRecovery(of: partition, leaderEpoch: leaderEpoch, hasRecords: true).records)
+        try cluster.take(
+            cluster.controller.endRecovery(of: partition, leaderEpoch: leaderEpoch, hasRecords: true).records)
         #expect(pointer.offsets == 0..<5)
         #expect(try commit(0..<9))
     }
 
-    @Test mutating func onlyForceDisablesABackupFromWhichAPartitionRecovers() throws {
+    @Test mutating func aForcedDisablingFirstLetsTheLeadersEndTheirRecoveries() throws {
+        #expect(try commit(3..<9))
         try electUncleanly()
         #expect(cluster.controller.disableBackup(isForced: false).reply?.code == .policyViolation)
+        try cluster.take(cluster.controller.disableBackup(isForced: true).records)
+        #expect(pointer.offsets == 3..<3)
+        #expect(pointer.recovery == PendingRecovery(abortsTransactions: true, minimumEndOffset: 9))
+
+        try cluster.take(
+            cluster.controller.endRecovery(of: partition, leaderEpoch: leaderEpoch, hasRecords: true).records)
         try cluster.take(cluster.controller.disableBackup(isForced: true).records)
         #expect(cluster.image.remote.state == .disabled)
         #expect(pointer == RemotePointer())
@@ -111,11 +121,10 @@ import Testing
         let store = RemoteStore(id: Self.storeID, url: "s3://bucket", creationTime: 0)
         let feature = SupportedFeature(name: RemoteImage.feature, minimum: 0, maximum: 1)
         _ = try cluster.start(1) { $0.features = [feature] }
+        #expect(cluster.controller.startBackup(in: store).reply)
         _ = try cluster.start(2)
         #expect(cluster.image.brokersWithoutBackup(seenBy: 1) == [2])
         #expect(cluster.controller.startBackup(in: store).records.isEmpty)
         #expect(cluster.controller.disableBackup(isForced: true).records.isEmpty)
-        _ = try cluster.start(2) { $0.features = [feature] }
-        #expect(cluster.controller.startBackup(in: store).reply)
     }
 }

@@ -10,7 +10,8 @@ import Runtime
 struct StoreOptions: ParsableArguments {
     @Argument(valueName: "URL", help: "The cluster's martlet.remote.url.")
     var url: ObjectStoreURL
-    @Option(valueName: "ID", help: "The cluster's store. (default: the only one at that URL)")
+    @Option(
+        valueName: "ID", help: "The cluster's store. It is needed if the URL has several, and always to remove one.")
     var store: StoreID?
     @OptionGroup(title: "Options of a bucket") var bucket: ObjectStoreOptions
 }
@@ -60,7 +61,7 @@ struct BucketSession {
 
     /// The stores at the URL, or the one that `--store` names.
     func listStores() throws -> [StoreIdentity] {
-        let all: [StoreIdentity] = try run { $0.listStores(completion: $1) }
+        let all = try listAllStores()
         guard !all.isEmpty else { throw RemoteError.other("\(options.url) has no backup") }
         guard let wanted = options.store else { return all }
         guard let store = all.first(where: { $0.id == wanted }) else {
@@ -68,6 +69,15 @@ struct BucketSession {
                 "\(options.url) has no store \(wanted). 'martlet remote points' lists those that it has")
         }
         return [store]
+    }
+
+    /// This is the first request of every command, so it is the one that meets a wrong bucket or key.
+    private func listAllStores() throws -> [StoreIdentity] {
+        do {
+            return try run { $0.listStores(completion: $1) }
+        } catch RemoteError.request(_, let error) {
+            throw RemoteError.other("\(options.url) cannot be read: \(error). 'martlet remote check' says what to do")
+        }
     }
 
     /// The store that the command is about. If there are several, it never guesses.

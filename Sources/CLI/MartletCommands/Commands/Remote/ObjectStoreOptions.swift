@@ -27,6 +27,15 @@ struct ObjectStoreOptions: ParsableArguments {
         }
     }
 
+    /// The lines that give a broker the options that were given here.
+    var brokerSettings: [String] {
+        let values = [
+            ("endpoint", endpoint), ("region", region), ("addressing", addressing == .auto ? nil : addressing.rawValue),
+            ("encryption", encryption?.rawValue), ("kms.key", kmsKey),
+        ]
+        return values.compactMap { name, value in value.map { "martlet.remote.\(name)=\($0)" } }
+    }
+
     /// Opens the store, without sending anything.
     ///
     /// - Parameter defaults: for the options that are not given.

@@ -58,8 +58,9 @@ struct RemotePointsCommand: ParsableCommand {
         for store in stores {
             let identity = store.identity
             let complete = store.points.filter(\.isComplete)
+            let cluster = identity.clusterID.isEmpty ? "unknown" : "cluster \(identity.clusterID)"
             table.append([
-                "\(identity.id)", identity.lender.map { "restored from \($0)" } ?? "cluster \(identity.clusterID)",
+                "\(identity.id)", identity.lender.map { "restored from \($0)" } ?? cluster,
                 "\(store.points.count)", complete.first.map { Instant.text($0.time) } ?? "-",
                 complete.last.map { Instant.text($0.time) } ?? "-",
             ])
@@ -68,9 +69,12 @@ struct RemotePointsCommand: ParsableCommand {
     }
 
     private func pointTable(_ stores: [Store]) -> String {
-        var table = TextTable(["store", "time", "point"])
+        var table = TextTable(["store", "time", "kind", "point"])
         for store in stores {
-            for point in store.points { table.append(["\(store.identity.id)", Instant.text(point.time), "\(point)"]) }
+            for point in store.points {
+                let kind = point.isComplete ? "complete" : "partial"
+                table.append(["\(store.identity.id)", Instant.text(point.time), kind, "\(point)"])
+            }
         }
         return table.text
     }

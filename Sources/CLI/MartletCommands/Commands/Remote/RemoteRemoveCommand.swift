@@ -1,7 +1,6 @@
 import ArgumentParsing
 import CommandSession
 import Metadata
-import PlainText
 import RemoteStorage
 import TextFormats
 
@@ -38,7 +37,7 @@ struct RemoteRemoveCommand: ParsableCommand {
         let count: Int = try session.run { StoreRemoval(of: identity, in: $0).run(isForced: force, completion: $1) }
         try Terminal.current().write(
             output.choose(
-                "deleted the store \(identity.id) with \(counted(count, "object"))\n", result: "deleted",
+                "deleted the store \(identity.id)\n", result: "deleted",
                 ["store": .string("\(identity.id)"), "objects": .integer(count)]))
     }
 }

@@ -38,13 +38,19 @@ struct RemoteRestoreCommand: ParsableCommand {
     var brokers: BrokersArgument?
     @Option(
         valueName: "TIME",
-        help: "Take the last point before this time, such as 2026-12-24T18:00Z, or 2h for two hours ago. (default: now)"
+        help: """
+            Take the last point before this time, such as 2026-12-24T18:00Z, or 2h for two hours ago. A time without a \
+            zone is in UTC. (default: now)
+            """
     )
     var at: String?
     @Option(valueName: "NAME", help: "Take this restore point.")
     var point: PointName?
     @Flag(help: "Also take a partial point, in which transactions may be incomplete.")
     var allowPartial = false
+    @Flag(
+        help: "Also take a point with missing objects. Their partitions do not serve until you give up their records.")
+    var allowDamage = false
     @Flag(help: "Write nothing to the bucket, because it is a read-only copy. No cluster may delete from it meanwhile.")
     var noPin = false
     @Flag(help: "Only show what would be restored.")
@@ -70,12 +76,15 @@ struct RemoteRestoreCommand: ParsableCommand {
         let store = try session.chooseStore().id
         let choice: ClusterRestore.Choice = try session.run { bucket, completion in
             ClusterRestore(from: store, in: bucket).choose(
-                selection, allowsPartial: allowPartial, completion: completion)
+                selection, allowsPartial: allowPartial, allowsDamage: allowDamage, completion: completion)
         }
         let plan = RestorePlan(choice: choice, target: target, configuration: configuration, nowMs: nowMs)
         if output.json { terminal.writeError(plan.text) } else { try terminal.write(plan.text) }
         guard !dryRun else {
-            let subject: KeyValuePairs<String, JSON?> = ["point": .string("\(choice.point.name)")]
+            let subject: KeyValuePairs<String, JSON?> = [
+                "point": .string("\(choice.point.name)"), "time": .integer(choice.point.name.time),
+                "isComplete": .bool(choice.point.name.isComplete), "topics": .array(plan.topicNames.map(JSON.string)),
+            ]
             return try terminal.write(
                 output.choose("\nnothing was changed: this was a dry run\n", result: "planned", subject))
         }
@@ -106,7 +115,7 @@ struct RemoteRestoreCommand: ParsableCommand {
                 "--brokers needs the etcd of the new cluster",
                 hint: "Add --config FILE, or --set martlet.metadata.store=etcd://HOST:PORT/NAME.")
         case (.some, nil):
-            throw ValidationError("name the brokers of the new cluster", hint: "For example --brokers 1,2,3.")
+            throw ValidationError("name the new cluster's brokers with --brokers", hint: "For example --brokers 1,2,3.")
         case (.some, let brokers?):
             return .cluster(Set(brokers.ids).sorted().map { NodeID($0) })
         }
@@ -130,11 +139,10 @@ struct RemoteRestoreCommand: ParsableCommand {
     private func conclusion(for target: RestoreTarget, store: String) -> String {
         let subject = target.brokers.count == 1 ? "the broker" : "all brokers"
         let backup = noPin ? "The new cluster has no backup." : "The new cluster's store is \(store)."
-        return """
-
-            The metadata is restored. \(backup)
-            Start \(subject) with martlet.remote.url=\(options.url), and run 'martlet remote status --wait'.
-
-            """
+        let settings = ["martlet.remote.url=\(options.url)"] + options.bucket.brokerSettings
+        var lines = ["", "The metadata is restored. \(backup)"]
+        lines.append("Start \(subject) with these settings, and run 'martlet remote status --wait':")
+        lines += settings.map { "  \($0)" }
+        return lines.map { "\($0)\n" }.joined()
     }
 }

@@ -12,6 +12,8 @@ struct RemoteStatusCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "status", abstract: "Show how old the backup is, and how far a restore has come",
+            discussion:
+                "The exit status is 0 even if the backup has a problem. For a check that fails, use 'martlet doctor'.",
             examples: [
                 Example("show the status", "martlet remote status"),
                 Example("wait for the end of a restore", "martlet remote status --wait"),
@@ -30,6 +32,7 @@ struct RemoteStatusCommand: ParsableCommand {
     private func describe(_ session: ClusterSession, lastProgress: String) {
         let described = session.orFail { (status: ManageBackupResponse) in
             guard wait, status.recoveringPartitions > 0 else {
+                if wait { session.terminal.writeError("no partition has to be downloaded any more\n") }
                 session.write(output.choose(status.text, object: status.json))
                 return session.finish()
             }

@@ -1,9 +1,13 @@
 import ArgumentParsing
 import CommandSession
 import KafkaMessages
+import PlainText
+import Runtime
 import ServerAdmin
 
 struct RemoteDisableCommand: ParsableCommand {
+    private static let pollInterval = Interval.milliseconds(500)
+
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "disable", abstract: "End the backup",
@@ -23,19 +27,28 @@ struct RemoteDisableCommand: ParsableCommand {
 
     func run() throws {
         try confirmation.requireConfirmation(
-            warning: "A backup that is enabled again has to upload all records again", action: "End the backup",
+            warning: "The cluster writes no more restore points, and a later backup has to upload all records again",
+            action: "End the backup",
             declined: "the backup goes on")
-        try ClusterSession.run(connection) { session in
-            let disabled = session.orFail { (status: ManageBackupResponse) in
-                guard status.kind == .disabled else {
-                    return session.refuse(
-                        "no backup has begun", "Remove martlet.remote.url from the brokers' settings.")
-                }
+        try ClusterSession.run(connection) { disable($0, lastProgress: "") }
+    }
+
+    private func disable(_ session: ClusterSession, lastProgress: String) {
+        let responded = session.orFail { (status: ManageBackupResponse) in
+            switch status.kind {
+            case .disabled:
                 session.write(output.choose("the backup is disabled\n", result: "disabled"))
                 session.finish()
+            case .running:
+                let count = counted(status.recoveringPartitions, "partition")
+                let progress = "waiting for the leaders of \(count) to give up their downloads\n"
+                if progress != lastProgress { session.terminal.writeError(progress) }
+                session.eventLoop.schedule(after: Self.pollInterval) { disable(session, lastProgress: progress) }
+            case .notConfigured, .starting, nil:
+                session.refuse("no backup has begun", "Remove martlet.remote.url from the brokers' settings.")
             }
-            session.admin.backup.send(.disable, isForced: force, completion: disabled)
         }
+        session.admin.backup.send(.disable, isForced: force, completion: responded)
     }
 }
 

@@ -7,6 +7,9 @@ import RemoteStorage
 
 /// What a restore brings back, and what it does not.
 struct RestorePlan {
+    /// The most topics that the text names.
+    private static let namedTopics = 20
+
     let choice: ClusterRestore.Choice
     let target: RestoreTarget
     /// That of a new broker.
@@ -19,9 +22,14 @@ struct RestorePlan {
     private var ageMs: Int64 { max(nowMs - point.name.time, 0) }
     private var topics: [TopicImage] { image.topics.all.sorted { $0.name < $1.name } }
 
+    /// Without the internal topics.
+    var topicNames: [String] { topics.map(\.name).filter { !TopicName.isAlwaysBackedUp($0) } }
+
     var text: String {
+        let names = topicNames
+        let shownNames = names.prefix(Self.namedTopics) + (names.count > Self.namedTopics ? ["…"] : [])
         let contents = [
-            counted(image.topics.count, "topic"), counted(image.topics.partitionCount, "partition"),
+            counted(names.count, "topic"),
             "\(byteCountText(image.remote.size)) of records", counted(image.accounts.users.count, "user"),
             counted(image.acls.count, "ACL"),
         ]
@@ -30,6 +38,7 @@ struct RestorePlan {
             "time      \(Instant.text(point.name.time)), \(Waiting.text(ageMs)) ago",
             "cluster   \(point.clusterID)",
             "contents  \(contents.joined(separator: ", "))",
+            "topics    \(names.isEmpty ? "none" : shownNames.joined(separator: ", "))",
             "brokers   \(target.brokers.map(\.description).joined(separator: ", "))",
             "",
         ]
@@ -37,6 +46,9 @@ struct RestorePlan {
             if !items.isEmpty { lines += ["\(title):"] + items.map { "  \($0)" } }
         }
         add("These newer points are damaged", choice.damagedPoints.map { "\($0.name): \($0.problem)" })
+        add(
+            "These records are lost. Their partitions do not serve until their topics get martlet.remote.backup.enable=false",
+            choice.damage.map(\.description))
         if !point.name.isComplete {
             lines.append(
                 "THIS POINT IS PARTIAL. Transactions may be incomplete, and groups may be ahead of their topics.")
@@ -50,6 +62,7 @@ struct RestorePlan {
             partitionsWithoutEnd)
         add("Retention will delete all records of these topics at once", expiredTopics)
         add("These topics get fewer replicas", topicsWithFewerReplicas)
+        add("These topics keep their one replica. 'martlet cluster move' adds more", unreplicatedTopics)
         add(
             "These mirrors are paused, and need their passwords and certificates again",
             image.mirrors.settings.keys.sorted())
@@ -87,6 +100,11 @@ struct RestorePlan {
         }
         return count > 0
             ? ["\(counted(count, "topic")) with more than \(counted(target.brokers.count, "replica"))"] : []
+    }
+
+    private var unreplicatedTopics: [String] {
+        guard target.brokers.count > 1 else { return [] }
+        return topics.filter { topic in topic.partitions.contains { $0.replicas.count == 1 } }.map(\.name)
     }
 
     private var brokerSettings: [String] {

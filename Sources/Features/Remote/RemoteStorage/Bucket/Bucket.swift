@@ -50,18 +50,27 @@ public final class Bucket {
 
     // MARK: Stores
 
-    /// Reads the identities of all stores, the oldest first.
+    func listStoreIDs(completion: @escaping RemoteCompletion<[StoreID]>) {
+        list(below: BucketLayout.stores) { completion($0.map { $0.compactMap(\.storeID) }) }
+    }
+
+    /// Reads the identities of all stores, the oldest first. A corrupt one has only its id, because a restore needs no more.
     public func listStores(completion: @escaping RemoteCompletion<[StoreIdentity]>) {
         var identities: [StoreIdentity] = []
         let read = { [self] (id: StoreID, done: @escaping RemoteCompletion<Void>) in
-            readIdentity(of: id) { done($0.map { identities.append($0) }) }
+            readIdentity(of: id) { result in
+                if case .failure(let error) = result, !error.isDamage { return done(.failure(error)) }
+                identities.append(
+                    (try? result.get()) ?? StoreIdentity(id: id, clusterID: "", creationTime: 0, lender: nil))
+                done(.success(()))
+            }
         }
-        let listed = orFail(completion) { (objects: [ListedObject]) in
-            objects.compactMap(\.storeID).forEach(limit: Self.parallelRequests, read) { result in
+        let listed = orFail(completion) { (ids: [StoreID]) in
+            ids.forEach(limit: Self.parallelRequests, read) { result in
                 completion(result.map { identities.sorted { $0.creationTime < $1.creationTime } })
             }
         }
-        list(below: BucketLayout.stores, completion: listed)
+        listStoreIDs(completion: listed)
     }
 
     func readIdentity(of id: StoreID, completion: @escaping RemoteCompletion<StoreIdentity>) {

@@ -1,3 +1,4 @@
+import Bytes
 import Metadata
 import ObjectStorage
 
@@ -10,39 +11,46 @@ import ObjectStorage
 /// that fence or a higher one. So none can refer to such an object, and a collection may pause, crash or run twice.
 public final class GarbageCollection {
     public struct Outcome: Sendable {
-        public let deletedObjects: Int
-        public let deletedBytes: Int
-        /// Extents that are needed, and that the bucket lacks.
+        public var deletedObjects = 0
+        public var deletedBytes = 0
+        /// Extents and manifests that are needed, and that the bucket lacks.
         public let damage: [Damage]
+        /// The partitions whose present pointers refer to them.
+        let damagedPartitions: [PartitionKey]
     }
 
     private let bucket: Bucket
     private let store: RemoteStore
-    private let floor: PointName
+    /// nil while no point has expired. The collection then only looks for damage.
+    private let floor: PointName?
     private let expiredPoints: [PointName]
     private let presentImage: ClusterImage
     private let scan: ReferenceScan
 
-    /// Returns nil while no point has expired.
-    ///
     /// - Parameter round: its point is in the bucket, and names the floor. A restore that places its pin after this
     ///   collection has listed the pins therefore finds that floor, and gives up if it needs an earlier point.
-    init?(after round: RoundOutcome, bucket: Bucket) {
+    init(of store: RemoteStore, after round: RoundOutcome, bucket: Bucket) {
         let points = round.earlierPoints.all
-        guard let store = round.image.remote.store, let floor = points.first(where: { $0.round == round.point.floor })
-        else { return nil }
         self.bucket = bucket
         self.store = store
-        self.floor = floor
-        expiredPoints = points.filter { $0.round < floor.round }
+        floor = points.first { $0.round == round.point.floor }
+        expiredPoints = points.filter { $0.round < round.point.floor }
         presentImage = round.image
         scan = ReferenceScan(bucket: bucket)
     }
 
-    /// Scans the pins, the floor point and the present metadata, and then deletes the garbage.
+    /// Scans the present metadata, the pins and the floor point, and then deletes the garbage.
+    ///
+    /// The rule would be safe without the present metadata, unless a clone of the cluster has written the floor point
+    /// unnoticed. It comes first, so that the damage which it shares with a point counts as its own.
     func run(completion: @escaping RemoteCompletion<Outcome>) {
+        scan.add(presentImage, completion: orFail(completion) { [self] in scanPins(completion: completion) })
+    }
+
+    private func scanPins(completion: @escaping RemoteCompletion<Outcome>) {
+        guard let floor else { return compareWithBucket(fence: nil, completion: completion) }
         let listed = orFail(completion) { [self] (borrowers: [StoreID]) in
-            let scanned = orFail(completion) { [self] in scanFloorPoint(completion: completion) }
+            let scanned = orFail(completion) { [self] in scanFloorPoint(floor, completion: completion) }
             borrowers.forEach(limit: 1, scanPin, completion: scanned)
         }
         bucket.listBorrowers(of: store.id, completion: listed)
@@ -50,43 +58,58 @@ public final class GarbageCollection {
 
     private func scanPin(of borrower: StoreID, done: @escaping RemoteCompletion<Void>) {
         let key = BucketLayout.pin(of: borrower, in: store.id)
-        bucket.readPoint(at: key, completion: orFail(done) { [scan] pin in scan.add(pin.image, completion: done) })
+        let read = orFail(done) { [scan] (pin: RestorePoint) in scan.add(pin.image, from: key, completion: done) }
+        bucket.readPoint(at: key, completion: read)
     }
 
-    private func scanFloorPoint(completion: @escaping RemoteCompletion<Outcome>) {
+    private func scanFloorPoint(_ floor: PointName, completion: @escaping RemoteCompletion<Outcome>) {
+        let key = BucketLayout.point(floor, of: store.id)
         let read = orFail(completion) { [self] (point: RestorePoint) in
-            let scanned = orFail(completion) { [self] in scanPresentMetadata(fence: point.fence, completion: completion)
-            }
-            scan.add(point.image, completion: scanned)
+            let scanned = orFail(completion) { [self] in compareWithBucket(fence: point.fence, completion: completion) }
+            scan.add(point.image, from: key, completion: scanned)
         }
-        bucket.readPoint(at: BucketLayout.point(floor, of: store.id), completion: read)
+        bucket.readPoint(at: key, completion: read)
     }
 
-    /// The rule would be safe without this, unless a clone of the cluster has written the floor point unnoticed.
-    private func scanPresentMetadata(fence: Int64, completion: @escaping RemoteCompletion<Outcome>) {
-        scan.add(
-            presentImage,
-            completion: orFail(completion) { [self] in deleteGarbage(below: fence, completion: completion) })
-    }
-
-    private func deleteGarbage(below fence: Int64, completion: @escaping RemoteCompletion<Outcome>) {
-        if let unreadable = scan.unreadable.first { return completion(.failure(unreadable.error)) }
-        let needed = scan.objects
+    private func compareWithBucket(fence: Int64?, completion: @escaping RemoteCompletion<Outcome>) {
         let listed = orFail(completion) { [self] (sizes: [RemoteObjectID: Int]) in
-            let garbage = sizes.filter { object, _ in
-                object.store == store.id && object.round < fence && !needed.contains(object)
+            let damage = scan.damage(given: sizes)
+            let outcome = Outcome(damage: damage, damagedPartitions: presentPartitions(with: damage))
+            // What an unreadable manifest refers to is not known. And while the newest backup of a partition is damaged,
+            // the garbage may have the only other copy of its records.
+            guard let fence, scan.unreadable.isEmpty, outcome.damagedPartitions.isEmpty else {
+                return completion(.success(outcome))
             }
-            let outcome = Outcome(
-                deletedObjects: garbage.count, deletedBytes: garbage.values.reduce(0, &+),
-                damage: scan.damage(given: sizes))
-            var keys = expiredPoints.map { BucketLayout.point($0, of: store.id) }
-            keys += garbage.keys.sorted { ($0.round, $0.random) < ($1.round, $1.random) }.map(\.key)
-            // The pin also protects what stores that were restored from this one have borrowed through it.
-            if let lender = store.lender, needed.allSatisfy({ $0.store == store.id }) {
-                keys.append(BucketLayout.pin(of: store.id, in: lender))
-            }
-            bucket.delete(keys) { completion($0.map { outcome }) }
+            deleteGarbage(among: sizes, below: fence, addingTo: outcome, completion: completion)
         }
         scan.listObjects(including: store.id, completion: listed)
+    }
+
+    /// Without those that have yet to recover. Their objects are in another store, or their leaders report the damage.
+    private func presentPartitions(with damage: [Damage]) -> [PartitionKey] {
+        let names = Set(damage.filter { $0.source == nil }.map(\.partition))
+        guard !names.isEmpty else { return [] }
+        let served = presentImage.remote.sortedPointers.filter { $0.pointer.recovery == nil }
+        return served.map(\.partition).filter { names.contains(presentImage.topics.name(of: $0)) }
+    }
+
+    private func deleteGarbage(
+        among sizes: [RemoteObjectID: Int], below fence: Int64, addingTo outcome: Outcome,
+        completion: @escaping RemoteCompletion<Outcome>
+    ) {
+        let needed = scan.objects
+        let garbage = sizes.filter { object, _ in
+            object.store == store.id && object.round < fence && !needed.contains(object)
+        }
+        var outcome = outcome
+        outcome.deletedObjects = garbage.count
+        outcome.deletedBytes = garbage.values.reduce(0, &+)
+        var keys = expiredPoints.map { BucketLayout.point($0, of: store.id) }
+        keys += garbage.keys.sorted { ($0.round, $0.random) < ($1.round, $1.random) }.map(\.key)
+        // The pin also protects what stores that were restored from this one have borrowed through it.
+        if let lender = store.lender, needed.allSatisfy({ $0.store == store.id }) {
+            keys.append(BucketLayout.pin(of: store.id, in: lender))
+        }
+        bucket.delete(keys) { completion($0.map { outcome }) }
     }
 }

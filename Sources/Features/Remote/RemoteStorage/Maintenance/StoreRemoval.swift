@@ -24,7 +24,7 @@ public struct StoreRemoval {
             }
             deletePoints(points, completion: orFail(completion) { deleteData(completion: completion) })
         }
-        bucket.listPoints(of: identity.id, completion: listed)
+        checkForPins(completion: orFail(completion) { bucket.listPoints(of: identity.id, completion: listed) })
     }
 
     /// Whether the next point may still come. The cluster's interval is not known, but shows in the last points.
@@ -39,27 +39,34 @@ public struct StoreRemoval {
     private func deletePoints(_ points: PointList, completion: @escaping RemoteCompletion<Void>) {
         let keys = points.all.map { BucketLayout.point($0, of: identity.id) }
         let deleted = orFail(completion) { checkForPins(completion: completion) }
-        checkForPins(completion: orFail(completion) { bucket.delete(keys, completion: deleted) })
+        bucket.delete(keys, completion: deleted)
     }
 
     private func checkForPins(completion: @escaping RemoteCompletion<Void>) {
         let listed = orFail(completion) { (borrowers: [StoreID]) in
             guard let borrower = borrowers.first else { return completion(.success(())) }
-            completion(
-                .failure(.other("the store \(borrower) was restored from this one, and still needs its objects")))
+            let reason = "the store \(borrower) was restored from this one, and still needs its objects"
+            completion(.failure(.other("\(reason). Remove it first, or wait until it has had its own for a window")))
         }
         bucket.listBorrowers(of: identity.id, completion: listed)
+    }
+
+    /// It tries all stores, because an identity that is corrupt does not name the one from which it was restored.
+    private func deletePin(completion: @escaping RemoteCompletion<Void>) {
+        let listed = orFail(completion) { (stores: [StoreID]) in
+            bucket.delete(stores.map { BucketLayout.pin(of: identity.id, in: $0) }, completion: completion)
+        }
+        bucket.listStoreIDs(completion: listed)
     }
 
     /// The identity goes last, so that the store is listed for as long as anything is left of it.
     private func deleteData(completion: @escaping RemoteCompletion<Int>) {
         let listed = orFail(completion) { (objects: [ListedObject]) in
             let data = objects.map(\.key).filter { RemoteObjectID($0) != nil }
-            let pin = identity.lender.map { [BucketLayout.pin(of: identity.id, in: $0)] } ?? []
             let deleted = orFail(completion) {
                 bucket.delete([BucketLayout.identity(of: identity.id)]) { completion($0.map { data.count }) }
             }
-            bucket.delete(data + pin, completion: deleted)
+            bucket.delete(data, completion: orFail(completion) { deletePin(completion: deleted) })
         }
         bucket.list(below: BucketLayout.data(of: identity.id), completion: listed)
     }

@@ -62,13 +62,15 @@ public final class LeaderRecoveries {
         _ partition: LedPartition, pointer: RemotePointer, isBackedUp: Bool, log: any RecoveringLog,
         completion: @escaping RemoteCompletion<Void>
     ) {
-        guard let pending = pointer.recovery else {
+        guard var pending = pointer.recovery else {
             return decide(completion: completion) {
                 $0.beginRecovery(of: partition.key, leaderEpoch: partition.leaderEpoch)
             }
         }
         let givesUpRecords = !isBackedUp && pointer.manifest != nil
-        let downloaded = orFail(completion) { [self] in
+        // The records that are given up may have the markers.
+        if givesUpRecords { pending.abortsTransactions = true }
+        let downloaded = orFail(completion) { [self, pending] in
             let finished = orFail(completion) { [self] in
                 endRecovery(of: partition, hasRecords: !givesUpRecords, completion: completion)
             }

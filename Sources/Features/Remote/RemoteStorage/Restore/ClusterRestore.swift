@@ -19,6 +19,8 @@ public struct ClusterRestore {
         public let point: RestorePoint
         /// Newer points that would have been chosen, each with the first damage that was found in it.
         public let damagedPoints: [(name: PointName, problem: String)]
+        /// The records that the point itself lacks; none unless damage is allowed.
+        public let damage: [Damage]
     }
 
     /// A missing object is usually needed by many points in a row, so trying all of them could take hours.
@@ -35,14 +37,20 @@ public struct ClusterRestore {
     // MARK: Choosing
 
     /// Finds the newest of the selected points whose objects all exist. It changes nothing.
-    public func choose(_ selection: Selection, allowsPartial: Bool, completion: @escaping RemoteCompletion<Choice>) {
+    ///
+    /// - Parameter allowsDamage: whether a point is taken although objects with its records are missing.
+    public func choose(
+        _ selection: Selection, allowsPartial: Bool, allowsDamage: Bool = false,
+        completion: @escaping RemoteCompletion<Choice>
+    ) {
         let listed = orFail(completion) { (points: PointList) in
             let selected = points.retained.filter(selection.includes)
             let allowed = selected.filter { $0.isComplete || allowsPartial }
             guard !allowed.isEmpty else {
                 return completion(.failure(refusal(of: selection, among: points, hasPartial: !selected.isEmpty)))
             }
-            tryPoints(allowed.reversed().prefix(Self.mostAttempts), damaged: [], completion: completion)
+            let candidates = Array(allowed.reversed()).prefix(Self.mostAttempts)
+            tryPoints(candidates, allowsDamage: allowsDamage, damaged: [], completion: completion)
         }
         bucket.listPoints(of: store, completion: listed)
     }
@@ -57,24 +65,26 @@ public struct ClusterRestore {
     }
 
     private func tryPoints(
-        _ names: ArraySlice<PointName>, damaged: [(name: PointName, problem: String)],
+        _ names: ArraySlice<PointName>, allowsDamage: Bool, damaged: [(name: PointName, problem: String)],
         completion: @escaping RemoteCompletion<Choice>
     ) {
         guard let name = names.first else {
             let first = damaged.first.map { ", such as \($0.problem)" } ?? ""
-            let advice = "'martlet remote verify' names all damage, and --at chooses an earlier point"
+            let advice = "Choose an earlier point with --at, or restore all that is intact with --allow-damage"
             return completion(
                 .failure(.other("the \(damaged.count) newest fitting points are damaged\(first). \(advice)")))
         }
         let skip = { (problem: String) in
-            tryPoints(names.dropFirst(), damaged: damaged + [(name, problem)], completion: completion)
+            tryPoints(
+                names.dropFirst(), allowsDamage: allowsDamage, damaged: damaged + [(name, problem)],
+                completion: completion)
         }
         bucket.readPoint(at: BucketLayout.point(name, of: store)) { result in
             switch result {
             case .success(let point):
                 let checked = orFail(completion) { (damage: [Damage]) in
-                    if let first = damage.first { return skip("\(first)") }
-                    completion(.success(Choice(point: point, damagedPoints: damaged)))
+                    if let first = damage.first, !allowsDamage { return skip("\(first)") }
+                    completion(.success(Choice(point: point, damagedPoints: damaged, damage: damage)))
                 }
                 findDamage(in: point, completion: checked)
             case .failure(let error) where error.isDamage:

@@ -34,8 +34,8 @@ public final class RoundDriver {
         case collectionEnded(Result<GarbageCollection.Outcome, RemoteError>)
     }
 
-    /// The most milliseconds until the first round, after a start or a change of the driver. Partitions get their
-    /// leaders meanwhile.
+    /// The most milliseconds until the first round after a start, a change of the driver, or a round that has given no
+    /// complete point. Partitions get their leaders meanwhile.
     private static let firstRoundDelayMs: Int64 = 5_000
 
     private let parts: Parts
@@ -43,6 +43,8 @@ public final class RoundDriver {
     private var image = ClusterImage.empty
     private var isDriving = false
     private var isRoundRunning = false
+    /// It doubles with each round that gives no complete point, up to the interval.
+    private var retryDelayMs = RoundDriver.firstRoundDelayMs
     /// Tells the newest timer from those that it has replaced.
     private var timerNumber = 0
     /// The requests for a round that begins after them.
@@ -97,22 +99,36 @@ public final class RoundDriver {
         guard !isRoundRunning else { return }
         let waiting = exchange(&waitingForRound, with: [])
         guard isDriving else {
-            let reason = image.remote.state == .disabled ? "the backup is disabled" : "another broker runs the rounds"
+            let isDisabled = image.remote.state == .disabled
+            let reason = isDisabled ? "it is disabled until 'martlet remote enable'" : "another broker runs the rounds"
             for completion in waiting { completion(.failure(.other(reason))) }
             return
         }
         isRoundRunning = true
-        let nextRoundMs = environment.nowMs + parts.settings.intervalMs
+        let startMs = environment.nowMs
         let ended: RemoteCompletion<RoundOutcome> = { [self] result in
             isRoundRunning = false
             take(result)
             for completion in waiting { completion(result) }
+            let nextRoundMs = startMs + takeDelay(after: result)
             scheduleRound(afterMilliseconds: waitingForRound.isEmpty ? max(nextRoundMs - environment.nowMs, 0) : 0)
         }
         let found = orFail(ended) { [self] (store: StoreID) in
             Round(in: store, fenceLimit: fenceLimit, driver: parts, completion: ended).run()
         }
         findStore(completion: found)
+    }
+
+    /// The milliseconds from the start of a round to that of the next. After a partial point, a whole interval would
+    /// double what a restore loses.
+    private func takeDelay(after result: Result<RoundOutcome, RemoteError>) -> Int64 {
+        if case .success(let outcome) = result, outcome.point.isComplete {
+            retryDelayMs = Self.firstRoundDelayMs
+            return parts.settings.intervalMs
+        }
+        let delayMs = min(retryDelayMs, parts.settings.intervalMs)
+        retryDelayMs = 2 * delayMs
+        return delayMs
     }
 
     private func take(_ result: Result<RoundOutcome, RemoteError>) {
@@ -139,7 +155,7 @@ public final class RoundDriver {
             return completion(.failure(.other("the backup begins when these brokers have martlet.remote.url: \(list)")))
         }
         // SeaweedFS creates a misspelt bucket when it is first written to, but fails to list it.
-        parts.bucket.listStores(completion: orFail(completion) { [self] _ in writeIdentity(completion: completion) })
+        parts.bucket.listStoreIDs(completion: orFail(completion) { [self] _ in writeIdentity(completion: completion) })
     }
 
     /// The identity comes first, so that every store in the metadata has one.
@@ -165,18 +181,28 @@ public final class RoundDriver {
     // MARK: Garbage
 
     private func collectGarbageIfDue(after round: RoundOutcome) {
-        guard !isCollecting, environment.nowMs >= nextCollectionMs,
-            let collection = GarbageCollection(after: round, bucket: parts.bucket)
-        else { return }
+        guard !isCollecting, environment.nowMs >= nextCollectionMs, let store = round.image.remote.store else { return }
         isCollecting = true
         nextCollectionMs = environment.nowMs + parts.settings.quarterWindowMs
-        collection.run { [self] result in
+        GarbageCollection(of: store, after: round, bucket: parts.bucket).run { [self] result in
             isCollecting = false
             switch result {
-            case .success(let outcome): collectionProblem = outcome.damage.first.map { "the backup is damaged: \($0)" }
-            case .failure(let error): collectionProblem = "old objects cannot be deleted: \(error)"
+            case .success(let outcome):
+                collectionProblem = outcome.damage.first.map { "the backup is damaged: \($0)" }
+                uploadAgain(outcome.damagedPartitions, to: store.id)
+            case .failure(let error):
+                collectionProblem = "old objects cannot be deleted: \(error)"
             }
             report(.collectionEnded(result))
+        }
+    }
+
+    /// If the decision is not stored, the next collection finds the damage again.
+    private func uploadAgain(_ partitions: [PartitionKey], to store: StoreID) {
+        guard !partitions.isEmpty else { return }
+        parts.metadata.decide { controller in
+            controller.resetPointers(of: partitions, in: store)
+        } completion: { _ in
         }
     }
 }

@@ -45,6 +45,8 @@ public protocol LeaderLogs: AnyObject {
 
     /// Has to follow each `pauseCompaction`, also one that has failed.
     ///
-    /// - Parameter completion: gets a failure if the pause has not lasted, as after a move to another log directory.
-    func resumeCompaction(of partition: LedPartition, completion: @escaping RemoteCompletion<Void>)
+    /// - Parameters:
+    ///   - isCopied: whether the whole log was uploaded. Compaction then waits again for the records after the copy.
+    ///   - completion: gets a failure if the pause has not lasted, as after a move to another log directory.
+    func resumeCompaction(of partition: LedPartition, isCopied: Bool, completion: @escaping RemoteCompletion<Void>)
 }

@@ -138,7 +138,7 @@ final class LogRewriter {
     private func copy(_ partition: LedPartition, in store: StoreID, backoffMs: Int64, done: @escaping () -> Void) {
         let writer = beginWriting(partition, in: store)
         uploadWithoutCompaction(partition, with: writer) { [self] uploaded in
-            logs.resumeCompaction(of: partition) { [self] resumed in
+            logs.resumeCompaction(of: partition, isCopied: (try? uploaded.get()) != nil) { [self] resumed in
                 switch uploaded.flatMap({ rewrite in resumed.map { rewrite } }) {
                 case .success(let rewrite):
                     states[partition.key] = .finished(rewrite)

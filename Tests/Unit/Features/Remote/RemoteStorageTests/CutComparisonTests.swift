@@ -1,3 +1,4 @@
+import Bytes
 import Metadata
 import Testing
 
@@ -39,7 +40,8 @@ import Testing
     }
 
     @Test func ofATopicWithoutBackupOnlyTheEndIsNoted() {
-        let setting = ConfigurationRecord(resource: .topic("orders"), key: "martlet.remote.backup.enable", value: "false")
+        let setting = ConfigurationRecord(
+            resource: .topic("orders"), key: "martlet.remote.backup.enable", value: "false")
         let comparison = compare(cut: 2..<9, pointer: RemotePointer(), [.configuration(setting)])
         #expect(comparison.isExact)
         #expect(comparison.shortfalls.map(\.endOffset) == [9])

@@ -63,7 +63,8 @@ import Testing
         var generator = TestSettings.generator()
         var refusals = 0
         for _ in TestSettings.cases(0..<20_000, quick: 1_000) {
-            var content = [manifest.encoded, identity.encoded, point.encoded].randomElement(using: &generator)!.dropLast(4)
+            var content = [manifest.encoded, identity.encoded, point.encoded].randomElement(using: &generator)!
+                .dropLast(4)
             let position = Int.random(in: 5..<content.count, using: &generator)
             let length = Int.random(in: 1...9, using: &generator)
             let byte = [0, 0xFF, UInt8.random(in: .min ... .max, using: &generator)].randomElement(using: &generator)!
@@ -83,10 +84,12 @@ import Testing
         let object = RemoteObjectID(store: Samples.storeID, round: 17, random: 0xBEEF)
         #expect("\(object.key)" == "000000000000000a/data/17-000000000000beef")
         #expect(RemoteObjectID(object.key) == object)
-        for name in ["data/017-000000000000beef", "data/17-beef", "other/17-000000000000beef", "data/notes.txt"] {
+        for name in ["data/017-000000000000beef", "data/17-beef", "other/17-000000000000beef", "data/notes"] {
             #expect(RemoteObjectID(ObjectKey("000000000000000a/\(name)")) == nil)
         }
-        #expect(PointName("17-5-partial-3-0000000000000011") == Samples.name(round: 17, time: 5, isComplete: false, floor: 3))
+        #expect(
+            PointName("17-5-partial-3-0000000000000011")
+                == Samples.name(round: 17, time: 5, isComplete: false, floor: 3))
         #expect(PointName("17-5-other-3-0000000000000011") == nil)
     }
 
