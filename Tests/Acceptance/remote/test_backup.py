@@ -120,7 +120,7 @@ def test_an_earlier_time_is_restored_beside_the_original(make_broker, backup, re
     first = checkpoint(original)
     call(original, "topic", "delete", "orders", "--yes")
     checkpoint(original)
-    instant = re.search(rf"(\S+Z) +{first['point']}", backup.command("points", "--all").stdout)[1]
+    instant = re.search(rf"(\S+Z) +complete +{first['point']}", backup.command("points", "--all").stdout)[1]
 
     restored = restore(backup, "--at", instant)
 

@@ -92,6 +92,8 @@ package final class BackupModelRun: ModelRun {
         }
         try repair()
         try passSome()
+        try backup.checkCuts(of: site)
+        if generator.chance(0.5) { try backup.stallAnUpload(of: site) }
         try backup.checkEarlierPoint(of: site, history: history)
         try settle()
         try backup.checkNewestPoint(of: site, history: history)

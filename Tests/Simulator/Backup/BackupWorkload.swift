@@ -61,6 +61,17 @@ final class BackupWorkload {
         }
     }
 
+    /// Lets one upload take longer than the window. If it belongs to a rewrite, rounds and garbage collections go on.
+    func stallAnUpload(of site: Site) throws {
+        guard windowMs <= 6_000 else { return }
+        let store = try checkpoint(site).store
+        try driver.pass(.milliseconds(Int64.random(in: 0...1_000, using: &generator)))
+        driver.note("an upload stalls")
+        bucket.state.change { [windowMs] in $0.nextUploadDelayMs = 2 * windowMs }
+        try driver.pass(.milliseconds(2 * windowMs + 4_000))
+        try verify(store, from: site)
+    }
+
     // MARK: Commands
 
     /// Does what `martlet remote checkpoint` does.
@@ -84,6 +95,26 @@ final class BackupWorkload {
             }
         }
         guard report.isIntact else { throw ModelFailure("bucket: \(report.damagedPoints) \(report.damage)") }
+    }
+
+    /// Checks the newest complete points against the high watermarks, none of which may have fallen.
+    func checkCuts(of site: Site) throws {
+        let store = try checkpoint(site).store
+        try driver.eventually("reading points") {
+            let points: PointList = try onBucket(from: site) { $0.listPoints(of: store, completion: $1) }
+            for name in points.retained.filter(\.isComplete).suffix(5) {
+                let point = try read(name, of: store, from: site)
+                try site.highWatermarks.change { try $0.checkOneInstant(point) }
+            }
+        }
+    }
+
+    private func read(_ point: PointName, of store: StoreID, from site: Site) throws -> RestorePoint {
+        try onBucket(from: site) { bucket, completion in
+            ClusterRestore(from: store, in: bucket).choose(.named(point), allowsPartial: false) { result in
+                completion(result.map(\.point))
+            }
+        }
     }
 
     /// Runs an operation of the commands on the machine of a site's client.
@@ -173,12 +204,10 @@ final class BackupWorkload {
     private func prepareRestore(
         of point: PointName, in store: StoreID, for target: RestoreTarget, from site: Site
     ) throws -> ClusterImage {
-        let choice: ClusterRestore.Choice = try onBucket(from: site) { bucket, completion in
-            ClusterRestore(from: store, in: bucket).choose(.named(point), allowsPartial: false, completion: completion)
-        }
+        let chosen = try read(point, of: store, from: site)
         return try onBucket(from: site) { bucket, completion in
             ClusterRestore(from: store, in: bucket).prepare(
-                choice.point, for: target, url: Self.url, writesToBucket: true, completion: completion)
+                chosen, for: target, url: Self.url, writesToBucket: true, completion: completion)
         }
     }
 

@@ -20,6 +20,8 @@ final class Site {
     private var metadata: CurrentMetadata?
     private var hasUnauditedMetadata = false
     private let audit = Shared(DurabilityAudit())
+    /// Empty unless the site has a bucket.
+    let highWatermarks = Shared(HighWatermarkHistory())
     let settings: [String: String]
     private let bucket: SimulatedBucket?
     private let driver: SimulationDriver
@@ -83,7 +85,10 @@ final class Site {
         let settings = own.filter { self.settings[$0.0] == nil } + settings.sorted(by: <).map { ($0.key, $0.value) }
         let member = try ClusterMember(
             nextID, settings: settings, isAlone: !isCluster, in: driver.simulation, etcd, using: &generator
-        ) { [audit] replica in audit.change { $0.observe(replica) } }
+        ) { [audit, highWatermarks, hasBucket = bucket != nil] replica in
+            audit.change { $0.observe(replica) }
+            if hasBucket { highWatermarks.change { $0.observe(replica) } }
+        }
         nextID += 1
         members.append(member)
         member.bucket = bucket

@@ -56,7 +56,8 @@ package final class BucketModel: ObjectStore {
     }
 
     package func put(_ bytes: [UInt8], at key: ObjectKey, completion: @escaping (ObjectStoreResult<Void>) -> Void) {
-        serve(.put, completion: completion) { [self] in
+        let delayMs = bucket.state.change { exchange(&$0.nextUploadDelayMs, with: 0) }
+        serve(.put, delayMs: delayMs, completion: completion) { [self] in
             bucket.state.change { $0.objects[key] = bytes }
             return .success(())
         }
@@ -107,12 +108,12 @@ package final class BucketModel: ObjectStore {
 
     /// Decides when `effect` happens, if at all, and what the client hears of it.
     private func serve<Value>(
-        _ operation: Operation, completion: @escaping (ObjectStoreResult<Value>) -> Void,
+        _ operation: Operation, delayMs: Int64 = 0, completion: @escaping (ObjectStoreResult<Value>) -> Void,
         effect: @escaping () -> ObjectStoreResult<Value>
     ) {
         let latency = 1...bucket.state.change { $0.longestLatencyMs }
         let arrival = clock.now + Int64.random(in: latency, using: &random)
-        let response = arrival + Int64.random(in: latency, using: &random)
+        let response = arrival + delayMs + Int64.random(in: latency, using: &random)
         let deadline = clock.now + Self.timeout
         if let refusal = refusals[operation] {
             clock.schedule(at: response) { completion(.failure(refusal)) }

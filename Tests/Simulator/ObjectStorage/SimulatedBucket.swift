@@ -8,6 +8,8 @@ package final class SimulatedBucket: Sendable {
         var faults = BucketModel.Faults()
         /// Of a request on its way to the bucket, and again of its response.
         var longestLatencyMs: Int64 = 200
+        /// The response to the next upload comes so much later.
+        var nextUploadDelayMs: Int64 = 0
         var refusals: [BucketModel.Operation: ObjectStoreError] = [:]
     }
 

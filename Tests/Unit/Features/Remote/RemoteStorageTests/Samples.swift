@@ -44,7 +44,10 @@ enum Samples {
             .partition(PartitionRecord(topicId: topicID, partition: 0, state: state)),
             .remote(.state(.running(store))),
         ]
-        return ClusterImage(replaying: records + further)!
+        guard let image = ClusterImage(replaying: records + further) else {
+            preconditionFailure("a record does not fit")
+        }
+        return image
     }
 
     static func record(of pointer: RemotePointer) -> MetadataRecord {
