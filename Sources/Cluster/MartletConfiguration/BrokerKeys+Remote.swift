@@ -46,8 +46,3 @@ extension BrokerKeys {
         .remoteUrl, .remoteEndpoint, .remoteRegion, .remoteEncryption, .remoteKmsKey, .remoteAddressing,
         .remoteIntervalMs, .remoteRestoreWindowMs)
 }
-
-extension BrokerConfiguration {
-    /// The object store that keeps the backup; nil if there is none. Its form is not checked yet.
-    public var remoteURL: String? { settings[.remoteUrl]?.nilIfEmpty }
-}
