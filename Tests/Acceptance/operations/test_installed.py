@@ -182,12 +182,13 @@ def test_fish_completes_names(installed, names):
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
-def test_scripts_are_sourced_without_a_word(shell):
+def test_scripts_are_sourced_without_a_word(shell, tmp_path):
     need_program(shell)
     script = run(BINARY, "completion", shell).stdout
     # Without compinit there is no compdef.
     before = "compdef() { }\n" if shell == "zsh" else ""
-    done = run(shell, "-c", before + script)
+    (tmp_path / "script").write_text(before + script)
+    done = run(shell, tmp_path / "script")
     assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
 
 

@@ -299,7 +299,14 @@ import Testing
     }
 
     @Test func everyQueryOfTheDashboardAndTheAlertsNamesWhatIsServed() throws {
-        let broker = try Served(["transaction.partition.verification.enable": "false"])
+        let bucket = try TemporaryDirectory()
+        defer { withExtendedLifetime(bucket) {} }
+        try FileManager.default.createDirectory(
+            atPath: "\(bucket.path)/.martlet-store", withIntermediateDirectories: false)
+        let broker = try Served([
+            "transaction.partition.verification.enable": "false", "martlet.remote.url": "file://\(bucket.path)",
+            "martlet.remote.interval.ms": "500",
+        ])
         try broker.client.createTopic("t", partitions: 2)
         _ = try broker.client.produce([1], to: "t")
         _ = try broker.client.fetch("t", from: 0)
@@ -328,7 +335,7 @@ import Testing
         // Shares of time need an earlier sample, a transaction has a series once it is a second old, and a mirror with its first topic.
         for _ in 0..<300 {
             let series = try broker.samples().keys
-            let awaited = ["martlet_last_stable_offset", "martlet_mirror_partitions"]
+            let awaited = ["martlet_last_stable_offset", "martlet_mirror_partitions", "martlet_remote_restore_point"]
             if awaited.allSatisfy({ name in series.contains { $0.hasPrefix(name) } }) { break }
             Thread.sleep(forTimeInterval: 0.1)
         }
