@@ -92,7 +92,8 @@ def producer_p99_ms(side, seconds):
         with bucket.hanging() if side == "hanging bucket" else contextlib.nullcontext():
             load = ["--rate", "16000", "--size", "1000", "--partitions", "256", "--duration", str(seconds)]
             report = json.loads(call(broker, "bench", "produce", "--json", *load))
-        return report["latencyMilliseconds"]["p99"]
+        (latency,) = report["latencyMilliseconds"].values()
+        return latency["p99"]
 
 
 def measure_latency(options):
