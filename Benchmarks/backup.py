@@ -41,7 +41,8 @@ EXTENT_BYTES = 16 << 20
 
 class DistantBucket(SeaweedFS):
     def command(self):
-        return ["nice", "-n", "19", *super().command()]
+        # The volumes of the tests hold only 2 GB.
+        return ["nice", "-n", "19", *super().command(), "-master.volumeSizeLimitMB=1024"]
 
     def settings(self, interval_ms):
         return {
