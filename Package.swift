@@ -367,10 +367,11 @@ let featuresTargets: [Target] = [
     library(
         "Features/Remote/RemoteStorage",
         [
-            "BugInjection", "Bytes", "Controller", "MartletCollections", "MartletConfiguration", "Metadata",
+            "BugInjection", "Bytes", "Controller", "LogStorage", "MartletCollections", "MartletConfiguration",
+            "Metadata",
             "ObjectStorage", "Records",
         ]),
-    tests("Features/Remote/RemoteStorage", ["Bytes", "Metadata", "ObjectStorage"]),
+    tests("Features/Remote/RemoteStorage", ["Bytes", "LogStorage", "Metadata", "ObjectStorage", "Records"]),
     library(
         "Features/Remote/RemoteService",
         [

@@ -1,7 +1,7 @@
 import Runtime
 
 /// Runs of one model, by their seeds.
-package enum Model: String, CaseIterable {
+package enum Model: String, CaseIterable, Sendable {
     case log
     case partitions
     case compaction
@@ -17,7 +17,9 @@ package enum Model: String, CaseIterable {
     case clusterTransactions
     case crashPoints
     case combined
+    case slowMirrors
     case backup
+    case tiering
 
     /// The first failure of the run with this seed, after how many lives it was met, and what had been done.
     package func failure(of seed: UInt64) throws -> Failure? { try outcome(of: seed).failure }
@@ -39,7 +41,9 @@ package enum Model: String, CaseIterable {
         case .clusterTransactions: try outcome(in: ClusterModelRun.withTransactions(seed: seed))
         case .crashPoints: try outcome(in: CrashPointRun(seed: seed))
         case .combined: try outcome(in: CombinedModelRun(seed: seed))
+        case .slowMirrors: try outcome(in: CombinedModelRun(seed: seed, onlyThrottlesMirrors: true))
         case .backup: try outcome(in: BackupModelRun(seed: seed))
+        case .tiering: try outcome(in: BackupModelRun(seed: seed, isTiered: true))
         }
     }
 

@@ -27,7 +27,7 @@ struct Search {
     let firstSeed: UInt64
 
     /// Seconds of the processor. A seed of `combined` takes about twenty, and only one in thirty finds its rarest bug.
-    var limit: Double { [.combined, .backup].contains(model) ? 1_800 : 300 }
+    var limit: Double { [.combined, .slowMirrors, .backup, .tiering].contains(model) ? 1_800 : 300 }
 
     /// Looks for the bug in a child process.
     ///
@@ -127,15 +127,19 @@ extension PlantedBug {
             .staleEndTxnAccepted, .abortForgottenAfterRestart:
             [.transactions]
         case .followerAppendsAfterRevert: [.combined]
+        case .slowMirrorDoesNotProbe: [.slowMirrors]
         case .markersBeforeDecisionIsStored: [.crashPoints]
         case .sharePositionOutlivesLog, .resetForgetsAddedPartitions: [.combined]
-        case .compactionOvertakesRoll, .returningReplicaKeepsLog, .mirrorKeepsEligibleReplicas, .slowMirrorDoesNotProbe,
+        case .compactionOvertakesRoll, .returningReplicaKeepsLog, .mirrorKeepsEligibleReplicas,
             .shareStartChosenAgain, .shareDeliversAbortedRecords, .acceptAcknowledgedBeforeStored,
             .acquiredRecordsNotStored, .archivingRecordsNotStored, .failedDeadLetterTakenForWritten:
             [.combined]
         case .cutWithoutFreeze, .compactedRangeAppended, .pointerCommittedBelowFence, .restoreWithoutPin,
             .leaderIgnoresPointer, .recoveryLeavesTransactionsOpen:
             [.backup]
+        case .logStartTakenFromFirstSegment, .shareSkipsRemoteRecords, .laterAbortsNotGathered,
+            .restartForgetsTransactions:
+            [.tiering]
         }
     }
 }

@@ -24,7 +24,7 @@ package struct BackupAdmin {
             }
             completion(.success(response))
         }
-        guard action == .checkpoint else {
+        guard action == .checkpoint || action == .claim else {
             return client.send(
                 request, to: .controller, refusal: \.errorCode.retriedByAdministration, completion: responded)
         }

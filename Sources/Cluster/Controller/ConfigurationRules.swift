@@ -19,7 +19,9 @@ struct ConfigurationRules {
                 .invalidConfig, "The value of \(name) is longer than \(TopicSettings.maximumLength) bytes")
         }
         switch resource.kind {
-        case .topic: try checkTopic(resource.name.text, after)
+        case .topic:
+            try checkTopic(resource.name.text, after)
+            try controller.checkTiering(of: resource.name.text, from: before, to: after)
         case .broker: try checkBroker(resource, from: before, to: after)
         case .clientMetrics: try checkClientMetrics(resource.name.text, after)
         case .group: try checkGroup(resource.name.text, after)

@@ -32,11 +32,13 @@ public struct PointerCommit: Sendable {
 extension ClusterImage {
     /// The brokers that lack `martlet.remote.url`, or are of a version that could not read the records of a backup.
     ///
-    /// - Parameter own: the broker that asks. If it is alone, other registrations remain from an earlier `node.id`.
-    public func brokersWithoutBackup(seenBy own: NodeID) -> [NodeID] {
+    /// - Parameters:
+    ///   - own: the broker that asks. If it is alone, other registrations remain from an earlier `node.id`.
+    ///   - version: the lowest version of `RemoteImage.feature` that counts.
+    public func brokersWithoutBackup(seenBy own: NodeID, version: Int16 = 1) -> [NodeID] {
         let members = brokers.values.filter { isShared || $0.id == own }
         let lacking = members.filter { broker in
-            !broker.registration.features.contains { $0.name == RemoteImage.feature }
+            !broker.registration.features.contains { $0.name == RemoteImage.feature && $0.maximum >= version }
         }
         return lacking.map(\.id).sorted()
     }
@@ -60,6 +62,7 @@ extension Controller {
     public func disableBackup(isForced: Bool) -> ControllerResult<ControllerError?> {
         // Earlier versions cannot read the record, so it is written only where a backup has been running.
         guard image.remote.store != nil else { return ControllerResult(reply: nil) }
+        if let refusal = refusalOfEndingTieredStorage { return ControllerResult(reply: refusal) }
         let recovering = image.remote.recovering.count
         guard recovering > 0 else { return ControllerResult(records: [.remote(.state(.disabled))], reply: nil) }
         guard isForced else {
@@ -101,7 +104,8 @@ extension Controller {
     func withBackupFeature(_ registration: BrokerRegistration) -> BrokerRegistration {
         guard configuration.remoteURL != nil else { return registration }
         var registration = registration
-        registration.features.append(SupportedFeature(name: RemoteImage.feature, minimum: 0, maximum: 1))
+        let feature = SupportedFeature(name: RemoteImage.feature, minimum: 0, maximum: RemoteImage.tieringVersion)
+        registration.features.append(feature)
         return registration
     }
 }
@@ -129,6 +133,7 @@ extension Controller {
         guard commit.oldestRound >= store.fence || PlantedBug.pointerCommittedBelowFence.isOn else { return false }
         // Garbage collection would never reach the objects of a round that has not begun.
         guard max(commit.oldestRound, commit.next.manifest?.object.round ?? 0) <= store.round else { return false }
+        guard !endsTiering(commit) else { return false }
         return commit.next.offsets.lowerBound >= current.offsets.lowerBound
             && commit.next.offsets.upperBound >= current.offsets.upperBound
     }
@@ -146,8 +151,8 @@ extension Controller {
     /// Removes the pointers of partitions whose objects are missing, so that their leaders upload all records again.
     public func resetPointers(of partitions: [PartitionKey], in store: StoreID) -> ControllerResult<Void> {
         guard image.remote.store?.id == store else { return ControllerResult(reply: ()) }
-        // A leader that has yet to recover has nothing to upload.
-        let served = partitions.filter { image.remote[$0].recovery == nil }
+        // A leader that has yet to recover has nothing to upload. A tiered one would give up its intact objects too.
+        let served = partitions.filter { image.remote[$0].recovery == nil && !image.remote[$0].isTiered }
         let changes = served.map { PointerChange($0, to: RemotePointer()) }
         return ControllerResult(records: RemoteRecord.records(of: changes).map { .remote($0) }, reply: ())
     }

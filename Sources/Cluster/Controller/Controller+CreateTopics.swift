@@ -100,7 +100,8 @@ extension CreateTopicsResponse.CreatableTopicResult {
 private struct TopicCreation {
     private(set) var records: [MetadataRecord] = []
     private var createdCount = 0
-    private let image: ClusterImage
+    private let controller: Controller
+    private var image: ClusterImage { controller.image }
     private let defaultPartitionCount: Int32
     private let defaultReplicationFactor: Int16
     private let settings: TopicSettings
@@ -109,7 +110,7 @@ private struct TopicCreation {
     private var newNames: [String: String] = [:]
 
     init(_ controller: Controller) {
-        image = controller.image
+        self.controller = controller
         defaultPartitionCount = controller.defaultPartitionCount
         defaultReplicationFactor = controller.defaultReplicationFactor
         settings = controller.topicSettings
@@ -122,6 +123,7 @@ private struct TopicCreation {
     ) throws(ControllerError) -> CreateTopicsResponse.CreatableTopicResult {
         try checkName(topic.name)
         let overrides = try checkSettings(topic.configs)
+        try controller.checkTiering(of: topic.name, from: [:], to: overrides)
         let assignments = try assignments(of: topic, using: &generator)
         guard permits(assignments.count) else { throw .overQuota }
         let id = UUID.random(using: &generator)

@@ -39,10 +39,19 @@ extension BrokerSetting<Int64> {
         long(
             "martlet.remote.restore.window.ms", 86_400_000, .between(1_000, 10 * 366 * 86_400_000),
             about: "Milliseconds for which restore points are kept."))
+    public static let remoteLogManagerCopyMaxBytesPerSecond = Self(
+        long(
+            "remote.log.manager.copy.max.bytes.per.second", Int64.max, .atLeast(1), update: .clusterWide,
+            about: "Bytes per second that the broker may copy to remote storage."))
+    public static let remoteLogManagerFetchMaxBytesPerSecond = Self(
+        long(
+            "remote.log.manager.fetch.max.bytes.per.second", Int64.max, .atLeast(1), update: .clusterWide,
+            about: "Bytes per second that the broker may read from remote storage for consumers."))
 }
 
 extension BrokerKeys {
     static let remote = definitions(
         .remoteUrl, .remoteEndpoint, .remoteRegion, .remoteEncryption, .remoteKmsKey, .remoteAddressing,
-        .remoteIntervalMs, .remoteRestoreWindowMs)
+        .remoteIntervalMs, .remoteRestoreWindowMs, .remoteLogManagerCopyMaxBytesPerSecond,
+        .remoteLogManagerFetchMaxBytesPerSecond)
 }

@@ -17,7 +17,9 @@ extension BrokerKeys {
         warned("ssl.provider", "all algorithms are OpenSSL's"),
         warned("sasl.kerberos.", "there is no GSSAPI"),
         warned("security.providers", "all algorithms are OpenSSL's"),
-        warned("remote.log.storage.system.enable", "records are kept in the log directories only"),
+        warned(
+            "remote.log.storage.system.enable",
+            "Java plugins are not loaded; martlet.remote.url turns tiered storage on"),
     ]
 
     private static func refused(_ name: String, unless harmless: String? = nil, _ consequence: String) -> Safeguard {

@@ -47,18 +47,12 @@ extension BrokerKeys {
         long(
             "remote.log.manager.task.interval.ms", 30_000, .atLeast(1),
             about: "Milliseconds between two checks for segments to copy to remote storage or to delete from it."),
-        long(
-            "remote.log.manager.copy.max.bytes.per.second", Int64.max, .atLeast(1), update: .clusterWide,
-            about: "Bytes per second that the broker may copy to remote storage."),
         int(
             "remote.log.manager.copy.quota.window.num", 11, .atLeast(1),
             about: "Number of samples over which copying to remote storage is measured."),
         int(
             "remote.log.manager.copy.quota.window.size.seconds", 1, .atLeast(1),
             about: "Length in seconds of each sample over which copying to remote storage is measured."),
-        long(
-            "remote.log.manager.fetch.max.bytes.per.second", Int64.max, .atLeast(1), update: .clusterWide,
-            about: "Bytes per second that the broker may read from remote storage."),
         int(
             "remote.log.manager.fetch.quota.window.num", 11, .atLeast(1),
             about: "Number of samples over which reading from remote storage is measured."),

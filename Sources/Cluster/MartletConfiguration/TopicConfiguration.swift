@@ -56,6 +56,7 @@ public struct TopicConfiguration: Sendable, Equatable {
     public internal(set) var uncleanLeaderElectionEnabled = false
     public internal(set) var leaderThrottledReplicas = ThrottledReplicas.none
     public internal(set) var followerThrottledReplicas = ThrottledReplicas.none
+    public internal(set) var remoteBackupEnabled = true
     public internal(set) var remoteStorageEnabled = false
     /// -2 for the value of `retentionMilliseconds`.
     public internal(set) var localRetentionMilliseconds: Int64 = 0
@@ -65,6 +66,9 @@ public struct TopicConfiguration: Sendable, Equatable {
     public internal(set) var remoteLogDeleteOnDisable = false
     public internal(set) var schemaValidation = SchemaValidation()
     public internal(set) var takesDeadLetters = false
+
+    /// The value of a local retention that stands for the topic's total one.
+    public static let sameAsRetention: Int64 = -2
 
     /// The configuration with the default of each key.
     public static let standard: TopicConfiguration = {

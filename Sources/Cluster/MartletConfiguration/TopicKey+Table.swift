@@ -308,12 +308,12 @@ extension TopicKey {
         boolean(
             "martlet.remote.backup.enable", true,
             about: "Whether the topic's records are a part of the backup in martlet.remote.url.")
-    ) { _, _ in }
+    ) { $0.remoteBackupEnabled = $1.boolean }
 
     public static let remoteStorageEnable = TopicKey(
         boolean(
             "remote.storage.enable", false,
-            about: "Whether full segments of the topic are copied to remote storage."), hasEffect: false
+            about: "Whether old records leave the disks, and are read from martlet.remote.url (tiered storage).")
     ) { $0.remoteStorageEnabled = $1.boolean }
 
     public static let localRetentionMs = TopicKey(
@@ -325,7 +325,7 @@ extension TopicKey {
                 "log.local.retention.ms",
                 about:
                     "Milliseconds that segments in remote storage are kept on the broker too; -2: as log.retention.ms.")
-        ], hasEffect: false
+        ]
     ) { $0.localRetentionMilliseconds = $1.integer }
 
     public static let localRetentionBytes = TopicKey(
@@ -336,21 +336,21 @@ extension TopicKey {
             .same(
                 "log.local.retention.bytes",
                 about: "Bytes of a partition in remote storage that the broker keeps too; -2: as log.retention.bytes.")
-        ], hasEffect: false
+        ]
     ) { $0.localRetentionBytes = $1.integer }
 
     public static let remoteLogCopyDisable = TopicKey(
         boolean(
             "remote.log.copy.disable", false,
-            about: "Whether the topic's segments are no longer copied to remote storage; those in it stay readable."),
-        hasEffect: false
+            about: "Whether a tiered topic's records are no longer copied to remote storage; those in it stay readable."
+        )
     ) { $0.remoteLogCopyDisabled = $1.boolean }
 
     public static let remoteLogDeleteOnDisable = TopicKey(
         boolean(
             "remote.log.delete.on.disable", false,
-            about: "Whether segments in remote storage are deleted when remote.storage.enable is turned off."),
-        hasEffect: false
+            about:
+                "Whether remote.storage.enable may be turned off, which deletes the records that have left the disks.")
     ) { $0.remoteLogDeleteOnDisable = $1.boolean }
 
     // MARK: Schema validation

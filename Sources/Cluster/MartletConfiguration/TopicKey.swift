@@ -21,6 +21,12 @@ public struct TopicKey: Sendable {
 
     public var name: String { definition.name }
 
+    /// The value of a boolean key in a topic's own settings, or else its default. Brokers' settings are not considered.
+    public func isOn(in overrides: [String: String]) -> Bool {
+        let value = overrides[name].flatMap { try? definition.parse($0) } ?? definition.defaultValue
+        return value?.boolean ?? false
+    }
+
     /// The keys that a topic with these settings is described with. One that Apache Kafka lacks is left out unless it
     /// is set, because tools copy what is described to other clusters.
     public static func described(for overrides: [String: String]) -> [TopicKey] {

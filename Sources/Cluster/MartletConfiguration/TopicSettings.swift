@@ -90,7 +90,7 @@ extension TopicSettings {
 
     /// Checks that the defaults of topics do not contradict each other.
     ///
-    /// - Throws: if the least compaction lag is above the greatest, or remote storage is enabled.
+    /// - Throws: if the least compaction lag is above the greatest.
     public func checkDefaults() throws(Refusal) { try checkTogether(defaults()) }
 
     private func checkTogether(_ topic: TopicConfiguration) throws(Refusal) {
@@ -101,12 +101,38 @@ extension TopicSettings {
                     max.compaction.lag.ms (\(topic.maxCompactionLagMilliseconds))
                     """)
         }
-        if topic.remoteStorageEnabled {
+        if topic.remoteStorageEnabled { try checkTiered(topic) }
+    }
+
+    private func checkTiered(_ topic: TopicConfiguration) throws(Refusal) {
+        guard settings[.remoteUrl]?.isEmpty == false else {
             throw Refusal(
                 message: """
                     Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote \
                     log storage.
                     """)
+        }
+        if topic.cleanupPolicy.contains(.compact) {
+            throw Refusal(message: "A topic with remote.storage.enable=true cannot be compacted.")
+        }
+        guard topic.remoteBackupEnabled else {
+            throw Refusal(message: "A topic with remote.storage.enable=true is always a part of the backup.")
+        }
+        try checkLocalRetention(topic.localRetentionMilliseconds, of: topic.retentionMilliseconds, .retentionMs, topic)
+        try checkLocalRetention(topic.localRetentionBytes, of: topic.retentionBytes, .retentionBytes, topic)
+    }
+
+    /// - Parameter total: the value of `key`; nil means no limit.
+    private func checkLocalRetention(
+        _ local: Int64, of total: Int64?, _ key: TopicKey, _ topic: TopicConfiguration
+    ) throws(Refusal) {
+        guard local != TopicConfiguration.sameAsRetention, local != total ?? -1 else { return }
+        if let total, local < 0 || local > total {
+            throw Refusal(message: "local.\(key.name) (\(local)) must not keep more than \(key.name) (\(total)).")
+        }
+        if topic.remoteLogCopyDisabled {
+            throw Refusal(
+                message: "With remote.log.copy.disable=true, local.\(key.name) has to be -2 or equal to \(key.name).")
         }
     }
 }

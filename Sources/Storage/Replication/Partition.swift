@@ -45,7 +45,7 @@ public final class Partition {
         identity = (id, topicID, node)
         self.log = log
         leaderEpoch = .unknown
-        self.highWatermark = min(max(highWatermark, log.logStartOffset), log.logEndOffset)
+        self.highWatermark = min(max(highWatermark, log.localStartOffset), log.logEndOffset)
         log.highWatermarkAdvanced(to: self.highWatermark)
         consumers.end = self.highWatermark
         followers.end = log.writtenOffset
@@ -188,7 +188,7 @@ public final class Partition {
     public func logWasCut() {
         waiters.removeAll()
         leadership?.logStartOffset = log.logStartOffset
-        highWatermark = min(max(highWatermark, log.logStartOffset), log.logEndOffset)
+        highWatermark = min(max(highWatermark, log.localStartOffset), log.logEndOffset)
         consumers.end = highWatermark
         followers.end = log.writtenOffset
     }

@@ -2,6 +2,8 @@
 public final class PartitionFeed {
     /// The first offset that these readers do not see yet.
     public internal(set) var end: Int64 = 0
+    /// How often `downloadEnded` was called. A reader that subscribes after its read sees by it whether it has missed a call.
+    public private(set) var downloadCount = 0
     public private(set) var subscribers = PartitionSubscribers()
 
     init() {}
@@ -13,6 +15,12 @@ public final class PartitionFeed {
     func moved(to end: Int64, bytes: Int) {
         self.end = end
         for subscriber in subscribers.members { subscriber.partitionMoved(bytes: bytes) }
+    }
+
+    /// Wakes the readers, because one of them waits for records from the bucket.
+    public func downloadEnded() {
+        downloadCount &+= 1
+        moved(to: end, bytes: .max)
     }
 
     /// Notifies all subscribers that they have to fetch again, and removes them.

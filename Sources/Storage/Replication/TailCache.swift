@@ -138,6 +138,19 @@ public struct TailRead: Sendable {
     }
 }
 
+extension TailRead {
+    /// Reads from verified batches that end at the offset `end`, as `TailCache.Tail.read` does.
+    public init?(
+        _ batches: Buffer, end: Int64, from offset: Int64, maximumBytes: Int, upTo: Int64, atLeastOneBatch: Bool
+    ) {
+        let group = TailGroup(buffer: batches, end: end)
+        let part = group.part(from: offset, upTo: upTo, maximumBytes: maximumBytes, atLeastOneBatch: atLeastOneBatch)
+        guard let part else { return nil }
+        self.init()
+        append(part.slice)
+    }
+}
+
 /// The batches of one write.
 private struct TailGroup {
     let buffer: Buffer

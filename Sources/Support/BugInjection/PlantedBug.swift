@@ -104,6 +104,11 @@ public enum PlantedBug: CaseIterable, Sendable {
     case restoreWithoutPin
     case leaderIgnoresPointer
     case recoveryLeavesTransactionsOpen
+    // Tiered storage
+    case logStartTakenFromFirstSegment
+    case shareSkipsRemoteRecords
+    case laterAbortsNotGathered
+    case restartForgetsTransactions
 }
 
 #if PLANTED_BUGS

@@ -5,6 +5,8 @@ public enum BackupAction: Int8, Sendable {
     case checkpoint
     case enable
     case disable
+    /// Go on in a new store, and keep what the old one has. Only the controller does that.
+    case claim
 }
 
 /// The values of `ManageBackupResponse.state`.

@@ -11,6 +11,8 @@ import Runtime
 ///
 /// Each life restores an earlier point while the writers go on, and the newest one when they have stopped. The last life
 /// of a cluster loses all replicas of a partition that are in sync, whose next leader then recovers from the bucket.
+///
+/// In the model `tiering`, the topic with retention is tiered, and in half of the seeds a share group reads it.
 package final class BackupModelRun: ModelRun {
     package static let lives = 3
 
@@ -20,10 +22,19 @@ package final class BackupModelRun: ModelRun {
         case longOutage
     }
 
+    private enum TieringOperation: CaseIterable {
+        case read, disableBriefly
+        /// The tiered partition gets a replica that it did not have.
+        case replaceReplica
+    }
+
     private let driver: SimulationDriver
     private let backup: BackupWorkload
     private let site: Site
     private let history = Shared(RecordHistory())
+    private var tiering: TieringWorkload?
+    private let hasQueue: Bool
+    private var queue: QueueWorkload?
     private let smallThresholds: Set<Threshold>
     private let operations: [Operation]
     private var writers: [SiteClient] = []
@@ -34,16 +45,21 @@ package final class BackupModelRun: ModelRun {
     package var duration: Interval { driver.simulation.duration }
     package var restoreCount: Int { backup.restoreCount }
 
-    package init(seed: UInt64) throws {
+    package convenience init(seed: UInt64) throws { try self.init(seed: seed, isTiered: false) }
+
+    package init(seed: UInt64, isTiered: Bool) throws {
         var generator = SeededGenerator(seed: seed)
         smallThresholds = Threshold.small(withSeed: seed)
         driver = SimulationDriver(seed: generator.next())
         backup = BackupWorkload(driver, seed: generator.next())
+        hasQueue = isTiered && !seed.isMultiple(of: 2)
+        let settings = backup.settings.merging(hasQueue ? QueueWorkload.shortLocks : [:]) { $1 }
         site = try Site(
-            "east", firstID: 1, size: generator.chance(0.25) ? 1 : 3, backup.settings, driver, seed: generator.next(),
+            "east", firstID: 1, size: generator.chance(0.25) ? 1 : 3, settings, driver, seed: generator.next(),
             bucket: backup.bucket)
         operations = Operation.allCases.filter { _ in generator.chance(0.6) } + [.slowDisk]
         self.generator = generator
+        if isTiered { tiering = TieringWorkload(in: site, history: history, driver, seed: ~seed) }
         driver.checkLasting = { [site, history] in
             for member in site.members { try member.check() }
             if let failure = history.change({ $0.failure }) { throw failure }
@@ -72,6 +88,9 @@ package final class BackupModelRun: ModelRun {
 
     private func begin() throws {
         try site.createTopics()
+        // Otherwise the topic has records in the backup when it becomes tiered.
+        if let tiering, generator.chance(0.7) { try tiering.enable() }
+        if hasQueue { queue = try QueueWorkload(in: site, firstMachine: 220, driver, using: &generator) }
         for number in 0..<3 {
             let writer = try SiteClient(
                 on: 200 + number, bootstrap: site.members.map(\.id), driver, seed: generator.next())
@@ -88,15 +107,35 @@ package final class BackupModelRun: ModelRun {
         for _ in 0..<Int.random(in: 1...6, using: &generator) {
             try perform(operations[Int.random(in: operations.indices, using: &generator)])
             try passSome()
+            try disturbTiering()
             if generator.chance(0.3) { try repair() }
         }
         try repair()
+        if let tiering { try driver.eventually("tiering") { try tiering.enable() } }
         try passSome()
         try backup.checkCuts(of: site)
         if generator.chance(0.5) { try backup.stallAnUpload(of: site) }
         try backup.checkEarlierPoint(of: site, history: history)
         try settle()
+        try tiering?.compare()
+        if let queue { try driver.eventually("queue") { try queue.compare(with: history) } }
         try backup.checkNewestPoint(of: site, history: history)
+    }
+
+    private func disturbTiering() throws {
+        guard let tiering, let operation = TieringOperation.allCases.randomElement(using: &generator) else { return }
+        do {
+            switch operation {
+            case .read: try tiering.readDuringFaults()
+            case .disableBriefly: if generator.chance(0.2) { try tiering.disableBriefly() }
+            case .replaceReplica:
+                let replicas = Array(site.brokers.shuffled(using: &generator).prefix(2))
+                driver.note("the tiered partition moves to \(replicas)")
+                try site.client.move(TopicPartition(topic: site.topics.retained, partition: 0), to: replicas)
+            }
+        } catch let obstacle as NotYet {
+            driver.note("\(operation) fails: \(obstacle.reason)")
+        }
     }
 
     private func passSome() throws { try driver.pass(.milliseconds(1 << Int64.random(in: 6...12, using: &generator))) }
@@ -150,7 +189,10 @@ extension BackupModelRun {
     /// The leader loses its disk, and is replaced by a replica that is far behind, or by itself. What the bucket had stays
     /// where it was, and no aborted record becomes visible.
     private func loseReplicas() throws {
-        let partition = site.partitions[Int.random(in: site.partitions.indices, using: &generator)]
+        // Its workers would be given other records at the offsets of lost ones.
+        queue = nil
+        let candidates = site.partitions.filter { tiering == nil || $0.topic == site.topics.retained }
+        let partition = candidates[Int.random(in: candidates.indices, using: &generator)]
         let members = site.members.shuffled(using: &generator)
         let replicas = Array(members.prefix(generator.chance(0.5) ? 1 : 2))
         try confine(partition, to: replicas)
@@ -210,6 +252,9 @@ extension BackupModelRun {
                 let read = try CommittedRead(of: partition, bounds, isStable: true, on: broker, site.client)
                 try history.change { history in
                     try history.take(read, of: partition, from: place)
+                    guard read.logStartOffset <= history.deletions[partition]?.allowedStart ?? 0 else {
+                        throw ModelFailure("recovery: \(place) starts at \(read.logStartOffset)")
+                    }
                     try history.checkRecordsRemain(
                         of: committedBefore, in: read, of: partition,
                         isCompacted: partition.topic == site.topics.compacted, place: place)

@@ -23,9 +23,6 @@ package final class CombinedModelRun: ModelRun {
         "transaction.remove.expired.transaction.cleanup.interval.ms": "10000",
         "connections.max.idle.ms": "60000", "log.cleaner.backoff.ms": "1000",
     ]
-    private static let shortLocks = [
-        "group.share.record.lock.duration.ms": "2000", "group.share.min.record.lock.duration.ms": "1000",
-    ]
 
     private let driver: SimulationDriver
     private let sites: [Site]
@@ -47,6 +44,8 @@ package final class CombinedModelRun: ModelRun {
     private var redrives: RedriveWorkload?
     /// Of `west` or of `east`; nil in most runs.
     private let backup: (workload: BackupWorkload, site: Int)?
+    /// In the site with the backup, for half of the seeds that have one.
+    private var tiering: TieringWorkload?
     private var writers: [SiteClient] = []
 
     package var trace: [String] { driver.trace }
@@ -56,19 +55,24 @@ package final class CombinedModelRun: ModelRun {
         history.change { history in history.records.count { history.outcomes[$0.transaction] == .committed } }
     }
 
-    package init(seed: UInt64) throws {
+    package convenience init(seed: UInt64) throws { try self.init(seed: seed, onlyThrottlesMirrors: false) }
+
+    /// - Parameter onlyThrottlesMirrors: leaves out all other operations and workloads. Among them, a mirror is rarely slow at
+    ///   the moment when its source removes a transaction's marker.
+    package init(seed: UInt64, onlyThrottlesMirrors: Bool) throws {
         var generator = SeededGenerator(seed: seed)
         smallThresholds = Threshold.small(withSeed: seed)
         driver = SimulationDriver(seed: generator.next())
-        hasQuietPeriods = seed.isMultiple(of: 4)
+        let hasWorkloads = !onlyThrottlesMirrors
+        hasQuietPeriods = hasWorkloads && seed.isMultiple(of: 4)
         // Workers that poll make quiet periods costly, so few seeds have both.
         let hasEverything = seed.isMultiple(of: 32)
-        hasQueues = !seed.isMultiple(of: 2) || hasEverything
-        hasRedrives = seed % 4 >= 2 || hasEverything
-        var settings = Self.shortLocks
+        hasQueues = hasWorkloads && (!seed.isMultiple(of: 2) || hasEverything)
+        hasRedrives = hasWorkloads && (seed % 4 >= 2 || hasEverything)
+        var settings = QueueWorkload.shortLocks
         if hasQuietPeriods { settings.merge(Self.shortExpiry) { $1 } }
         var backup: (workload: BackupWorkload, site: Int)?
-        if [4, 5, 6].contains(seed % 8) || hasEverything {
+        if hasWorkloads, [4, 5, 6].contains(seed % 8) || hasEverything {
             backup = (BackupWorkload(isLeisurely: hasQuietPeriods, driver, seed: ~seed), site: Int(seed / 8 % 2))
         }
         self.backup = backup
@@ -83,8 +87,12 @@ package final class CombinedModelRun: ModelRun {
         sites = [east, west]
         mirrors = Array([(east, west), (west, east)].shuffled(using: &generator).prefix(generator.chance(0.5) ? 1 : 2))
         catalogs = sites.map(Catalog.init)
-        operations = Operation.allCases.filter { _ in generator.chance(0.5) } + [.slowDisk, .addToCatalog]
+        let mixture = Operation.allCases.filter { _ in generator.chance(0.5) } + [.slowDisk, .addToCatalog]
+        operations = onlyThrottlesMirrors ? [.throttleMirror] : mixture
         self.generator = generator
+        if let backup, (seed / 16).isMultiple(of: 2) {
+            tiering = TieringWorkload(in: sites[backup.site], history: history, driver, seed: ~seed)
+        }
         driver.check = { [sites] in for site in sites { try site.checkDurability() } }
         driver.checkLasting = { [sites, history] in
             for member in sites.flatMap(\.members) { try member.check() }
@@ -107,6 +115,7 @@ package final class CombinedModelRun: ModelRun {
         driver.note("life \(life) begins; small thresholds: \(smallThresholds.map { "\($0)" }.sorted())")
         do {
             if life == 1 { try begin() }
+            try enableTiering()
             try positions?.changePositions()
             history.change { $0.isPaused = false }
             redrives?.resume()
@@ -131,6 +140,16 @@ package final class CombinedModelRun: ModelRun {
             try compareRestoredSite()
         } catch let obstacle as NotYet {
             throw ModelFailure("a request fails without any fault: \(obstacle.reason)")
+        }
+    }
+
+    /// For the site's own topic with retention, and for the mirrored one once it exists.
+    private func enableTiering() throws {
+        guard let tiering, let backup else { return }
+        let site = sites[backup.site]
+        try driver.eventually("tiering") { try tiering.enable() }
+        for (source, target) in mirrors where target === site && life > 1 {
+            try driver.eventually("tiering") { try tiering.enable(source.topics.retained) }
         }
     }
 

@@ -24,9 +24,15 @@ struct CommittedRead: Sendable {
         var next = max(offsets.lowerBound, try client.logStartOffset(of: partition, on: broker))
         logStartOffset = next
         repeat {
-            let page: Page = try client.call { [next] links, done in
-                Page.fetch(partition, from: next, links.connection(to: broker), now: links.loop.now, completion: done)
+            func fetch(waitMs: Int32) throws -> Page {
+                try client.call { [next] links, done in
+                    let connection = links.connection(to: broker)
+                    Page.fetch(partition, from: next, waitMs: waitMs, connection, now: links.loop.now, completion: done)
+                }
             }
+            var page = try fetch(waitMs: 0)
+            // The records may be on their way from the bucket.
+            if page.nextOffset <= next, next < page.lastStableOffset { page = try fetch(waitMs: 2_000) }
             let place = "\(partition) on broker \(broker)"
             guard page.error == .none else { throw NotYet("\(place), from \(next) on: \(page.error)") }
             guard !isStable || page.lastStableOffset >= offsets.upperBound else {
@@ -96,13 +102,17 @@ private struct Page: Sendable {
     var records: [(offset: Int64, number: Int)] = []
 
     static func fetch(
-        _ partition: TopicPartition, from offset: Int64, _ connection: BrokerConnection, now: MonotonicTime,
+        _ partition: TopicPartition, from offset: Int64, waitMs: Int32, _ connection: BrokerConnection,
+        now: MonotonicTime,
         completion: @escaping (Result<Page, ClientError>) -> Void
     ) {
         let request = OutgoingRequest(apiKey: .fetch, versions: 12...12, deadline: now + .seconds(3)) {
             (writer, version) throws(EncodeError) in
             var parameters = FetchParameters()
-            (parameters.maxWaitMs, parameters.maxBytes, parameters.isolationLevel) = (0, 1 << 20, 1)
+            parameters.maxWaitMs = waitMs
+            parameters.minBytes = 1
+            parameters.maxBytes = 1 << 20
+            parameters.isolationLevel = 1
             var request = try FetchRequestWriter(version: version, parameters: parameters, topicCount: 1, into: &writer)
             try request.beginTopic(name: partition.topic, topicId: .zero, partitionCount: 1, into: &writer)
             let wanted = FetchPartition(index: partition.partition, fetchOffset: offset, partitionMaxBytes: 1 << 20)

@@ -9,6 +9,11 @@ import Runtime
 
 /// A share group that reads the committed records of a site's topics, with pauses between retries and with dead letters.
 final class QueueWorkload {
+    /// The brokers' settings that let the locks of forgotten records end soon.
+    static let shortLocks = [
+        "group.share.record.lock.duration.ms": "2000", "group.share.min.record.lock.duration.ms": "1000",
+    ]
+
     private let site: Site
     private let group: String
     private let deadLetters: TopicPartition

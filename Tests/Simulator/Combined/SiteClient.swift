@@ -98,8 +98,11 @@ final class SiteClient {
     }
 
     /// Of one replica, which need not be the leader.
-    func logStartOffset(of partition: TopicPartition, on broker: Int32) throws -> Int64 {
-        let (debuggingReplica, earliest): (Int32, Int64) = (-2, -2)
+    ///
+    /// - Parameter isLocal: whether the start of its disk is wanted, which differs for a tiered topic.
+    func logStartOffset(of partition: TopicPartition, on broker: Int32, isLocal: Bool = false) throws -> Int64 {
+        let debuggingReplica: Int32 = -2
+        let earliest: Int64 = isLocal ? -4 : -2
         let response: ListOffsetsResponse = try call { links, done in
             var row = ListOffsetsRequest.ListOffsetsPartition()
             (row.partitionIndex, row.timestamp) = (partition.partition, earliest)

@@ -66,8 +66,8 @@ package struct CheckList {
             diagnosis.find(
                 .warning, "topic.tiered", "tiered storage is used by \(named(tiered))",
                 why:
-                    "Martlet keeps all records on its disks. The size and the time above leave out those in remote storage.",
-                fix: "provide disks for them too, or leave such a topic out with --exclude")
+                    "The copies are not tiered until you make them so. The size and the time above leave out those in remote storage.",
+                fix: "provide disks for them too, make the copies tiered, or leave such a topic out with --exclude")
         }
         let dropped = topics.filter { !$0.keysNotMirrored.isEmpty }
         if !dropped.isEmpty {

@@ -97,13 +97,16 @@ extension TopicDescription: JSONRepresentable {
                 "replicas": list($0.replicas), "inSync": list($0.inSyncReplicas),
                 "startOffset": .nullable(extent?.start), "endOffset": .nullable(extent?.end),
                 "records": .nullable(extent?.records), "size": .nullable(extent?.size),
-                "awaitedBrokers": awaited.map(list),
+                "remoteSize": extent?.remoteSize.map { .integer($0) },
+                "localStartOffset": extent?.localStart.map { .integer($0) }, "awaitedBrokers": awaited.map(list),
             ])
         }
         return JSON(members: [
             "topic": .string(topic.name), "id": .string("\(topic.id)"), "internal": .bool(topic.isInternal),
             "config": .object(settings.map { JSON.Member($0.name, .nullable($0.value)) }),
             "partitions": .array(partitions), "size": .nullable(summary?.size), "records": .nullable(summary?.records),
+            "remoteSize": summary?.remoteSize.map { .integer($0) },
+            "restorePointAgeMs": summary?.restorePointAgeMs.map { .integer($0) },
         ]).merging(.rates(summary?.rates))
     }
 }

@@ -13,6 +13,10 @@ package struct TopicSummary {
         package let end: Int64
         /// Bytes; nil if the user may not describe a Kafka broker's log directories.
         package let size: Int64?
+        /// Bytes in the bucket; nil unless the topic is backed up.
+        package var remoteSize: Int64?
+        /// The first offset on the leader's disk; nil unless the topic is tiered.
+        package var localStart: Int64?
 
         /// Offsets in the log. Compaction and transactions leave fewer records.
         package var records: Int64 { max(end &- start, 0) }
@@ -33,6 +37,14 @@ package struct TopicSummary {
     package let rates: Rates?
     /// May be empty unless it was requested.
     package let partitions: [Int32: Extent]
+    /// The age of the newest complete restore point; nil if there is none, or the topic is not backed up.
+    package private(set) var restorePointAgeMs: Int64?
+
+    /// The bytes of all partitions in the bucket; nil if those of one are not known.
+    package var remoteSize: Int64? {
+        let known = partitions.values.compactMap(\.remoteSize)
+        return known.count == partitionCount ? known.sum(\.self) : nil
+    }
 }
 
 extension TopicSummary {
@@ -51,8 +63,12 @@ extension TopicSummary {
         let isComplete = rows.sum(\.leaderCount) == topic.partitionCount
         (size, records) = isComplete ? (rows.sum(\.leaderBytes), rows.sum(\.leaderRecords)) : (nil, nil)
         rates = rows.map(\.rates).sum
-        let extents = rows.flatMap { $0.partitions }.map {
-            ($0.partitionIndex, Extent(start: $0.startOffset, end: $0.endOffset, size: $0.size))
+        restorePointAgeMs = rows.map(\.restorePointAgeMs).filter { $0 >= 0 }.min()
+        let extents = rows.flatMap { $0.partitions }.map { row in
+            var extent = Extent(start: row.startOffset, end: row.endOffset, size: row.size)
+            if row.remoteSize >= 0 { extent.remoteSize = row.remoteSize }
+            if row.localStartOffset >= 0 { extent.localStart = row.localStartOffset }
+            return (row.partitionIndex, extent)
         }
         partitions = Dictionary(extents) { $0.end > $1.end ? $0 : $1 }
     }

@@ -43,6 +43,8 @@ public struct RemoteStore: Sendable, Equatable {
 public struct RemoteImage: Sendable, Equatable {
     /// The feature that a broker lists in its registration if it has `martlet.remote.url`.
     public static let feature = "martlet.remote.version"
+    /// The version of that feature from which on a broker knows tiered topics.
+    public static let tieringVersion: Int16 = 2
     /// The most pointers in one record, which then has at most about 80 KB.
     public static let pointersPerRecord = 1_000
 
@@ -137,12 +139,23 @@ extension ClusterImage {
     /// Whether a backup is running, and includes the records of this topic.
     public func isBackedUp(_ topicID: UUID) -> Bool {
         guard remote.store != nil, let name = topics[topicID]?.name else { return false }
-        let key = TopicKey.remoteBackupEnable
-        guard !TopicName.isAlwaysBackedUp(name), let text = configuration(of: .topic(name))[key.name] else {
-            return true
-        }
-        return (try? key.definition.parse(text).boolean) ?? true
+        return TopicName.isAlwaysBackedUp(name) || isOn(.remoteBackupEnable, in: name)
     }
+
+    /// Whether the topic has `remote.storage.enable`.
+    public func isTiered(_ topicID: UUID) -> Bool {
+        guard let name = topics[topicID]?.name else { return false }
+        return isOn(.remoteStorageEnable, in: name)
+    }
+
+    /// Whether the topic is tiered, and its new records are kept out of the bucket by `remote.log.copy.disable`.
+    public func isCopyingDisabled(_ topicID: UUID) -> Bool {
+        guard let name = topics[topicID]?.name else { return false }
+        return isOn(.remoteStorageEnable, in: name) && isOn(.remoteLogCopyDisable, in: name)
+    }
+
+    /// - Parameter key: a boolean setting for which brokers have no default of their own.
+    private func isOn(_ key: TopicKey, in topic: String) -> Bool { key.isOn(in: configuration(of: .topic(topic))) }
 }
 
 extension TopicName {

@@ -65,6 +65,12 @@ public struct RemotePointer: Sendable, Equatable {
     public var manifest: ObjectRange?
     /// Set while the partition's leader must not serve, because it has to bring its log in line with the bucket first.
     public var recovery: PendingRecovery?
+    /// Whether the replicas may remove these records from their disks. A leader sets it for a topic with
+    /// `remote.storage.enable` when the uploads have first caught up with its log. From then on no full copy is needed, for
+    /// which the disk would have to have all records. It is false if `offsets` is empty.
+    public var isTiered = false
+    /// For a tiered partition, no record has a larger timestamp than this. Milliseconds since 1970, or -1.
+    public var maxTimestamp: Int64 = -1
 
     /// The pointer of a partition of which nothing was uploaded yet.
     public init() {}

@@ -114,6 +114,7 @@ extension PointerChange {
         static let hasManifest = Flags(rawValue: 2)
         static let hasObject = Flags(rawValue: 4)
         static let hasRecovery = Flags(rawValue: 8)
+        static let isTiered = Flags(rawValue: 16)
     }
 
     fileprivate func encode(after previous: PointerChange?, into writer: inout ByteWriter) {
@@ -124,6 +125,7 @@ extension PointerChange {
             if manifest.object != previous?.pointer.manifest?.object { flags.insert(.hasObject) }
         }
         if pointer.recovery != nil { flags.insert(.hasRecovery) }
+        if pointer.isTiered { flags.insert(.isTiered) }
 
         writer.write(flags.rawValue)
         if flags.contains(.hasTopicID) { writer.write(partition.topicID) }
@@ -139,6 +141,7 @@ extension PointerChange {
             writer.write(recovery.abortsTransactions)
             writer.writeVarlong(recovery.minimumEndOffset)
         }
+        if pointer.isTiered { writer.writeVarlong(pointer.maxTimestamp) }
     }
 
     fileprivate init(from cursor: inout ByteCursor, after previous: PointerChange?) throws(DecodeError) {
@@ -160,6 +163,8 @@ extension PointerChange {
             pointer.recovery = PendingRecovery(
                 abortsTransactions: try cursor.bool(), minimumEndOffset: try cursor.naturalNumber())
         }
+        pointer.isTiered = flags.contains(.isTiered)
+        if pointer.isTiered { pointer.maxTimestamp = try cursor.varlong() }
     }
 }
 

@@ -223,6 +223,11 @@ final class MirrorFetcher {
         let hosted = partition.hosted
         let end = hosted.log.logEndOffset
         partition.hasRequestInFlight = true
+        if hosted.log.localStartOffset == end {
+            // The last batch is only in the bucket. The first attempt begins its download, and a later one finds it.
+            let batch = hosted.tiering.batch(at: end - 1)
+            return loop.perform { [self] in handleLastBatch(batch, of: partition, logEndOffset: end) }
+        }
         hosted.consult(hosted.log.read(from: end - 1, maximumBytes: 1, upTo: end)) { [self] found in
             guard case .success(.bytes(let read)) = found else {
                 handleLastBatch(nil, of: partition, logEndOffset: end)

@@ -71,7 +71,7 @@ final class MirrorVerifier {
             return
         }
         let hosted = partition.hosted
-        let start = max(verified, hosted.log.logStartOffset)
+        let start = max(verified, hosted.log.localStartOffset)
         let end = hosted.replica.highWatermark
         hosted.consult(hosted.log.read(from: start, maximumBytes: Self.readBytes, upTo: end)) { [self] found in
             switch found {

@@ -5,11 +5,17 @@ import RemoteStorage
 
 /// The metrics of the backup. A broker without a bucket has their names, and no values.
 struct BackupReport: Sendable {
+    struct ShardFacts: Sendable {
+        let pendingOffsets: Int64
+        let cacheSize: Int
+        let damagedReads: Int
+    }
+
     /// What a broker with a bucket knows.
     struct Facts: Sendable {
         let remote: RemoteImage
         let worker: RemoteWorker.Status
-        let pendingOffsets: Int64
+        let shards: [ShardFacts]
         /// Milliseconds since 1970.
         let nowMs: Int64
 
@@ -33,7 +39,7 @@ struct BackupReport: Sendable {
         writer.begin(
             "martlet_remote_pending_offsets", .gauge,
             "Committed offsets of this broker's leaders that the bucket lacks.")
-        if let facts { writer.sample(facts.pendingOffsets) }
+        if let facts { writer.sample(facts.shards.map(\.pendingOffsets).reduce(0, &+)) }
         writer.begin(
             "martlet_remote_recovering_partitions", .gauge,
             "Partitions of the whole cluster that do not serve until they have recovered from the bucket.")
@@ -42,6 +48,12 @@ struct BackupReport: Sendable {
             "martlet_remote_collection_failing", .gauge,
             "1 if the last garbage collection has failed, or has found objects to be missing.")
         if let facts { writer.sample(facts.worker.hasCollectionFailed ? 1 : 0) }
+        writer.begin("martlet_remote_cache_bytes", .gauge, "Records of tiered topics that were downloaded into memory.")
+        if let facts { writer.sample(facts.shards.map(\.cacheSize).reduce(0, +)) }
+        writer.begin(
+            "martlet_remote_damaged_reads_total", .counter,
+            "Downloads for readers of tiered topics that have found an object to be missing or corrupt.")
+        if let facts { writer.sample(facts.shards.map(\.damagedReads).reduce(0, +)) }
         writeRequests(to: &writer)
     }
 

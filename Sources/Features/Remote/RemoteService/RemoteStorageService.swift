@@ -22,6 +22,8 @@ package final class RemoteStorageService: ShardService {
     let cuts: ShardCuts
     let recoveries: ShardRecoveries
     private let loop: EventLoop
+    /// nil without `martlet.remote.url`.
+    private var remoteLogs: ShardRemoteLogs?
     private(set) var hasEnded = false
     /// Only on shard 0, from the broker's start to its stop.
     private var worker: Mailbox<RemoteWorker.Job>?
@@ -42,6 +44,9 @@ package final class RemoteStorageService: ShardService {
             host: shard.partitions, view: shard.view, loop: shard.loop,
             longestUpload: .milliseconds(shared?.settings.uploadTimeoutMs ?? 0))
         recoveries = ShardRecoveries(view: shard.view, loop: shard.loop, peers: peers)
+        guard shared != nil else { return }
+        remoteLogs = ShardRemoteLogs(service: self, loop: shard.loop)
+        shard.partitions.remoteLogs = remoteLogs
     }
 
     package var apis: [ServedApi] {
@@ -116,14 +121,16 @@ package final class RemoteStorageService: ShardService {
     package func collectMetrics(completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
         guard setup != nil else { return completion(.success(MetricsSection(BackupReport(facts: nil).write))) }
         peers.callAll { service in
-            service.cuts.pendingOffsets
-        } completion: { [self] pending in
+            BackupReport.ShardFacts(
+                pendingOffsets: service.cuts.pendingOffsets, cacheSize: service.remoteLogs?.cacheSize ?? 0,
+                damagedReads: service.remoteLogs?.damagedReads ?? 0)
+        } completion: { [self] shards in
             callWorker { worker, reply in
                 reply(worker.status)
             } completion: { [self] (status: RemoteWorker.Status?) in
                 let facts = BackupReport.Facts(
                     remote: view.image.remote, worker: status ?? RemoteWorker.Status(),
-                    pendingOffsets: pending.reduce(0, &+), nowMs: loop.wallClockMs)
+                    shards: shards, nowMs: loop.wallClockMs)
                 completion(.success(MetricsSection(BackupReport(facts: facts).write)))
             }
         }

@@ -1,5 +1,6 @@
 import BrokerCore
 import Bytes
+import MartletConfiguration
 import MartletLogging
 import Metadata
 import ObjectStorage
@@ -34,6 +35,7 @@ final class RemoteWorker {
     private let shards: ShardChannel
     private let links: BrokerLinks
     private let recoveries: LeaderRecoveries
+    let reader: RemoteLogReader
     private var image = ClusterImage.empty
     private var probeProblem: String?
     /// The problems that were logged last. Rounds that fail in the same way are logged once.
@@ -72,6 +74,7 @@ final class RemoteWorker {
         bucket = Bucket(store, environment: EventLoopEnvironment(loop))
         links = BrokerLinks(context: context, shards: self.shards, loop: loop)
         recoveries = LeaderRecoveries(bucket: bucket, metadata: self.shards)
+        reader = RemoteLogReader(bucket: bucket)
         driverParts = RoundDriver.Parts(
             nodeID: context.nodeID, clusterID: context.identity.id, settings: setup.settings, bucket: bucket,
             metadata: self.shards, participants: links)
@@ -84,6 +87,9 @@ final class RemoteWorker {
             log.warning("the backup is disabled: 'martlet remote enable' begins it again")
         }
         self.image = image
+        let settings = image.liveSettings(context.configuration.settings, brokerId: context.nodeID)
+        bucket.uploadLimit.bytesPerSecond = settings[.remoteLogManagerCopyMaxBytesPerSecond]
+        reader.downloadLimit.bytesPerSecond = settings[.remoteLogManagerFetchMaxBytesPerSecond]
         links.closeConnections(toBrokersFencedIn: image)
         // The image may name another process with this broker's id.
         let isRegistered = image.brokers[context.nodeID]?.registration.incarnationId == context.incarnationID
@@ -105,6 +111,8 @@ final class RemoteWorker {
     }
 
     func checkpoint(completion: @escaping RemoteCompletion<RoundOutcome>) { driver.checkpoint(completion: completion) }
+
+    func claim(completion: @escaping RemoteCompletion<StoreID>) { StoreClaim(driverParts).run(completion: completion) }
 
     func recover(_ request: RecoveryRequest, completion: @escaping RemoteCompletion<Void>) {
         let log = ShardRecoveringLog(of: request.partition.key, attempt: request.attempt, channel: shards)

@@ -119,8 +119,8 @@ final class ShardRecoveringLog: RecoveringLog {
         withPartition(completion: completion) { hosted, reply in
             let common = ends.filter { hosted.recovery.hasRecords(before: $0.offset, lastEpoch: $0.lastEpoch) }
             let comparison = LogComparison(
-                commonEnd: common.map(\.offset).max(), offsets: hosted.log.logStartOffset..<hosted.log.logEndOffset,
-                isCompacted: hosted.log.isCompacted)
+                commonEnd: common.map(\.offset).max(), offsets: hosted.log.localStartOffset..<hosted.log.logEndOffset,
+                isCompacted: hosted.log.isCompacted, isTiered: hosted.log.tier != nil)
             reply(.success(comparison))
         }
     }
@@ -131,6 +131,10 @@ final class ShardRecoveringLog: RecoveringLog {
 
     func restart(at offset: Int64, completion: @escaping RemoteCompletion<Void>) {
         change(completion: completion) { $0.restart(at: offset, completion: $1) }
+    }
+
+    func restartAtEndOfTier(completion: @escaping RemoteCompletion<Void>) {
+        change(completion: completion) { $0.restartAtEndOfTier(completion: $1) }
     }
 
     func append(_ batches: [UInt8], at offset: Int64, completion: @escaping RemoteCompletion<Void>) {

@@ -120,8 +120,11 @@ extension HostedPartition {
     var cut: PartitionCut? {
         guard replica.isHighWatermarkCurrent else { return nil }
         let end = replica.highWatermark
+        let settings = TieringSettings(
+            log.configuration, producerExpirationMs: tiering.producerExpirationMs,
+            isCopyingDisabled: tiering.isCopyingDisabled)
         return PartitionCut(
             partition: led, offsets: min(log.logStartOffset, end)..<end, size: log.size,
-            cleanedOffset: log.cleanedOffset)
+            cleanedOffset: log.cleanedOffset, tiering: settings)
     }
 }

@@ -61,4 +61,17 @@ extension Sequence {
         }
         queue.whenIdle { completion(outcome) }
     }
+
+    /// As `forEach`, with the results in the order of the elements.
+    func map<Value>(
+        limit: Int, _ work: @escaping (Element, _ done: @escaping RemoteCompletion<Value>) -> Void,
+        completion: @escaping RemoteCompletion<[Value]>
+    ) {
+        let numbered = Array(enumerated())
+        var values = [Value?](repeating: nil, count: numbered.count)
+        let store = { (item: (offset: Int, element: Element), done: @escaping RemoteCompletion<Void>) in
+            work(item.element) { result in done(result.map { values[item.offset] = $0 }) }
+        }
+        numbered.forEach(limit: limit, store) { result in completion(result.map { values.compactMap { $0 } }) }
+    }
 }

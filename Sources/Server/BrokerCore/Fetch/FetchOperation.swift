@@ -223,7 +223,8 @@ final class FetchOperation: ParkedFetch {
         if isTimeUp || request.limits.maximumWait <= .zero { return false }
         // A full request without partitions has nothing to wait for. An incremental one waits for those of its session.
         if reads.isEmpty { return !request.isFull }
-        return !reads.indices.contains { reads[$0].needsResponseNow }
+        // A read from the bucket ends with its block. To wait for more would delay each block by the whole waiting time.
+        return !reads.indices.contains { reads[$0].needsResponseNow || reads[$0].hasRemoteRecords }
     }
 
     /// Leaves out the records that do not fit into the response, but keeps those of one partition in any case. Several
@@ -282,10 +283,13 @@ final class FetchOperation: ParkedFetch {
         case .here(let hosted):
             let feed = PartitionReader.feed(of: hosted.replica, request.options)
             read.interest.subscribe(to: feed)
-            return !hosted.replica.isClosed && feed.end == read.fetched.readableEnd
+            let hasChanged = feed.end != read.fetched.readableEnd || feed.downloadCount != read.fetched.downloadCount
+            return !hosted.replica.isClosed && !hasChanged
         case .shard(let owner, let key):
             guard read.fetched.header.errorCode == .none, !read.interest.isWithdrawn else { return true }
-            let seen = PartitionMarks(end: read.fetched.readableEnd, logStartOffset: read.fetched.header.logStartOffset)
+            let seen = PartitionMarks(
+                end: read.fetched.readableEnd, logStartOffset: read.fetched.header.logStartOffset,
+                downloadCount: read.fetched.downloadCount)
             let relay = RelayKey(partition: key, options: request.options)
             read.interest.subscribe(to: manager.relays.publisher(of: relay, on: owner, seen: seen))
             return true

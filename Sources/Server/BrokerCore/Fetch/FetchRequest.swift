@@ -51,6 +51,8 @@ struct PartitionRead {
             || fetched.header.preferredReadReplica >= 0
     }
 
+    var hasRemoteRecords: Bool { fetched.isRemote && fetched.byteCount > 0 }
+
     /// Whether an incremental response has to include the partition.
     var hasChanges: Bool {
         needsResponseNow || fetched.byteCount > 0 || fetched.header.highWatermark != interest.sentHighWatermark

@@ -40,6 +40,8 @@ struct PartitionMarks: Equatable, Sendable {
     /// The first offset that they did not see.
     let end: Int64
     let logStartOffset: Int64
+    /// See `PartitionFeed.downloadCount`.
+    var downloadCount = 0
 }
 
 /// A stand-in for a partition of another shard.
@@ -96,7 +98,9 @@ final class PartitionRelay: PartitionSubscriber {
     }
 
     fileprivate var marks: PartitionMarks {
-        PartitionMarks(end: key.feed(of: replica).end, logStartOffset: replica.log.logStartOffset)
+        let feed = key.feed(of: replica)
+        return PartitionMarks(
+            end: feed.end, logStartOffset: replica.log.logStartOffset, downloadCount: feed.downloadCount)
     }
 
     func partitionMoved(bytes: Int) {

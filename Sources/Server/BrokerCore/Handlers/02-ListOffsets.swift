@@ -131,35 +131,45 @@ enum ListOffsetsHandler {
             completion(failed(wanted, with: reader.version >= 5 ? .offsetNotAvailable : .leaderNotAvailable))
         case Special.latest:
             completion(Row(partitionIndex: index, offset: end, leaderEpoch: local.replica.leaderEpoch.rawValue))
-        case Special.earliest, Special.earliestLocal:
-            let start = local.log.logStartOffset
-            let startEpoch = local.log.leaderEpoch(at: start) ?? local.replica.leaderEpoch
-            completion(Row(partitionIndex: index, offset: start, leaderEpoch: startEpoch.rawValue))
-        case Special.latestTiered, Special.earliestPendingUpload:
-            // There is no tiered storage, so there is no such offset.
-            completion(Row(partitionIndex: index))
+        case Special.earliest:
+            completion(row(index, at: local.log.logStartOffset, in: local))
+        case Special.earliestLocal:
+            completion(row(index, at: local.log.localStartOffset, in: local))
+        case Special.latestTiered:
+            completion(row(index, at: local.log.tier.map { $0.offsets.upperBound - 1 }, in: local))
+        case Special.earliestPendingUpload:
+            completion(row(index, at: firstOffsetToUpload(of: local), in: local))
+        case Special.maxTimestamp:
+            local.tiering.findRecordWithMaxTimestamp { completion(row(index, found: $0, before: end)) }
         default:
-            search(wanted, in: local, before: end, completion: completion)
+            local.tiering.findRecord(atOrAfter: wanted.timestamp) { completion(row(index, found: $0, before: end)) }
         }
     }
 
-    private static func search(
-        _ wanted: ListOffsetsRequest.ListOffsetsPartition, in local: HostedPartition, before end: Int64,
-        completion: @escaping (Row) -> Void
-    ) {
-        let lookup =
-            wanted.timestamp == Special.maxTimestamp
-            ? local.log.maxTimestampOffset() : local.log.offset(forTimestamp: wanted.timestamp)
-        local.consult(lookup) { outcome in
-            switch outcome {
-            case .success(let found?) where found.offset < end:
-                let row = Row(
-                    partitionIndex: wanted.partitionIndex, timestamp: found.timestamp, offset: found.offset,
-                    leaderEpoch: found.leaderEpoch.rawValue)
-                completion(row)
-            case .success: completion(Row(partitionIndex: wanted.partitionIndex))
-            case .failure: completion(failed(wanted, with: .kafkaStorageError))
-            }
+    /// As in Kafka 4.3, there is none if the topic is not tiered, or the bucket has all its records.
+    private static func firstOffsetToUpload(of local: HostedPartition) -> Int64? {
+        let log = local.log
+        guard log.configuration.localRetention != nil else { return nil }
+        guard let tier = log.tier else { return log.logStartOffset }
+        let first = max(tier.offsets.upperBound, log.logStartOffset)
+        return first < log.logEndOffset ? first : nil
+    }
+
+    private static func row(_ index: Int32, at offset: Int64?, in local: HostedPartition) -> Row {
+        guard let offset else { return Row(partitionIndex: index) }
+        let epoch = local.log.leaderEpoch(at: offset) ?? local.replica.leaderEpoch
+        return Row(partitionIndex: index, offset: offset, leaderEpoch: epoch.rawValue)
+    }
+
+    private static func row(_ index: Int32, found: Result<TimestampedOffset?, SearchFailure>, before end: Int64) -> Row
+    {
+        switch found {
+        case .success(let record?) where record.offset < end:
+            Row(
+                partitionIndex: index, timestamp: record.timestamp, offset: record.offset,
+                leaderEpoch: record.leaderEpoch.rawValue)
+        case .success: Row(partitionIndex: index)
+        case .failure: Row(partitionIndex: index, errorCode: .kafkaStorageError)
         }
     }
 }

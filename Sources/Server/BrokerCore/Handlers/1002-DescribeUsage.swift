@@ -111,5 +111,6 @@ extension DescribeUsageResponse.TopicUsage {
         leaderRecords &+= part.leaderRecords
         rates.add(part.rates)
         partitions += part.partitions
+        restorePointAgeMs = max(restorePointAgeMs, part.restorePointAgeMs)
     }
 }

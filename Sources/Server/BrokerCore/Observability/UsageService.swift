@@ -65,15 +65,22 @@ package final class UsageService: ShardService {
     private func usage(of id: UUID, withPartitions: Bool) -> DescribeUsageResponse.TopicUsage {
         var topic = DescribeUsageResponse.TopicUsage(rates: traffic.rates(of: id))
         let routes = shard.topics[id]?.partitions ?? []
+        let image = shard.view.image
+        let isBackedUp = image.isBackedUp(id)
+        if isBackedUp, let time = image.remote.store?.completePointTime {
+            topic.restorePointAgeMs = max(shard.loop.wallClockMs - time, 0)
+        }
         for index in routes.indices {
             guard let hosted = routes[index].hosted else { continue }
             let size = hosted.log.size
             topic.replicaCount += 1
             topic.replicaBytes += size
             guard hosted.replica.isLeader else { continue }
-            let row = DescribeUsageResponse.PartitionUsage(
+            var row = DescribeUsageResponse.PartitionUsage(
                 partitionIndex: Int32(index), size: size, startOffset: hosted.log.logStartOffset,
                 endOffset: hosted.replica.highWatermark)
+            if isBackedUp { row.remoteSize = image.remote[hosted.key].size }
+            if hosted.log.configuration.localRetention != nil { row.localStartOffset = hosted.log.localStartOffset }
             topic.leaderCount += 1
             topic.leaderBytes += row.size
             topic.leaderRecords &+= max(row.endOffset - row.startOffset, 0)

@@ -46,6 +46,8 @@ struct FetchPlan {
         case truncate(to: Int64)
         /// Remove all records, and let the log begin at this offset.
         case restart(at: Int64)
+        /// Remove all records from the disk, and go on where the bucket ends.
+        case restartAtEndOfTier
         /// Request the leader's start and end offsets, and call `handleOffsets`.
         case compareOffsets
         /// The partition has failed so many times in a row, and is fetched again after a backoff.
@@ -287,6 +289,9 @@ extension FetchPlan {
         case .offsetOutOfRange:
             move(key, to: .aligning)
             return .compareOffsets
+        case .offsetMovedToTieredStorage:
+            move(key, to: .aligning)
+            return .restartAtEndOfTier
         default: return failed(key, at: now)
         }
         if let diverging = response.divergingEpoch {

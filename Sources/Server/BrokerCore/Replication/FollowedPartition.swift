@@ -27,6 +27,8 @@ protocol FollowedPartition {
     func truncate(to offset: Int64, completion: @escaping (Bool) -> Void)
     /// Drops all records; the log begins at `offset` then.
     func restart(at offset: Int64, completion: @escaping (Bool) -> Void)
+    /// Drops all records from the disk; the log goes on where the bucket ends.
+    func restartAtEndOfTier(completion: @escaping (Bool) -> Void)
 }
 
 extension FollowedPartition {
@@ -87,6 +89,11 @@ final class FollowedReplica {
     func restart(at offset: Int64) {
         isChanging = true
         partition.restart(at: offset) { [self] in changed($0) }
+    }
+
+    func restartAtEndOfTier() {
+        isChanging = true
+        partition.restartAtEndOfTier { [self] in changed($0) }
     }
 
     private func changed(_ hasSucceeded: Bool) {

@@ -246,6 +246,7 @@ final class ReplicaFetcher {
         case .restart(let offset):
             log.truncating(replica, to: offset, at: now)
             replica.restart(at: offset)
+        case .restartAtEndOfTier: replica.restartAtEndOfTier()
         case .compareOffsets: compareOffsets(replica)
         case .wait: log.failed(replica, instruction: instruction, reason: reason, tolerance: .elections, at: now)
         case .nothing, .append, .advance: break

@@ -35,7 +35,7 @@ extension Log {
     ///   - now: milliseconds since 1970.
     public func compactionNeed(lastStableOffset: Int64, now: Int64) -> LogQueryResult<CompactionNeed> {
         var need = CompactionNeed(
-            firstDirtyOffset: firstDirtyOffset, upTo: logStartOffset,
+            firstDirtyOffset: firstDirtyOffset, upTo: localStartOffset,
             leastRatio: configuration.minCleanableDirtyRatio)
         for segment in cleanableSegments(lastStableOffset: lastStableOffset, now: now) {
             need.upTo = segment.nextOffset
@@ -59,7 +59,7 @@ extension Log {
 
     /// The checkpoint of the last compaction; the log's start if the checkpoint does not fit the log.
     private var firstDirtyOffset: Int64 {
-        cleanedOffset >= logStartOffset && cleanedOffset <= logEndOffset ? cleanedOffset : logStartOffset
+        cleanedOffset >= localStartOffset && cleanedOffset <= logEndOffset ? cleanedOffset : localStartOffset
     }
 
     private func cleanableSegments(lastStableOffset: Int64, now: Int64) -> ArraySlice<Segment> {

@@ -11,6 +11,8 @@ public enum OffsetCheckpoint: String, Sendable, CaseIterable {
     case logStartOffset = "log-start-offset-checkpoint"
     /// Everything below this offset has been compacted.
     case cleaner = "cleaner-offset-checkpoint"
+    /// The records below this offset were deleted, and the bucket does not know that yet. Kafka has no such file.
+    case deletedOffset = "deleted-offset-checkpoint"
 
     /// No log can reach this offset; a checkpoint with a larger one is damaged.
     static let offsetLimit: Int64 = 1 << 62

@@ -52,7 +52,7 @@ extension Log {
     private func misfit(_ header: RecordBatchHeader, _ leaderEpoch: LeaderEpoch, _ origin: AppendOrigin) -> AppendError?
     {
         if header.baseOffset < logEndOffset {
-            let isAcross = logStartOffset == logEndOffset && header.lastOffset >= logEndOffset
+            let isAcross = localStartOffset == logEndOffset && header.lastOffset >= logEndOffset
             return isAcross ? .beginsBeforeEmptyLog : .outOfOrderOffset
         }
         // Indexes cannot express more; no leader has so large a gap.

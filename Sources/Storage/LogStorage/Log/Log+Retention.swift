@@ -1,4 +1,3 @@
-import BugInjection
 import Files
 
 /// Why a segment is deleted.
@@ -9,6 +8,8 @@ public enum DeletionReason: Sendable, Equatable {
     case size
     /// All its records lie before the log's start.
     case startOffset
+    /// The bucket has its records, which stay a part of the log. `local.retention.*` does not keep it, or the disk is full.
+    case localRetention
 }
 
 /// Which segments a retention check may delete.
@@ -143,45 +144,32 @@ extension Log {
     /// - Parameters:
     ///   - now: milliseconds since 1970.
     ///   - scope: what may let a segment go.
+    ///   - isDiskFull: whether a tiered log is to keep no segment that the bucket has.
     public func enforceRetention(
-        now: Int64, highWatermark: Int64, scope: RetentionScope = .all
+        now: Int64, highWatermark: Int64, scope: RetentionScope = .all, isDiskFull: Bool = false
     ) -> SegmentDeletion? {
         guard failure == nil, !postponesRetention, !segments.segments.contains(where: \.isBeingNamed) else {
             return nil
         }
-        var excess = size - configuration.retentionBytes
+        var check = RetentionCheck(of: self, now: now, scope: scope, isDiskFull: isDiskFull)
         var deleted: [DeletedSegment] = []
         for segment in segments.segments {
             guard segment.isSealed || segment.size > 0 && staged.isEmpty, !segment.needsSealing,
                 segment.nextOffset <= min(highWatermark, retainedOffset ?? .max),
-                let reason = reason(toDelete: segment, excess: excess, now: now, scope)
+                let reason = check.reason(toDelete: segment)
             else { break }
             if hasLoggedWrites, segment.nextOffset > syncedOffset {
                 requestSyncOfLoggedWrites()
                 if awaitsSync { break }
             }
-            excess -= segment.size
+            check.remove(segment, because: reason)
             deleted.append(
                 DeletedSegment(
                     baseOffset: segment.baseOffset, nextOffset: segment.nextOffset, size: segment.size, reason: reason))
         }
         guard let newStart = deleted.last?.nextOffset else { return nil }
         if deleted.count == segments.segments.count { replaceActive(now: now) }
-        return remove(deleted, newStart: max(newStart, logStartOffset))
-    }
-
-    private func reason(
-        toDelete segment: Segment, excess: Int64, now: Int64, _ scope: RetentionScope
-    ) -> DeletionReason? {
-        if segment.nextOffset <= logStartOffset { return .startOffset }
-        if PlantedBug.retentionOvertakesStart.isOn, segment.baseOffset < logStartOffset { return .startOffset }
-        guard scope == .all, configuration.cleanupPolicy.contains(.delete) else { return nil }
-        if configuration.retentionMs >= 0 {
-            let (age, overflow) = now.subtractingReportingOverflow(segment.retentionTimestamp)
-            if !overflow, age > configuration.retentionMs, segment.isNewestTimeConfirmed { return .time }
-        }
-        if configuration.retentionBytes >= 0, excess - segment.size >= 0 { return .size }
-        return nil
+        return remove(deleted, newStart: max(newStart, localStartOffset))
     }
 
     /// Begins a new segment if all others are deleted. Those no longer need to be sealed.
@@ -193,8 +181,10 @@ extension Log {
     private func remove(_ deleted: [DeletedSegment], newStart: Int64) -> SegmentDeletion {
         segments.segments.removeFirst(deleted.count)
         generation += 1
-        logStartOffset = newStart
-        epochs.truncate(before: newStart)
+        localStartOffset = newStart
+        let lastExpired = deleted.last { $0.reason == .time || $0.reason == .size }
+        deletedOffset = max(deletedOffset, lastExpired?.nextOffset ?? 0)
+        updateLogStart()
         syncState.dirty.leaderEpochs = true
         let first = segments.segments[0].baseOffset
         let (newSnapshot, obsolete) = snapshots.segmentsDeleted(before: first)
@@ -212,8 +202,9 @@ extension Log {
     @discardableResult
     public func deleteRecords(before offset: Int64) -> Bool {
         guard offset > logStartOffset, offset <= logEndOffset, !isTruncating else { return false }
-        logStartOffset = offset
-        epochs.truncate(before: offset)
+        deletedOffset = offset
+        localStartOffset = max(localStartOffset, offset)
+        updateLogStart()
         syncState.dirty.leaderEpochs = true
         syncState.dirty.logStart = true
         return true

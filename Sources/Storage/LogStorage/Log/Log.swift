@@ -11,15 +11,17 @@ public import Records
 /// `LogSync.perform` → `syncCompleted` makes it durable. Staged bytes are borrowed until the end of the tick. A small
 /// write takes a shorter way: `encodeNextWrite` → the write-ahead log → `writeConfirmed`, and its sync comes later.
 ///
-/// `logStartOffset` ≤ `syncedOffset` ≤ `durableOffset` ≤ `writtenOffset` ≤ `logEndOffset`, but that deleting records
-/// may move the start past what is synced.
+/// `logStartOffset` ≤ `localStartOffset` ≤ `syncedOffset` ≤ `durableOffset` ≤ `writtenOffset` ≤ `logEndOffset`, except that
+/// deleting records may move the start past what is synced.
 public final class Log {
     /// The partition's directory.
     public var directory: String { place.directory }
     public internal(set) var configuration: LogConfiguration
 
-    /// The first offset that readers may request.
+    /// The first offset that readers may request. The records from here to `localStartOffset` are only in the `tier`.
     public internal(set) var logStartOffset: Int64
+    /// The first offset that can be read from the disk.
+    public internal(set) var localStartOffset: Int64
     /// The offset that the next record gets.
     public internal(set) var logEndOffset: Int64
     /// All records below are in the file or in the buffer in front of it, and can be read.
@@ -62,11 +64,19 @@ public final class Log {
 
     /// While this is set, no segment is deleted that has records from this offset on, because an upload needs them.
     public var retainedOffset: Int64?
+    /// What the bucket has of a tiered log; nil for any other log.
+    public internal(set) var tier: RemoteTier?
+    /// The records before this offset were deleted on purpose, and not merely removed from the disk. It is at most
+    /// `localStartOffset`.
+    public internal(set) var deletedOffset: Int64
 
     /// Opens the log in the state that recovery found.
     public init(_ recovered: RecoveredLog) {
         configuration = recovered.configuration
         logStartOffset = recovered.logStartOffset
+        localStartOffset = recovered.logStartOffset
+        let checkpointed = PlantedBug.logStartTakenFromFirstSegment.isOn ? .max : recovered.deletedOffset
+        deletedOffset = min(checkpointed, recovered.logStartOffset)
         logEndOffset = recovered.logEndOffset
         syncState = SyncState(recovered)
         segments = recovered.segments
@@ -92,7 +102,7 @@ public final class Log {
     public var corruptOffsets: [Range<Int64>] {
         segments.segments.flatMap { segment in
             segment.damage.compactMap { range in
-                let offsets = range.offsets.clamped(to: logStartOffset..<max(logStartOffset, logEndOffset))
+                let offsets = range.offsets.clamped(to: localStartOffset..<max(localStartOffset, logEndOffset))
                 return offsets.isEmpty ? nil : offsets
             }
         }
@@ -178,7 +188,8 @@ extension Log {
         producers.highWatermarkAdvanced(to: highWatermark)
     }
 
-    /// The aborted transactions that may have records in this range, in the order of their markers, as in Kafka.
+    /// The aborted transactions that may have records in this range, in the order of their markers, as in Kafka. Only those
+    /// are known whose markers are on the disk.
     public func abortedTransactions(from offset: Int64, to bound: Int64) -> [AbortedTransaction] {
         segments.abortedTransactions(from: offset, to: bound)
     }

@@ -36,6 +36,8 @@ public struct LogConfiguration: Sendable, Equatable {
     public var minCleanableDirtyRatio: Double
     /// `max.message.bytes`: the largest batch a client may append.
     public var maxMessageBytes: Int
+    /// Set for a topic with `remote.storage.enable`.
+    public var localRetention: LocalRetention?
 
     public init(
         segmentBytes: Int, segmentMs: Int64, segmentJitterMs: Int64, segmentIndexBytes: Int, indexIntervalBytes: Int,

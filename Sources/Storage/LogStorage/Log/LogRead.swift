@@ -84,7 +84,7 @@ public enum LogReadOutcome: Sendable {
     case bytes(LogRead)
     /// No batch lies between the offset and the bound, or the first one is larger than wanted.
     case empty
-    /// The offset lies before the log's start or past its end.
+    /// The offset lies before the log's local start or past its end.
     case offsetOutOfRange
     /// These offsets are lost to damage on the disk; those before and behind can be read.
     case corrupt(Range<Int64>)
@@ -142,7 +142,7 @@ extension Log {
     public func read(
         from offset: Int64, maximumBytes: Int, upTo: Int64, atLeastOneBatch: Bool = true
     ) -> LogQueryResult<LogReadOutcome> {
-        guard offset >= logStartOffset, offset <= logEndOffset else { return .ready(.offsetOutOfRange) }
+        guard offset >= localStartOffset, offset <= logEndOffset else { return .ready(.offsetOutOfRange) }
         let request = ReadRequest(
             offset: offset, maximumBytes: max(maximumBytes, 0), upTo: min(upTo, writtenOffset),
             atLeastOneBatch: atLeastOneBatch, epochs: epochs)
@@ -164,7 +164,7 @@ extension Log {
 
     /// An offset from which on the log has at least so many bytes; its start if it is smaller.
     public func offset(bytesBeforeEnd bytes: Int64) -> LogQueryResult<Int64> {
-        consult { [logStartOffset] (set, mode) throws(ReadFailure) in
+        consult { [localStartOffset] (set, mode) throws(ReadFailure) in
             var missing = bytes
             for index in set.segments.indices.reversed() {
                 let position = set.segments[index].writtenSize - missing
@@ -176,11 +176,11 @@ extension Log {
                         place, mode, where: { entry, _ in Int64(entry.position) <= position })
                 else {
                     if mode == .cached { throw .needsDisk }
-                    return max(set.segments[index].baseOffset, logStartOffset)
+                    return max(set.segments[index].baseOffset, localStartOffset)
                 }
-                return max(start.expectedOffset, logStartOffset)
+                return max(start.expectedOffset, localStartOffset)
             }
-            return logStartOffset
+            return localStartOffset
         }
     }
 

@@ -1,6 +1,7 @@
 /// The state of a log after recovery, from which `Log` is made.
 public struct RecoveredLog: Sendable {
     public internal(set) var configuration: LogConfiguration
+    /// The first offset on the disk. Recovery knows nothing of the bucket.
     public internal(set) var logStartOffset: Int64
     public internal(set) var logEndOffset: Int64
     /// Everything below this offset is durable.
@@ -11,6 +12,8 @@ public struct RecoveredLog: Sendable {
     public var cleanedOffset: Int64 = 0
     /// Everything below this offset was committed, as far as the last run knew. Set by the caller as well.
     public var highWatermark: Int64 = 0
+    /// See `Log.deletedOffset`. Set by the caller as well.
+    public var deletedOffset: Int64 = 0
     /// Bytes of batches whose checksums were compared.
     public var checkedBytes: Int64 {
         events.reduce(0) { if case .recovered(_, _, let bytes) = $1 { $0 + bytes } else { $0 } }

@@ -17,18 +17,18 @@ public struct TimestampedOffset: Sendable, Equatable {
 }
 
 extension Log {
-    /// The first record from the log's start on whose timestamp is `timestamp` or later; nil if no written one is.
+    /// The first record from the log's local start on whose timestamp is `timestamp` or later; nil if no written one is.
     public func offset(forTimestamp timestamp: Int64) -> LogQueryResult<TimestampedOffset?> {
-        let start = logStartOffset
+        let start = localStartOffset
         let epochs = epochs
         return consult { (segments, mode) throws(ReadFailure) in
             try segments.first(atOrAfter: timestamp, from: start, epochs, mode)
         }
     }
 
-    /// The first record, from the log's start on, with the largest timestamp; nil if no record has a timestamp.
+    /// The first record, from the log's local start on, with the largest timestamp; nil if no record has a timestamp.
     public func maxTimestampOffset() -> LogQueryResult<TimestampedOffset?> {
-        let start = logStartOffset
+        let start = localStartOffset
         let epochs = epochs
         return consult { (segments, mode) throws(ReadFailure) in
             guard let largest = try segments.maxTimestamp(from: start, mode) else { return nil }
@@ -39,7 +39,7 @@ extension Log {
     /// The timestamp of the first record from `offset` on that a reader of committed records gets; nil if there is no
     /// such record yet, or it has no timestamp.
     public func timestamp(ofFirstFrom offset: Int64) -> LogQueryResult<Int64?> {
-        let start = max(offset, logStartOffset)
+        let start = max(offset, localStartOffset)
         let stable = producers.firstUnstableOffset ?? .max
         return consult { (segments, mode) throws(ReadFailure) in
             guard let found = try segments.firstUnabortedRecord(from: start, mode) else { return nil }
@@ -290,7 +290,7 @@ extension RecordBatchView {
     /// The most bytes that an accepted batch can unpack to.
     private static let unpackedLimit = 256 << 20
 
-    fileprivate func first(atOrAfter timestamp: Int64, from start: Int64) -> TimestampedOffset? {
+    func first(atOrAfter timestamp: Int64, from start: Int64) -> TimestampedOffset? {
         if header.attributes.timestampType == .logAppendTime {
             return TimestampedOffset(
                 timestamp: header.maxTimestamp, offset: max(header.baseOffset, start),
@@ -315,7 +315,7 @@ extension RecordBatchView {
         return found
     }
 
-    fileprivate func maxTimestamp(from start: Int64) -> Int64 {
+    func maxTimestamp(from start: Int64) -> Int64 {
         if header.attributes.timestampType == .logAppendTime { return header.maxTimestamp }
         var largest: Int64 = -1
         visit(from: start) { timestamp, _ in

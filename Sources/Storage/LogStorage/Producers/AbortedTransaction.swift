@@ -3,7 +3,7 @@ import Bytes
 /// A transaction that was aborted: its records stand in the log and are not for readers of committed ones.
 public struct AbortedTransaction: Sendable, Equatable {
     /// Bytes of one in a `.txnindex` file.
-    static let size = 34
+    public static let size = 34
 
     public var producerID: Int64
     public var firstOffset: Int64
@@ -20,7 +20,8 @@ extension AbortedTransaction {
             lastStableOffset: completed.lastStableOffset)
     }
 
-    static func encode(_ transactions: some Sequence<AbortedTransaction>) -> [UInt8] {
+    /// The content of a `.txnindex` file.
+    public static func encode(_ transactions: some Sequence<AbortedTransaction>) -> [UInt8] {
         var writer = ByteWriter()
         for transaction in transactions {
             writer.write(Int16(0))
@@ -33,7 +34,7 @@ extension AbortedTransaction {
     }
 
     /// nil where the bytes are not whole entries whose markers rise.
-    static func decode(_ bytes: [UInt8]) -> [AbortedTransaction]? {
+    public static func decode(_ bytes: [UInt8]) -> [AbortedTransaction]? {
         guard bytes.count % size == 0 else { return nil }
         var transactions: [AbortedTransaction] = []
         return bytes.withUnsafeBytes { buffer in

@@ -125,7 +125,8 @@ extension LogRecoverer {
         try storeTransactionChecksums()
         producers.highWatermarkAdvanced(to: end)
         epochs.truncate(from: end)
-        epochs.truncate(before: logStart)
+        // The epochs of a tiered log also cover the records that are only in the bucket.
+        if configuration.localRetention == nil { epochs.truncate(before: logStart) }
         if !isClean, segments[0].exists {
             try disk { () throws(FileError) in
                 try storeEpochs()

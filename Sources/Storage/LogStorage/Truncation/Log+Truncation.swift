@@ -21,11 +21,11 @@ extension Log {
     /// `endTruncation` or `abandonTruncation` must follow. Until then nothing is appended or synced, and queries wait.
     ///
     /// - Parameters:
-    ///   - cut: must not lie before the log's start: such a log has to be restarted.
+    ///   - cut: must not lie before the log's local start: such a log has to be restarted.
     ///   - now: milliseconds since 1970.
     public func beginTruncation(at cut: LogCut, now: Int64) -> LogTruncation {
         precondition(isIdle, "the files of a log are cut while nothing else uses them")
-        precondition(cut.end >= logStartOffset, "a log does not end before its start")
+        precondition(cut.end >= localStartOffset, "a log does not end before its start")
         isTruncating = true
         generation += 1
         logEndOffset = cut.end
@@ -34,19 +34,28 @@ extension Log {
         epochs.truncate(from: cut.end)
         return LogTruncation(
             change: .cut(cut), place: place, configuration: configuration, recoveryPoint: recoveryPoint,
-            logStartOffset: logStartOffset, now: now)
+            logStartOffset: localStartOffset, now: now)
     }
 
     /// Removes everything from the log, which then begins and ends at `offset`; otherwise as `beginTruncation`.
-    public func beginRestart(at offset: Int64, now: Int64) -> LogTruncation {
+    ///
+    /// - Parameter summary: that of the records before `offset`, if they stay a part of the log because the bucket has
+    ///   them. Without it they count as deleted.
+    public func beginRestart(at offset: Int64, after summary: LogSummary? = nil, now: Int64) -> LogTruncation {
         precondition(isIdle, "the files of a log are removed while nothing else uses them")
         precondition(offset >= 0, "offsets begin at 0")
-        let place = place
-        reset(to: RecoveredLog(emptyAt: offset, place, configuration, now: now))
+        let restart = LogRestart(offset: offset, summary: summary, place: place)
+        // What this replica has deleted may have been other records than those that the bucket has at these offsets:
+        //
+        // 1. A leader deletes the records before offset 2000, and dies. The bucket ends at 1000.
+        // 2. After an unclean election, other records get the offsets from 1000 on.
+        // 3. The first leader returns, restarts at the end of the tier, and is elected. It must not delete them.
+        deletedOffset = summary == nil ? offset : 0
+        reset(to: RecoveredLog(after: restart, configuration, now: now))
         cleanedOffset = 0
         isTruncating = true
         return LogTruncation(
-            change: .restart(LogRestart(offset: offset, place: place)), place: place, configuration: configuration,
+            change: .restart(restart), place: place, configuration: configuration,
             recoveryPoint: offset, logStartOffset: offset, now: now)
     }
 
@@ -60,7 +69,7 @@ extension Log {
         generation += 1
         return LogTruncation(
             change: .repair(repair, size: segments.segments[index].writtenSize, snapshots: snapshots.offsets),
-            place: place, configuration: configuration, recoveryPoint: recoveryPoint, logStartOffset: logStartOffset,
+            place: place, configuration: configuration, recoveryPoint: recoveryPoint, logStartOffset: localStartOffset,
             now: now)
     }
 
@@ -83,7 +92,7 @@ extension Log {
         precondition(
             staged.isEmpty && !syncState.isSyncInFlight, "nothing is appended or synced while a log is truncated")
         generation += 1
-        logStartOffset = recovered.logStartOffset
+        localStartOffset = recovered.logStartOffset
         logEndOffset = recovered.logEndOffset
         syncState = SyncState(recovered)
         segments = recovered.segments
@@ -91,5 +100,6 @@ extension Log {
         epochs = recovered.epochs
         snapshots = SnapshotSchedule(offsets: recovered.snapshotOffsets)
         hasGaps = recovered.hasGaps
+        updateLogStart()
     }
 }

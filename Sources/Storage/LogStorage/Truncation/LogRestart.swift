@@ -2,7 +2,7 @@ import Files
 
 /// Removes everything from a log, which then begins at another offset.
 ///
-/// 1. `announce` creates a marker file.
+/// 1. `announce` creates a marker file. It has the summary of the earlier records, if the log is to know them.
 /// 2. The log directory's checkpoints are stored with the new offsets.
 /// 3. `perform` removes the old files, creates an empty segment whose name is the new offset, and removes the marker.
 ///
@@ -10,12 +10,17 @@ import Files
 /// recovery performs the restart; otherwise no file was touched, and the old log stays.
 struct LogRestart: Sendable {
     let offset: Int64
+    let summary: LogSummary?
     let place: LogLocation
 
     private var marker: String { LogFiles.restartPath(place.directory, offset) }
 
     func announce() throws(FileError) {
-        _ = try place.fileSystem.open(marker, .replace)
+        if let summary {
+            try place.fileSystem.replace(marker, with: summary.encoded, sync: true)
+        } else {
+            _ = try place.fileSystem.open(marker, .replace)
+        }
         try place.fileSystem.syncDirectory(place.directory)
     }
 
@@ -26,8 +31,16 @@ struct LogRestart: Sendable {
         // The new segment must not exist beside old ones.
         try place.fileSystem.syncDirectory(place.directory)
         _ = try place.fileSystem.open(place.path(offset, .log), .replace)
+        if let summary { try store(summary) }
         try place.fileSystem.syncDirectory(place.directory)
         try withdraw()
+    }
+
+    private func store(_ summary: LogSummary) throws(FileError) {
+        let snapshot = ProducerSnapshot.encode(summary.producers)
+        try place.fileSystem.replace(place.path(offset, .snapshot), with: snapshot, sync: true)
+        let epochsPath = "\(place.directory)/\(LogFiles.leaderEpochCheckpoint)"
+        try place.fileSystem.replace(epochsPath, with: summary.epochs.encode(), sync: true)
     }
 
     func withdraw() throws(FileError) {
@@ -48,7 +61,9 @@ extension LogRecoverer {
     ) throws(ReadFailure) -> LogInventory {
         if inventory.restarts.isEmpty { return inventory }
         for offset in inventory.restarts {
-            let restart = LogRestart(offset: offset, place: place)
+            let path = LogFiles.restartPath(place.directory, offset)
+            let content = try disk { () throws(FileError) in try place.fileSystem.readAll(path) }
+            let restart = LogRestart(offset: offset, summary: content.flatMap(LogSummary.decode), place: place)
             if recoveryPoint ?? offset == offset {
                 try disk { () throws(FileError) in try restart.perform() }
                 events.append(.restarted(offset: offset))

@@ -53,7 +53,7 @@ public struct LogTruncation: Sendable {
         case .repair: try place.fileSystem.syncDirectory(place.directory)
         case .restart(let restart):
             try restart.perform()
-            return RecoveredLog(emptyAt: restart.offset, place, configuration, now: now)
+            return RecoveredLog(after: restart, configuration, now: now)
         }
         return try LogRecovery.recover(
             directory: place.directory, fileSystem: place.fileSystem, configuration: configuration,
@@ -84,11 +84,14 @@ public struct LogTruncation: Sendable {
 }
 
 extension RecoveredLog {
-    /// A log without records.
-    init(emptyAt offset: Int64, _ place: LogLocation, _ configuration: LogConfiguration, now: Int64) {
+    /// A log without records on the disk.
+    init(after restart: LogRestart, _ configuration: LogConfiguration, now: Int64) {
+        let offset = restart.offset
+        let summary = restart.summary ?? LogSummary()
+        let segments = SegmentSet(place: restart.place, segments: [Segment(baseOffset: offset, createdAt: now)])
         self.init(
             configuration: configuration, logStartOffset: offset, logEndOffset: offset, syncedOffset: offset,
-            events: [], segments: SegmentSet(place: place, segments: [Segment(baseOffset: offset, createdAt: now)]),
-            producers: ProducerState(), epochs: LeaderEpochCache(), snapshotOffsets: [])
+            events: [], segments: segments, producers: summary.producers, epochs: summary.epochs,
+            snapshotOffsets: restart.summary == nil ? [] : [offset])
     }
 }

@@ -54,6 +54,11 @@ public struct PartitionRecovery {
         runTruncation(to: .beginning(offset), completion: completion)
     }
 
+    /// Removes all records from the disk. The log then goes on where its tier ends.
+    public func restartAtEndOfTier(completion: @escaping (Bool) -> Void) {
+        runTruncation(to: .endOfTier, completion: completion)
+    }
+
     private func runTruncation(to target: PartitionTruncation.Target, completion: @escaping (Bool) -> Void) {
         guard isActive, !hosted.status.isTruncatingForRecovery else { return completion(false) }
         hosted.status.isTruncatingForRecovery = true

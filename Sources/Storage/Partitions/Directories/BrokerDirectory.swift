@@ -17,6 +17,8 @@ public struct BrokerDirectory: Sendable {
     let highWatermarks: [TopicPartition: Int64]
     /// Below these offsets the logs were compacted.
     let cleanedOffsets: [TopicPartition: Int64]
+    /// Below these offsets the records were deleted; nil if there is no such checkpoint.
+    let deletedOffsets: [TopicPartition: Int64]?
     /// Each partition that had a directory here at the start, with the id of its topic where that is known.
     public let partitions: [TopicPartition: UUID?]
     /// Partitions of another log directory that were on their way here when the last run ended.
@@ -36,6 +38,7 @@ public struct BrokerDirectory: Sendable {
         areLogStartsKnown = starts != nil
         highWatermarks = try BrokerDirectory.read(.highWatermark, in: directory.path, fileSystem) ?? [:]
         cleanedOffsets = try BrokerDirectory.read(.cleaner, in: directory.path, fileSystem) ?? [:]
+        deletedOffsets = try BrokerDirectory.read(.deletedOffset, in: directory.path, fileSystem)
         let found = try directory.partitions()
         for path in found.deleted { try directory.removeDeleted(path) }
         arriving = found.arriving
@@ -126,6 +129,7 @@ public struct BrokerDirectory: Sendable {
         if isKnown {
             recovered.cleanedOffset = cleanedOffsets[id] ?? 0
             recovered.highWatermark = highWatermarks[id] ?? 0
+            recovered.deletedOffset = deletedOffsets?[id] ?? 0
         }
         return recovered
     }

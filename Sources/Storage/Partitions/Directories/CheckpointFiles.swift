@@ -10,8 +10,9 @@ struct CheckpointFiles {
     private var logStartOffsets: [TopicPartition: Int64]
     private var highWatermarks: [TopicPartition: Int64]
     private var cleanedOffsets: [TopicPartition: Int64]
+    private var deletedOffsets: [TopicPartition: Int64]
     /// The durable contents of each file, where known.
-    private var durable: [OffsetCheckpoint: [TopicPartition: Int64]] = [:]
+    private var durable: [OffsetCheckpoint: [TopicPartition: Int64]]
     private let path: String
     private let fileSystem: any FileSystem
     /// Whether something was noted that the files do not say.
@@ -24,13 +25,16 @@ struct CheckpointFiles {
         logStartOffsets = directory.logStartOffsets
         highWatermarks = directory.highWatermarks
         cleanedOffsets = directory.cleanedOffsets
+        deletedOffsets = directory.deletedOffsets ?? [:]
+        // A broker without a bucket never writes this file.
+        durable = directory.deletedOffsets == nil ? [.deletedOffset: [:]] : [:]
         path = directory.path
         self.fileSystem = fileSystem
     }
 
     /// The partitions that the files speak of.
     var partitions: Set<TopicPartition> {
-        Set(recoveryPoints.keys).union(logStartOffsets.keys).union(highWatermarks.keys).union(cleanedOffsets.keys)
+        Set([recoveryPoints, logStartOffsets, highWatermarks, cleanedOffsets, deletedOffsets].flatMap(\.keys))
     }
 
     mutating func update(_ checkpoint: LogCheckpoint) {
@@ -38,6 +42,7 @@ struct CheckpointFiles {
         recoveryPoints[id] = checkpoint.recoveryPoint
         highWatermarks[id] = checkpoint.highWatermark
         cleanedOffsets[id] = checkpoint.cleanedOffset > 0 ? checkpoint.cleanedOffset : nil
+        deletedOffsets[id] = checkpoint.deletedOffset
         // As in Kafka, a start that follows from the first segment's name is not stored.
         let isImplied = checkpoint.logStartOffset <= checkpoint.firstSegmentOffset
         logStartOffsets[id] = isImplied ? nil : checkpoint.logStartOffset
@@ -49,6 +54,7 @@ struct CheckpointFiles {
         highWatermarks[id] = nil
         cleanedOffsets[id] = nil
         logStartOffsets[id] = nil
+        deletedOffsets[id] = nil
         isDirty = true
     }
 
@@ -59,6 +65,8 @@ struct CheckpointFiles {
     mutating func write() {
         guard isDirty else { return }
         do throws(FileError) {
+            // It comes first, because the other files can make a restart drop segments.
+            try write(.deletedOffset, deletedOffsets)
             try write(.recoveryPoint, recoveryPoints)
             try write(.logStartOffset, logStartOffsets)
             try write(.highWatermark, highWatermarks)

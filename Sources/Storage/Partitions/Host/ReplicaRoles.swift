@@ -31,6 +31,8 @@ public final class ReplicaRoles {
     /// Applies the role that the metadata gives the replica.
     func assign(to hosted: HostedPartition) {
         guard let route = topics[hosted.topicID]?.route(hosted.id.partition) else { return }
+        // The start of the log is a part of a role.
+        hosted.tiering.applyMetadata()
         var assignment = resources.members.assignment(route.state)
         let isServing = hosted.replica.isLeader && hosted.replica.leaderEpoch == assignment.leaderEpoch
         hosted.status.isRecovering = assignment.role == .leader && !isServing && hosted.recovery.isDue

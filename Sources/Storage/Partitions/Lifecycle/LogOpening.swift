@@ -11,7 +11,8 @@ struct LogOpening: Sendable {
         /// The state in the log directory when the broker started, if the partition was there.
         case fromStart
         /// The state when this shard closed the log for a move.
-        case fromMove(isClean: Bool, recoveryPoint: Int64, logStartOffset: Int64, highWatermark: Int64)
+        case fromMove(
+            isClean: Bool, recoveryPoint: Int64, logStartOffset: Int64, highWatermark: Int64, deletedOffset: Int64)
     }
 
     let key: PartitionKey
@@ -48,12 +49,13 @@ struct LogOpening: Sendable {
         switch knowledge {
         case .nothing: return try recover(from: brokerDirectory, isNew: true, environment, now: now)
         case .fromStart: return try recover(from: brokerDirectory, isNew: false, environment, now: now)
-        case .fromMove(let isClean, let recoveryPoint, let logStartOffset, let highWatermark):
+        case .fromMove(let isClean, let recoveryPoint, let logStartOffset, let highWatermark, let deletedOffset):
             var recovered = try LogRecovery.recover(
                 directory: brokerDirectory.directory.path(of: id), fileSystem: environment.fileSystem,
                 configuration: configuration, wasCleanShutdown: isClean, recoveryPoint: recoveryPoint,
                 logStartOffset: logStartOffset, now: now)
             recovered.highWatermark = highWatermark
+            recovered.deletedOffset = deletedOffset
             return recovered
         }
     }

@@ -30,7 +30,7 @@ final class PartitionMove {
         self.source = source
         self.target = target
         self.copy = copy
-        copiedOffset = source.log.logStartOffset
+        copiedOffset = source.log.localStartOffset
         truncations = source.status.truncations
     }
 

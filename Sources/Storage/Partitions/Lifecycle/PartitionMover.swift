@@ -185,9 +185,9 @@ final class PartitionMover {
         let log = move.source.log
         let checkpoint = LogCheckpoint(
             id: move.id, directory: move.target, recoveryPoint: move.recoveryPoint(isClean: move.isCopyClean),
-            logStartOffset: log.logStartOffset,
+            logStartOffset: log.localStartOffset,
             firstSegmentOffset: source.firstSegmentOffset, highWatermark: log.logEndOffset,
-            cleanedOffset: log.cleanedOffset)
+            cleanedOffset: log.cleanedOffset, deletedOffset: source.deletedOffset)
         resources.keep(checkpoint) { [self] isKept in
             guard isKept else { return reopen(move, because: FileError("write", "checkpoints", code: 5)) }
             exchangeDirectories(move)
@@ -236,7 +236,8 @@ final class PartitionMover {
             key: move.key, id: move.id, directory: directory, configuration: log.configuration,
             knowledge: .fromMove(
                 isClean: isClean, recoveryPoint: move.recoveryPoint(isClean: isClean),
-                logStartOffset: log.logStartOffset, highWatermark: move.source.replica.highWatermark))
+                logStartOffset: log.localStartOffset, highWatermark: move.source.replica.highWatermark,
+                deletedOffset: log.deletedOffset))
         opener.open(opening) { [self] in
             moves[move.key] = nil
             guard let hosted = topics.hosted(move.key.topicID, move.key.partition) else { return }

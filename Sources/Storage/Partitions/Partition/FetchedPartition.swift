@@ -17,6 +17,11 @@ public struct FetchedPartition: Sendable {
     public private(set) var wasLeftOut = false
     /// Where the reader's feed ended; -1 with an error.
     public internal(set) var readableEnd: Int64 = -1
+    /// The `downloadCount` of that feed.
+    public internal(set) var downloadCount = 0
+    /// Whether the records were looked for in the bucket. If there are none, that does not mean that the log has a
+    /// gap: the feed tells when to look again.
+    public internal(set) var isRemote = false
 
     public init(index: Int32, error: ErrorCode = .none) {
         header = FetchResponsePartition(index: index, errorCode: error)

@@ -40,7 +40,7 @@ public final class HostedPartition {
         self.metrics = metrics
         self.resources = resources
         tail = resources.tails.makeTail()
-        beginning = LogBeginning(keptStart: replica.log.logStartOffset)
+        beginning = LogBeginning(of: replica.log)
         replica.minimumInSyncReplicas = rules.minimumInSyncReplicas
         replica.isHighWatermarkFrozen = resources.areHighWatermarksFrozen
     }
@@ -54,7 +54,9 @@ public final class HostedPartition {
         log.configure(rules.log)
         replica.minimumInSyncReplicas = rules.minimumInSyncReplicas
         if rules.log.flushMessages < before.flushMessages { resources.disk.requestSync(self) }
-        if rules.log.keepsLess(than: before) { retention.enforce() }
+        if rules.log.keepsLess(than: before) || rules.log.localRetention != before.localRetention {
+            retention.enforce()
+        }
     }
 
     /// Runs a query of the log to completion, on the blocking pool if it needs the disk.
@@ -76,9 +78,10 @@ public final class HostedPartition {
     /// The log's offsets to checkpoint, for the next start.
     var checkpoint: LogCheckpoint {
         LogCheckpoint(
-            id: id, directory: directory, recoveryPoint: log.recoveryPoint, logStartOffset: log.logStartOffset,
+            id: id, directory: directory, recoveryPoint: log.recoveryPoint, logStartOffset: log.localStartOffset,
             firstSegmentOffset: min(log.firstSegmentOffset, beginning.firstDeletedSegment ?? .max),
-            highWatermark: min(replica.highWatermark, log.logEndOffset), cleanedOffset: log.cleanedOffset)
+            highWatermark: min(replica.highWatermark, log.logEndOffset), cleanedOffset: log.cleanedOffset,
+            deletedOffset: tiering.deletionUnknownToBucket)
     }
 
     /// Applies the replica's role and epochs from the metadata.

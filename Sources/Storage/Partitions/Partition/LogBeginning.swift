@@ -4,8 +4,10 @@ import LogStorage
 struct LogBeginning {
     /// The first segments of deletions whose files still have their names: a restart would find them.
     private var deletedSegments: [Int64] = []
-    /// The log start that a restart would find; the log's own may be further on, where that could not be stored.
-    var keptStart: Int64
+    /// The local start that a restart would find; the log's own may be further on, where that could not be stored.
+    var keptLocalStart: Int64
+    /// The same for `Log.deletedOffset`.
+    var keptDeletedOffset: Int64
     /// Whether a follower is storing the log start offset of its leader.
     var isStoringLeaderStart = false
     /// Deletions whose files are to be renamed, one after the other; the first is under way.
@@ -16,7 +18,10 @@ struct LogBeginning {
     /// A retention check that may have left segments for an upload, and is repeated when that has ended.
     var checkAfterUpload: RetentionScope?
 
-    init(keptStart: Int64) { self.keptStart = keptStart }
+    init(of log: Log) {
+        keptLocalStart = log.localStartOffset
+        keptDeletedOffset = log.deletedOffset
+    }
 
     /// The first segment that a restart would find besides those of the log; nil if there is none.
     var firstDeletedSegment: Int64? { deletedSegments.min() }
@@ -36,7 +41,7 @@ struct LogBeginning {
         guard isRenamed else { return }
         deletedSegments.removeAll { $0 == deletion.firstOffset }
         if firstDeletedSegment ?? .max > deletion.firstOffset {
-            keptStart = max(keptStart, deletion.segments.last?.nextOffset ?? 0)
+            keptLocalStart = max(keptLocalStart, deletion.segments.last?.nextOffset ?? 0)
         }
     }
 

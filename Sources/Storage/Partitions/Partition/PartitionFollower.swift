@@ -49,7 +49,7 @@ public struct PartitionFollower {
         let lastEpoch = offset > 0 ? log.leaderEpoch(at: offset - 1) : nil
         return FollowPosition(
             offset: offset, lastEpoch: lastEpoch ?? .unknown, leaderEpoch: replica.leaderEpoch,
-            logStartOffset: hosted.beginning.keptStart, highWatermark: replica.highWatermark)
+            logStartOffset: hosted.retention.keptStart, highWatermark: replica.highWatermark)
     }
 
     /// Appends batches as the leader has them.
@@ -157,8 +157,15 @@ public struct PartitionFollower {
     }
 
     /// Drops everything; the log is empty then and begins at `offset`. For a follower whose leader has nothing older.
-    /// Otherwise as `truncate`.
+    /// Otherwise as `truncate`. A tiered log begins no lower than at the end of its tier.
     public func restart(at offset: Int64, completion: @escaping (Bool) -> Void) {
         PartitionTruncation(hosted, .beginning(offset), resources, completion).begin()
+    }
+
+    /// Drops everything from the disk, and lets the log go on where the bucket ends. For a follower whose leader has
+    /// responded with OFFSET_MOVED_TO_TIERED_STORAGE. It fails while the follower's metadata is behind the leader's.
+    public func restartAtEndOfTier(completion: @escaping (Bool) -> Void) {
+        guard let tier = log.tier, tier.offsets.upperBound > log.logEndOffset else { return completion(false) }
+        PartitionTruncation(hosted, .endOfTier, resources, completion).begin()
     }
 }

@@ -129,11 +129,16 @@ public struct PartitionReader {
                 return nil
             }
         }
+        if follower != nil, hosted.tiering.sendsToBucket(follower: wanted) { return .offsetMovedToTieredStorage }
         return wanted.fetchOffset < log.logStartOffset || wanted.fetchOffset > log.logEndOffset
             ? .offsetOutOfRange : nil
     }
 
     private func readRecords(upTo bound: Int64, into fetched: inout FetchedPartition) -> PendingRead? {
+        guard wanted.fetchOffset >= log.localStartOffset else {
+            addRemoteRecords(to: &fetched)
+            return nil
+        }
         if let read = hosted.tail.read(
             from: wanted.fetchOffset, maximumBytes: byteLimit, upTo: bound, atLeastOneBatch: atLeastOneBatch),
             read.byteCount < HostedPartition.fileThreshold
@@ -211,7 +216,9 @@ public struct PartitionReader {
         fetched.header.lastStableOffset = hosted.replica.lastStableOffset
         fetched.header.logStartOffset = log.logStartOffset
         if options.readsCommitted { fetched.header.abortedTransactions = [] }
-        fetched.readableEnd = feedEnd
+        let feed = PartitionReader.feed(of: hosted.replica, options)
+        fetched.readableEnd = feed.end
+        fetched.downloadCount = feed.downloadCount
     }
 
     /// The offset at which the client has to stop.
@@ -242,9 +249,39 @@ public struct PartitionReader {
         switch outcome {
         case .bytes(let read): add(read, to: &fetched)
         case .empty: fetched.leaveOut()
+        // The segment has left the disk while the read was waiting.
+        case .offsetOutOfRange where (log.logStartOffset..<log.localStartOffset).contains(wanted.fetchOffset):
+            addRemoteRecords(to: &fetched)
         case .offsetOutOfRange: fetched = refused(.offsetOutOfRange)
         case .corrupt(let offsets):
-            fetched = refused(hosted.repair.report(offsets) ? .kafkaStorageError : .corruptMessage)
+            let isBeingRepaired = hosted.repair.report(offsets)
+            if follower == nil, log.tier?.offsets.contains(wanted.fetchOffset) == true {
+                return addRemoteRecords(to: &fetched)
+            }
+            fetched = refused(isBeingRepaired ? .kafkaStorageError : .corruptMessage)
+        }
+    }
+
+    /// Adds records from the bucket if they have been downloaded. It never waits for them.
+    private func addRemoteRecords(to fetched: inout FetchedPartition) {
+        // A follower is sent to the bucket by its next request.
+        guard follower == nil else {
+            fetched = refused(.kafkaStorageError)
+            return
+        }
+        fetched.isRemote = true
+        switch hosted.tiering.block(at: wanted.fetchOffset) {
+        case .ready(let block, let aborted):
+            let read = TailRead(
+                block.batches, end: block.offsets.upperBound, from: wanted.fetchOffset, maximumBytes: byteLimit,
+                upTo: bound(of: &fetched), atLeastOneBatch: atLeastOneBatch)
+            guard let read else { return fetched.leaveOut() }
+            fetched.add(read)
+            if options.readsCommitted { fetched.header.abortedTransactions = Self.rows(of: aborted) }
+        case .downloading:
+            fetched.leaveOut()
+        case .failed(let error):
+            fetched = refused(error)
         }
     }
 
@@ -259,8 +296,11 @@ public struct PartitionReader {
     private func accountForRecords(in fetched: inout FetchedPartition, upTo end: Int64) {
         if follower != nil { ReplicationThrottle(hosted: hosted).sent(fetched.byteCount) }
         guard options.readsCommitted else { return }
-        fetched.header.abortedTransactions = log.abortedTransactions(from: wanted.fetchOffset, to: end)
-            .map { .init(producerId: $0.producerID, firstOffset: $0.firstOffset) }
+        fetched.header.abortedTransactions = Self.rows(of: log.abortedTransactions(from: wanted.fetchOffset, to: end))
+    }
+
+    private static func rows(of aborted: [AbortedTransaction]) -> [FetchResponsePartition.AbortedTransaction] {
+        aborted.map { .init(producerId: $0.producerID, firstOffset: $0.firstOffset) }
     }
 }
 

@@ -31,6 +31,8 @@ final class PartitionResources {
     /// The outcomes of this tick's writes and syncs.
     var outcomes = TickOutcomes()
     var host = HostActions()
+    /// nil if the broker has no bucket.
+    weak var remoteLogs: (any RemoteLogs)?
 
     init(
         loop: EventLoop, environment: PartitionEnvironment, configuration: LiveConfiguration,

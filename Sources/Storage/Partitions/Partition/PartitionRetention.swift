@@ -21,6 +21,13 @@ public struct PartitionRetention {
     private var log: Log { hosted.log }
     private var resources: PartitionResources { hosted.resources }
 
+    /// The log start that a restart would find.
+    var keptStart: Int64 {
+        let localStart = hosted.beginning.keptLocalStart
+        guard let tier = log.tier else { return localStart }
+        return min(max(tier.offsets.lowerBound, hosted.beginning.keptDeletedOffset), localStart)
+    }
+
     /// Drops segments that are too old or too many; their files are removed after `file.delete.delay.ms`. Waits for the
     /// end of a sync, a compaction or a truncation: a busy log is hardly ever without a sync.
     func enforce(_ scope: RetentionScope = .all) {
@@ -40,7 +47,9 @@ public struct PartitionRetention {
         }
         let now = resources.loop.expiryClockMs
         let replica = hosted.replica
-        let deletion = log.enforceRetention(now: now, highWatermark: replica.highWatermark, scope: scope)
+        let deletion = log.enforceRetention(
+            now: now, highWatermark: replica.highWatermark, scope: scope,
+            isDiskFull: resources.health.isFull(hosted.directory))
         if log.awaitsSync {
             hosted.beginning.postpone(scope)
             resources.disk.requestSync(hosted)
@@ -60,7 +69,20 @@ public struct PartitionRetention {
     }
 
     /// Renames the files of the first deletion, and retries as long as that fails for lack of space.
+    ///
+    /// A tiered log first stores up to where its records are deleted. Otherwise:
+    ///
+    /// 1. Retention deletes segments that the bucket does not have yet, and the broker crashes.
+    /// 2. The log begins in the bucket again, and has a hole between the tier and the disk. That looks like damage.
     private func renameNext() {
+        guard !hosted.replica.isClosed, !hosted.beginning.deletions.isEmpty else { return }
+        let isStartStored = keptStart >= log.logStartOffset
+        guard log.tier != nil, !isStartStored else { return renameFirst() }
+        // On a full disk the checkpoint may need the space of these very segments, so a failure does not stop them.
+        storeStart(log.logStartOffset, attempts: 1) { _ in renameFirst() }
+    }
+
+    private func renameFirst() {
         guard !hosted.replica.isClosed, let deletion = hosted.beginning.deletions.first else { return }
         resources.runOnPool({ deletion.renamed() }) { error in
             // The files of a closed partition are deleted with its directory.
@@ -122,7 +144,7 @@ public struct PartitionRetention {
     /// Deletes on a follower what its leader has deleted, up to the follower's high watermark.
     func followLeaderStart() {
         let start = hosted.replica.followedLogStartOffset
-        guard start > hosted.beginning.keptStart, !hosted.beginning.isStoringLeaderStart, !log.isTruncating,
+        guard start > keptStart, !hosted.beginning.isStoringLeaderStart, !log.isTruncating,
             !hosted.replica.isClosed, !resources.disk.isClosed
         else { return }
         hosted.beginning.isStoringLeaderStart = true
@@ -138,7 +160,7 @@ public struct PartitionRetention {
             hosted.replica.logStartMoved()
             enforce(.deletedRecords)
             resources.disk.requestSync(hosted)
-        } else if offset <= hosted.beginning.keptStart {
+        } else if offset <= keptStart {
             return completion(.success(log.logStartOffset))
         }
         storeStart(log.logStartOffset, attempts: PartitionRetention.storeAttempts, completion)
@@ -161,12 +183,14 @@ public struct PartitionRetention {
     private func storeStart(_ start: Int64, attempts: Int, _ completion: @escaping (Result<Int64, Refusal>) -> Void) {
         guard !hosted.replica.isClosed else { return completion(.failure(Refusal(error: .notLeaderOrFollower))) }
         let checkpoint = hosted.checkpoint
+        let deletedOffset = log.deletedOffset
         let truncations = hosted.status.truncations
         resources.keep(checkpoint) { isKept in
             if isKept {
                 // A log that has begun anew meanwhile may start lower.
                 if truncations == hosted.status.truncations {
-                    hosted.beginning.keptStart = max(hosted.beginning.keptStart, checkpoint.logStartOffset)
+                    hosted.beginning.keptLocalStart = max(hosted.beginning.keptLocalStart, checkpoint.logStartOffset)
+                    hosted.beginning.keptDeletedOffset = max(hosted.beginning.keptDeletedOffset, deletedOffset)
                     resources.host.keptStartMoved(hosted)
                 }
                 return completion(.success(start))

@@ -35,8 +35,22 @@ struct PartitionRules {
             maxCompactionLagMs: topic.maxCompactionLagMilliseconds,
             minCleanableDirtyRatio: topic.minCleanableDirtyRatio, maxMessageBytes: topic.maxMessageBytes)
         if topic.cleanupPolicy.contains(.delete) { log.cleanupPolicy.insert(.delete) }
-        if topic.cleanupPolicy.contains(.compact) { log.cleanupPolicy.insert(.compact) }
+        if topic.remoteStorageEnabled {
+            log.localRetention = localRetention(topic)
+        } else if topic.cleanupPolicy.contains(.compact) {
+            // A tiered topic is not compacted, even if that becomes the default policy of its brokers.
+            log.cleanupPolicy.insert(.compact)
+        }
         return log
+    }
+
+    private static func localRetention(_ topic: TopicConfiguration) -> LocalRetention {
+        func limit(_ local: Int64, total: Int64?) -> Int64 {
+            local == TopicConfiguration.sameAsRetention ? total ?? -1 : local
+        }
+        return LocalRetention(
+            ms: limit(topic.localRetentionMilliseconds, total: topic.retentionMilliseconds),
+            bytes: limit(topic.localRetentionBytes, total: topic.retentionBytes))
     }
 }
 

@@ -17,6 +17,9 @@ final class PartitionTruncation {
         case end(Int64)
         /// No record stays, and the log begins at this offset.
         case beginning(Int64)
+        /// No record stays on the disk, and the log goes on where its tier ends. A tiered log does this too in place of
+        /// ending or beginning among the records that only the bucket has.
+        case endOfTier
         /// All records stay, and a repaired segment replaces a damaged one.
         case repaired(SegmentRepair)
     }
@@ -30,6 +33,8 @@ final class PartitionTruncation {
     /// The leader epoch in which the log was compared with the leader's.
     private let leaderEpoch: LeaderEpoch
     private let completion: (Bool) -> Void
+    /// The end of the tier, once its summary has been downloaded.
+    private var tierEnd: (offset: Int64, summary: LogSummary)?
 
     init(
         _ hosted: HostedPartition, _ target: Target, _ resources: PartitionResources,
@@ -61,12 +66,14 @@ final class PartitionTruncation {
         }
         switch target {
         case .beginning(let offset): restart(at: offset)
+        case .endOfTier: restartAtEndOfTier()
         case .repaired(let repair):
             guard let replacement = log.beginReplacement(by: repair, now: resources.loop.wallClockMs) else {
                 return completion(false)
             }
             prepare(replacement)
         case .end(let offset) where offset >= log.logEndOffset: completion(true)
+        case .end(let offset) where offset < log.localStartOffset: restart(at: offset)
         case .end(let offset): findCut(before: offset)
         }
     }
@@ -82,7 +89,7 @@ final class PartitionTruncation {
                 guard isPossible, log.isIdle, hosted.beginning.deletions.isEmpty,
                     hosted.replica.leaderEpoch == leaderEpoch
                 else { return begin() }
-                if cut.end < log.logStartOffset { return restart(at: cut.end) }
+                if cut.end < log.localStartOffset { return restart(at: cut.end) }
                 truncate(at: cut)
             }
         }
@@ -103,8 +110,24 @@ final class PartitionTruncation {
     }
 
     private func restart(at offset: Int64) {
-        let truncation = log.beginRestart(at: offset, now: resources.loop.wallClockMs)
-        hosted.beginning = LogBeginning(keptStart: offset)
+        if let tier = log.tier, offset < tier.offsets.upperBound { return restartAtEndOfTier() }
+        restart(at: offset, after: nil)
+    }
+
+    private func restartAtEndOfTier() {
+        if let tierEnd { return restart(at: tierEnd.offset, after: tierEnd.summary) }
+        // A deposed leader may ask for the same truncation again and again. The failure makes the follower back off.
+        guard !hosted.tiering.isEmptyAtEndOfTier else { return completion(false) }
+        hosted.tiering.downloadSummary { [self] downloaded in
+            guard let downloaded else { return completion(false) }
+            tierEnd = downloaded
+            begin()
+        }
+    }
+
+    private func restart(at offset: Int64, after summary: LogSummary?) {
+        let truncation = log.beginRestart(at: offset, after: summary, now: resources.loop.wallClockMs)
+        hosted.beginning = LogBeginning(of: log)
         prepare(truncation)
     }
 

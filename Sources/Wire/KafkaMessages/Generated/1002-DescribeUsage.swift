@@ -148,6 +148,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
         public var leaderRecords: Int64 = 0
         public var rates: Rates = Rates()
         public var partitions: [PartitionUsage] = []
+        public var restorePointAgeMs: Int64 = -1
 
         public init() {}
 
@@ -166,6 +167,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             leaderRecords: Int64 = 0,
             rates: Rates = Rates(),
             partitions: [PartitionUsage] = [],
+            restorePointAgeMs: Int64 = -1,
         ) {
             self.name = name
             self.topicId = topicId
@@ -181,6 +183,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             self.leaderRecords = leaderRecords
             self.rates = rates
             self.partitions = partitions
+            self.restorePointAgeMs = restorePointAgeMs
         }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -198,7 +201,13 @@ public struct DescribeUsageResponse: ThrottledResponse {
             leaderRecords = try cursor.int64()
             rates = try Rates(from: &cursor, version: version)
             partitions = try cursor.array(compact: true, version: version)
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 0: restorePointAgeMs = try field.int64()
+                default: return false
+                }
+                return true
+            }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -216,7 +225,13 @@ public struct DescribeUsageResponse: ThrottledResponse {
             writer.write(leaderRecords)
             try rates.encode(into: &writer, version: version)
             try writer.writeArray(partitions, compact: true, version: version)
-            writer.writeUnsignedVarint(0)
+            let hasRestorePointAgeMs = restorePointAgeMs != -1
+            writer.writeTagCount(hasRestorePointAgeMs)
+            if hasRestorePointAgeMs {
+                let start = writer.beginTaggedField(0)
+                writer.write(restorePointAgeMs)
+                writer.insertSize(at: start)
+            }
         }
 
         package static func minimumSize(version: Int16) -> Int { 93 }
@@ -227,6 +242,8 @@ public struct DescribeUsageResponse: ThrottledResponse {
         public var size: Int64 = 0
         public var startOffset: Int64 = 0
         public var endOffset: Int64 = 0
+        public var remoteSize: Int64 = -1
+        public var localStartOffset: Int64 = -1
 
         public init() {}
 
@@ -235,11 +252,15 @@ public struct DescribeUsageResponse: ThrottledResponse {
             size: Int64 = 0,
             startOffset: Int64 = 0,
             endOffset: Int64 = 0,
+            remoteSize: Int64 = -1,
+            localStartOffset: Int64 = -1,
         ) {
             self.partitionIndex = partitionIndex
             self.size = size
             self.startOffset = startOffset
             self.endOffset = endOffset
+            self.remoteSize = remoteSize
+            self.localStartOffset = localStartOffset
         }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -247,7 +268,14 @@ public struct DescribeUsageResponse: ThrottledResponse {
             size = try cursor.int64()
             startOffset = try cursor.int64()
             endOffset = try cursor.int64()
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 0: remoteSize = try field.int64()
+                case 1: localStartOffset = try field.int64()
+                default: return false
+                }
+                return true
+            }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -255,7 +283,19 @@ public struct DescribeUsageResponse: ThrottledResponse {
             writer.write(size)
             writer.write(startOffset)
             writer.write(endOffset)
-            writer.writeUnsignedVarint(0)
+            let hasRemoteSize = remoteSize != -1
+            let hasLocalStartOffset = localStartOffset != -1
+            writer.writeTagCount(hasRemoteSize, hasLocalStartOffset)
+            if hasRemoteSize {
+                let start = writer.beginTaggedField(0)
+                writer.write(remoteSize)
+                writer.insertSize(at: start)
+            }
+            if hasLocalStartOffset {
+                let start = writer.beginTaggedField(1)
+                writer.write(localStartOffset)
+                writer.insertSize(at: start)
+            }
         }
 
         package static func minimumSize(version: Int16) -> Int { 29 }

@@ -76,7 +76,10 @@ import Testing
         ("ssl.provider=Other", "all algorithms are OpenSSL's"),
         ("sasl.kerberos.service.name=kafka", "there is no GSSAPI"),
         ("security.providers=com.example.Provider", "all algorithms are OpenSSL's"),
-        ("remote.log.storage.system.enable=true", "records are kept in the log directories only"),
+        (
+            "remote.log.storage.system.enable=true",
+            "Java plugins are not loaded; martlet.remote.url turns tiered storage on"
+        ),
     ])
     func isWarnedOf(_ setting: String, _ why: String) throws {
         let name = try #require(setting.split(separator: "=").first)

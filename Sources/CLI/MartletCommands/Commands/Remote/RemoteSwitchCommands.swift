@@ -77,3 +77,30 @@ struct RemoteEnableCommand: ParsableCommand {
         }
     }
 }
+
+struct RemoteClaimCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "claim",
+            abstract: "Go on in a new store, after a copy of the cluster has written to the old one",
+            discussion: """
+                The cluster pins what it has in the old store, and copies it into the new one in the background. It \
+                deletes nothing in the old store, and tiered topics keep their records.
+                """,
+            examples: [Example("give this cluster a store of its own", "martlet remote claim")],
+            seeAlso: ["martlet remote status", "martlet remote remove"])
+    }
+
+    @OptionGroup var output: OutputOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        try ClusterSession.run(connection) { session in
+            let claimed = session.orFail { (status: ManageBackupResponse) in
+                session.write(output.choose("the backup goes on in the store \(status.store)\n", result: status.store))
+                session.finish()
+            }
+            session.admin.backup.send(.claim, completion: claimed)
+        }
+    }
+}

@@ -59,18 +59,29 @@ struct TopicDescribeCommand: ParsableCommand {
         var text = "\(head)  id \(topic.id)\(topic.isInternal ? "  internal" : "")"
         if let records = found.summary?.records { text += "  \(counted(records, "record"))" }
         text += found.summary?.size.map { "  \(byteCountText($0))\n" } ?? "\n"
+        if let summary = found.summary, let size = summary.remoteSize {
+            let point = summary.restorePointAgeMs.map { "the newest complete restore point is \(Waiting.text($0)) old" }
+            text += "  \(byteCountText(size)) in the bucket; \(point ?? "there is no complete restore point yet")\n"
+        }
         for setting in found.settings { text += "  \(setting.name)=\(setting.shownValue)\n" }
-        var table = TextTable(
-            ["partition", "leader", "epoch", "replicas", "in sync", "records", "size", "start", "end"], indentation: 2)
-        for partition in topic.partitions {
+        return text + partitionTable(found).fitted
+    }
+
+    private func partitionTable(_ found: TopicDescription) -> TextTable {
+        let isTiered = found.summary?.partitions.values.contains { $0.localStart != nil } ?? false
+        let titles = ["partition", "leader", "epoch", "replicas", "in sync", "records", "size", "start", "end"]
+        var table = TextTable(titles + (isTiered ? ["local start", "remote size"] : []), indentation: 2)
+        for partition in found.topic.partitions {
             let extent = found.summary?.partitions[partition.index]
-            table.append([
+            var row = [
                 "\(partition.index)", partition.leader.map { "\($0)" } ?? "none", "\(partition.leaderEpoch)",
                 list(partition.replicas), list(partition.inSyncReplicas), Cell.count(extent?.records),
                 Cell.size(extent?.size), Cell.offset(extent?.start), Cell.offset(extent?.end),
-            ])
+            ]
+            if isTiered { row += [Cell.offset(extent?.localStart), Cell.size(extent?.remoteSize)] }
+            table.append(row)
         }
-        return text + table.fitted
+        return table
     }
 
     /// What the topic's partitions without a leader wait for, and the way out.

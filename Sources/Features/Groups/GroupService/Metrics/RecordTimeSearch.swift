@@ -35,7 +35,7 @@ final class RecordTimeSearch {
 
     private func look(_ place: GroupLag.Place) {
         guard let hosted = topics.hosted(place.topic, place.partition) else { return end() }
-        hosted.consult(hosted.log.timestamp(ofFirstFrom: place.offset)) { outcome in
+        hosted.tiering.findTimestamp(from: place.offset) { outcome in
             // After an error the place is left out, so that the next round looks it up again.
             if case .success(let time) = outcome { self.found[place] = time ?? -1 }
             self.end()

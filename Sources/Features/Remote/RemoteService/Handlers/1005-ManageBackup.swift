@@ -33,6 +33,7 @@ enum ManageBackupHandler {
         switch action {
         case .describe: describe(context.shard, service: service, respond: context.respondLater())
         case .checkpoint: checkpoint(context, service: service)
+        case .claim: claim(context, service: service)
         case .enable: change(context, service: service) { $0.enableBackup() }
         case .disable: change(context, service: service) { $0.disableBackup(isForced: request.isForced) }
         }
@@ -48,6 +49,26 @@ enum ManageBackupHandler {
                 var response = status(shard, service: service, problems: outcome.problems)
                 response.point = outcome.point.description
                 response.isPointComplete = outcome.point.isComplete
+                respond(response)
+            case .failure(let error):
+                respond(ManageBackupResponse(ControllerError(.unknownServerError, "\(error)")))
+            case nil:
+                respond(ManageBackupResponse(ControllerError(.notController, "The broker is stopping.")))
+            }
+        }
+    }
+
+    private static func claim(_ context: RequestContext, service: RemoteStorageService) {
+        let respond: Respond = context.respondLater()
+        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
+        service.callWorker { worker, reply in
+            worker.claim(completion: reply)
+        } completion: { [shard = context.shard] (result: Result<StoreID, RemoteError>?) in
+            switch result {
+            case .success(let store):
+                audit({ ["the backup goes on in the store \(store)"] }, true)
+                var response = status(shard, service: service, problems: [])
+                response.store = store.description
                 respond(response)
             case .failure(let error):
                 respond(ManageBackupResponse(ControllerError(.unknownServerError, "\(error)")))

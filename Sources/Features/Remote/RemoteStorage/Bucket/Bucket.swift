@@ -1,5 +1,7 @@
+import LogStorage
 import Metadata
 import ObjectStorage
+import Records
 
 /// Reads and writes the objects of backups. Requests are repeated, and everything that is read is verified.
 public final class Bucket {
@@ -7,10 +9,13 @@ public final class Bucket {
     static let parallelRequests = 32
 
     let environment: any RemoteEnvironment
+    /// For records and manifests, but not for restore points.
+    public let uploadLimit: RateLimit
     private let store: RetryingStore
 
     public init(_ store: any ObjectStore, environment: any RemoteEnvironment) {
         self.environment = environment
+        uploadLimit = RateLimit(environment: environment)
         self.store = RetryingStore(store, environment: environment)
     }
 
@@ -20,6 +25,10 @@ public final class Bucket {
 
     func put(_ bytes: [UInt8], at key: ObjectKey, completion: @escaping RemoteCompletion<Void>) {
         store.put(bytes, at: key) { completion($0.mapError { .request(key, $0) }) }
+    }
+
+    func put(_ bytes: [UInt8], as object: RemoteObjectID, completion: @escaping RemoteCompletion<Void>) {
+        uploadLimit.admit(bytes: bytes.count) { [self] in put(bytes, at: object.key, completion: completion) }
     }
 
     func get(_ key: ObjectKey, range: Range<Int>? = nil, completion: @escaping RemoteCompletion<[UInt8]>) {
@@ -35,6 +44,25 @@ public final class Bucket {
 
     func get(_ location: ObjectRange, completion: @escaping RemoteCompletion<[UInt8]>) {
         get(location.object.key, range: location.bytes) { completion($0.flatMap(location.verify)) }
+    }
+
+    /// Reads the batches of an extent or a block that have records within a range.
+    func getBatches(in offsets: Range<Int64>, at location: ObjectRange, completion: @escaping RemoteCompletion<[UInt8]>)
+    {
+        get(location) { result in completion(result.map { Self.batches(in: offsets, of: $0) }) }
+    }
+
+    private static func batches(in offsets: Range<Int64>, of bytes: [UInt8]) -> [UInt8] {
+        var start = 0
+        var end = 0
+        bytes.withUnsafeBytes { memory in
+            var batches = RecordBatches(memory)
+            while let batch = try? batches.next(), batch.header.baseOffset < offsets.upperBound {
+                end += batch.bytes.count
+                if batch.header.nextOffset <= offsets.lowerBound { start = end }
+            }
+        }
+        return end - start == bytes.count ? bytes : Array(bytes[start..<end])
     }
 
     func list(below prefix: ObjectKey, completion: @escaping RemoteCompletion<[ListedObject]>) {
@@ -116,9 +144,18 @@ public final class Bucket {
 
     /// Reads the extents that a page has within its entry's offsets.
     func readExtents(ofPage page: ManifestEntry, completion: @escaping RemoteCompletion<[ManifestEntry]>) {
-        readManifest(at: page.location) { result in
-            completion(result.map { $0.entries.compactMap { $0.clamped(to: page.offsets) } })
+        readManifest(at: page.location) { completion($0.flatMap(page.extents)) }
+    }
+
+    /// Reads the aborted transactions of an extent.
+    func readAborts(at location: ObjectRange, completion: @escaping RemoteCompletion<[AbortedTransaction]>) {
+        let decode = { (bytes: [UInt8]) -> Result<[AbortedTransaction], RemoteError> in
+            guard let transactions = AbortedTransaction.decode(bytes) else {
+                return .failure(.damaged(location.object.key, reason: "has no valid list of aborted transactions"))
+            }
+            return .success(transactions)
         }
+        get(location) { completion($0.flatMap(decode)) }
     }
 
     /// Reads all extents to which a pointer refers, by offset. They cover exactly the pointer's offsets.

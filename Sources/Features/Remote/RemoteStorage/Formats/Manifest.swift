@@ -1,4 +1,5 @@
 import Bytes
+import LogStorage
 import Metadata
 import ObjectStorage
 
@@ -23,6 +24,8 @@ struct ManifestEntry: Sendable, Equatable {
     /// The bytes of the records.
     var size: Int64
     var location: ObjectRange
+    /// Empty in a manifest of version 0.
+    var index = EntryIndex()
 
     /// The part of the entry within a range; nil if there is none.
     func clamped(to range: Range<Int64>) -> ManifestEntry? {
@@ -31,6 +34,15 @@ struct ManifestEntry: Sendable, Equatable {
         part.offsets = offsets.clamped(to: range)
         if part.offsets.upperBound < offsets.upperBound { part.lastEpoch = .unknown }
         return part
+    }
+
+    /// The extents of a page that lie within this entry's offsets. They cover exactly these.
+    func extents(in page: Manifest) -> Result<[ManifestEntry], RemoteError> {
+        let part = Manifest(entries: page.entries.compactMap { $0.clamped(to: offsets) })
+        guard part.offsets == offsets, part.entries.allSatisfy({ $0.kind != .page }) else {
+            return .failure(.damaged(location.object.key, reason: "does not fit its manifest"))
+        }
+        return .success(part.entries)
     }
 }
 
@@ -42,6 +54,9 @@ struct Manifest: Sendable, Equatable {
     var copiedCleanedOffset: Int64 = 0
     /// The round in which that copy began.
     var copyRound: Int64 = 0
+    /// The `LogSummary` at the end of the entries, which takes less memory in its encoded form. It is empty in a page, and
+    /// in a manifest of version 0.
+    var encodedSummary: [UInt8] = []
 
     init(entries: [ManifestEntry] = []) {
         precondition(Self.areContiguous(entries), "a manifest has no hole")
@@ -56,6 +71,9 @@ struct Manifest: Sendable, Equatable {
 
     /// The bytes of the records.
     var size: Int64 { entries.reduce(0) { $0 &+ $1.size } }
+
+    /// nil for a page, and for a manifest of version 0, which has no indexes either.
+    var summary: LogSummary? { entries.isEmpty ? LogSummary() : LogSummary.decode(encodedSummary) }
 
     mutating func append(_ entry: ManifestEntry) {
         precondition(entry.offsets.lowerBound == offsets?.upperBound ?? entry.offsets.lowerBound, "there is no hole")
@@ -92,15 +110,20 @@ extension Manifest {
             writer.writeVarlong(copyRound)
             writer.writeUnsignedVarint(UInt32(entries.count))
             for entry in entries { entry.encode(into: &writer) }
+            writer.writeUnsignedVarint(UInt32(encodedSummary.count))
+            encodedSummary.withUnsafeBytes { writer.write($0) }
         }
     }
 
     static func decode(_ bytes: [UInt8], of key: ObjectKey) -> Result<Manifest, RemoteError> {
-        ObjectFormat.manifest.decode(bytes, of: key) { cursor in
+        ObjectFormat.manifest.decode(bytes, of: key) { cursor, version in
             var manifest = Manifest()
             manifest.copiedCleanedOffset = try cursor.naturalNumber()
             manifest.copyRound = try cursor.naturalNumber()
-            manifest.entries = try cursor.elements(minimumSize: 29, ManifestEntry.init(from:))
+            manifest.entries = try cursor.elements(minimumSize: 29) { cursor throws(DecodeError) in
+                try ManifestEntry(from: &cursor, version: version)
+            }
+            if version >= 1 { manifest.encodedSummary = Array(try cursor.take(Int(try cursor.unsignedVarint()))) }
             guard areContiguous(manifest.entries) else { throw DecodeError.invalidNumber }
             return manifest
         }
@@ -116,9 +139,10 @@ extension ManifestEntry {
         writer.writeVarlong(size)
         location.object.encode(into: &writer)
         location.encodeBytes(into: &writer)
+        index.encode(endOffset: offsets.upperBound, into: &writer)
     }
 
-    fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
+    fileprivate init(from cursor: inout ByteCursor, version: UInt8) throws(DecodeError) {
         guard let kind = Kind(rawValue: try cursor.uint8()) else { throw .unsupportedVersion }
         self.kind = kind
         offsets = try cursor.offsets()
@@ -127,5 +151,10 @@ extension ManifestEntry {
         hasGaps = try cursor.bool()
         size = try cursor.naturalNumber()
         location = try ObjectRange(in: try RemoteObjectID(from: &cursor), from: &cursor)
+        guard version >= 1 else { return }
+        index = try EntryIndex(endOffset: offsets.upperBound, from: &cursor)
+        let indexedSize = index.blocks.reduce(0) { $0 &+ $1.size }
+        guard index.blocks.isEmpty || indexedSize == location.bytes.count else { throw .invalidLength }
+        guard location.bytes.upperBound <= Int.max / 2 else { throw .invalidLength }
     }
 }

@@ -5,10 +5,11 @@ import Records
 /// The frame of everything but records: a signature of four letters, a version, the fields, and a CRC-32C of all that.
 struct ObjectFormat {
     static let identity = ObjectFormat(signature: "MRTI", version: 0)
-    static let manifest = ObjectFormat(signature: "MRTM", version: 0)
+    static let manifest = ObjectFormat(signature: "MRTM", version: 1)
     static let point = ObjectFormat(signature: "MRTP", version: 0)
 
     let signature: String
+    /// The version that is written. All earlier ones can be read.
     let version: UInt8
 
     func encode(_ fields: (inout ByteWriter) -> Void) -> [UInt8] {
@@ -21,9 +22,11 @@ struct ObjectFormat {
         return writer.bytes
     }
 
-    /// - Parameter key: for errors.
+    /// - Parameters:
+    ///   - key: for errors.
+    ///   - fields: reads the fields of a version.
     func decode<Value>(
-        _ bytes: [UInt8], of key: ObjectKey, _ fields: (inout ByteCursor) throws -> Value
+        _ bytes: [UInt8], of key: ObjectKey, _ fields: (inout ByteCursor, _ version: UInt8) throws -> Value
     ) -> Result<Value, RemoteError> {
         bytes.withUnsafeBytes { memory in
             let content = UnsafeRawBufferPointer(rebasing: memory.dropLast(MemoryLayout<UInt32>.size))
@@ -34,8 +37,9 @@ struct ObjectFormat {
             do {
                 var cursor = ByteCursor(content)
                 try cursor.skip(signature.utf8.count)
-                guard try cursor.uint8() == version else { throw DecodeError.unsupportedVersion }
-                let value = try fields(&cursor)
+                let storedVersion = try cursor.uint8()
+                guard storedVersion <= version else { throw DecodeError.unsupportedVersion }
+                let value = try fields(&cursor, storedVersion)
                 guard cursor.remaining == 0 else { throw DecodeError.invalidLength }
                 return .success(value)
             } catch {

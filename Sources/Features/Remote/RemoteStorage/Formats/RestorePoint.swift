@@ -87,7 +87,7 @@ extension RestorePoint {
     }
 
     static func decode(_ bytes: [UInt8], of key: ObjectKey) -> Result<RestorePoint, RemoteError> {
-        ObjectFormat.point.decode(bytes, of: key) { cursor in
+        ObjectFormat.point.decode(bytes, of: key) { cursor, _ in
             guard let name = PointName(try cursor.field()) else { throw DecodeError.invalidText }
             let clusterID = try cursor.field()
             let shortfalls = try cursor.elements(minimumSize: 18) { cursor throws(DecodeError) in

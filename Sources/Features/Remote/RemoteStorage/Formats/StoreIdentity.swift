@@ -23,7 +23,7 @@ public struct StoreIdentity: Sendable, Equatable {
     }
 
     static func decode(_ bytes: [UInt8], of key: ObjectKey) -> Result<StoreIdentity, RemoteError> {
-        ObjectFormat.identity.decode(bytes, of: key) { cursor in
+        ObjectFormat.identity.decode(bytes, of: key) { cursor, _ in
             StoreIdentity(
                 id: StoreID(try cursor.uint64()), clusterID: try cursor.field(),
                 creationTime: try cursor.naturalNumber(),

@@ -116,6 +116,7 @@ final class ReferenceScan {
         for entry in entries where references[entry.location] == nil {
             references[entry.location] = Reference(
                 partition: partition, offsets: entry.offsets, isExtent: entry.kind != .page, source: source)
+            if let aborts = entry.abortsLocation { references[aborts] = references[entry.location] }
         }
     }
 

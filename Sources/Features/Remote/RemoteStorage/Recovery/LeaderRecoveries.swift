@@ -12,6 +12,8 @@ public protocol RecoveringLog: AnyObject {
     func truncate(to offset: Int64, completion: @escaping RemoteCompletion<Void>)
     /// Removes all records. The log then begins at `offset`.
     func restart(at offset: Int64, completion: @escaping RemoteCompletion<Void>)
+    /// Removes all records from the disk of a tiered log. It then goes on where the bucket ends.
+    func restartAtEndOfTier(completion: @escaping RemoteCompletion<Void>)
     /// Appends whole batches to a log that reaches `offset`.
     func append(_ batches: [UInt8], at offset: Int64, completion: @escaping RemoteCompletion<Void>)
     /// Does what `pending` asks for, deletes the records before `offsets`, and makes the log durable.
@@ -31,8 +33,11 @@ public struct LogComparison: Sendable {
     public let offsets: Range<Int64>
     /// Whether compaction may have removed records from the log.
     public let isCompacted: Bool
+    /// Whether the log reads from the bucket what its disk lacks.
+    public let isTiered: Bool
 
-    public init(commonEnd: Int64?, offsets: Range<Int64>, isCompacted: Bool) {
+    public init(commonEnd: Int64?, offsets: Range<Int64>, isCompacted: Bool, isTiered: Bool) {
+        self.isTiered = isTiered
         self.offsets = offsets
         self.commonEnd = commonEnd
         self.isCompacted = isCompacted

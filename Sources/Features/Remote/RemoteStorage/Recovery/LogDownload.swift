@@ -1,9 +1,8 @@
 import Bytes
 import Metadata
-import Records
 
 /// Brings a log up to a pointer: it *compares* the two, *truncates* the log to what they have in common, and *appends* the
-/// other extents in their order.
+/// other extents in their order. A tiered log needs no records, and only restarts at the end of the pointer.
 ///
 /// After a crash the metadata still says that the leader has to recover, and the next attempt begins with the comparison.
 final class LogDownload {
@@ -37,6 +36,7 @@ final class LogDownload {
             // A log that has all records does not need the bucket, which may be away.
             let hasAllRecords = comparison.commonEnd != nil
             if hasAllRecords { return end(with: .success(())) }
+            if comparison.isTiered { return log.restartAtEndOfTier(completion: end) }
             bucket.readExtents(of: pointer, completion: orFail(end, then: findCommonEnd))
         }
         let whole = RecordEnd(offset: pointer.offsets.upperBound, lastEpoch: pointer.lastEpoch)
@@ -96,24 +96,10 @@ final class LogDownload {
 
     private func download(_ index: Int) {
         let extent = extents[index]
-        let downloaded = orFail(end) { [self] (bytes: [UInt8]) in
-            arrived[index] = Self.batches(in: extent.offsets, of: bytes)
+        let downloaded = orFail(end) { [self] (batches: [UInt8]) in
+            arrived[index] = batches
             proceed()
         }
-        bucket.get(extent.location, completion: downloaded)
-    }
-
-    /// The batches that have records within a range.
-    private static func batches(in offsets: Range<Int64>, of bytes: [UInt8]) -> [UInt8] {
-        var start = 0
-        var end = 0
-        bytes.withUnsafeBytes { memory in
-            var batches = RecordBatches(memory)
-            while let batch = try? batches.next(), batch.header.baseOffset < offsets.upperBound {
-                end += batch.bytes.count
-                if batch.header.nextOffset <= offsets.lowerBound { start = end }
-            }
-        }
-        return end - start == bytes.count ? bytes : Array(bytes[start..<end])
+        bucket.getBatches(in: extent.offsets, at: extent.location, completion: downloaded)
     }
 }

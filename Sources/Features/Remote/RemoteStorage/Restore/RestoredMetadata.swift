@@ -127,7 +127,8 @@ struct RestoredMetadata {
             }
             // A partition without records has nothing to wait for.
             guard end > 0 else { return PointerChange(partition, to: RemotePointer()) }
-            pointer.recovery = PendingRecovery(abortsTransactions: !point.name.isComplete, minimumEndOffset: end)
+            let mayLackMarkers = !point.name.isComplete || ends[partition] != nil
+            pointer.recovery = PendingRecovery(abortsTransactions: mayLackMarkers, minimumEndOffset: end)
             return PointerChange(partition, to: pointer)
         }
     }

@@ -47,7 +47,6 @@ extension RemoteError {
     fileprivate static func otherWriter(of point: PointName) -> RemoteError {
         .other(
             "the restore point \(point) is not this cluster's. A copy of the cluster writes to the same store, or this "
-                + "one has gone back to older data. To go on in a new store, run 'martlet remote disable' and "
-                + "'martlet remote enable'")
+                + "one has gone back to older data. To go on in a new store, run 'martlet remote claim'")
     }
 }

@@ -22,7 +22,8 @@ struct CutComparison {
         var withoutLeader: [PartitionKey] = []
         var notUploaded: [PartitionKey] = []
         for topic in image.topics.all.sorted(by: { $0.name < $1.name }) {
-            let isBackedUp = image.isBackedUp(topic.id)
+            // A topic whose uploads are turned off falls ever further behind, and must not make all points partial.
+            let isBackedUp = image.isBackedUp(topic.id) && !image.isCopyingDisabled(topic.id)
             for (key, state) in zip(topic.partitionKeys, topic.partitions) {
                 // The report of a leader that was deposed does not count.
                 let cut = reported[LedPartition(key: key, leaderEpoch: state.leaderEpoch)]

@@ -1,5 +1,6 @@
 import BugInjection
 import Bytes
+import LogStorage
 import Metadata
 import Records
 
@@ -9,55 +10,116 @@ struct ExtentContent {
     static var largest: Int { Threshold.backupExtent.isSmall ? 2 << 10 : 16 << 20 }
     /// An extent of fewer bytes is not worth a request of its own.
     static var smallLimit: Int { largest / 2 }
+    /// The most bytes of a block, unless one batch is larger. It is the default of `max.partition.fetch.bytes`.
+    static var largestBlock: Int { Threshold.backupExtent.isSmall ? 512 : 1 << 20 }
 
     let bytes: [UInt8]
-    let offsets: Range<Int64>
-    let lastEpoch: LeaderEpoch
+    private(set) var offsets: Range<Int64>
+    private(set) var lastEpoch = LeaderEpoch.unknown
     /// Whether any offset of the range has no record.
-    let hasGaps: Bool
+    private(set) var hasGaps = false
+    private var index = EntryIndex()
+    private var encodedAborts: [UInt8] = []
 
-    /// Returns nil if there are no batches.
+    /// Returns nil if there are no batches. `summarize` or `takePlace` has to follow.
     ///
     /// - Parameter wanted: the offsets that were read. The first batch may begin before them.
     /// - Throws: if a batch is corrupt or out of place. It must not become a part of the backup.
     init?(_ bytes: [UInt8], wanted: Range<Int64>) throws(RemoteError) {
         guard !bytes.isEmpty else { return nil }
-        var end = wanted.lowerBound
-        var lastEpoch = LeaderEpoch.unknown
-        var hasGaps = false
+        self.bytes = bytes
+        offsets = wanted.lowerBound..<wanted.lowerBound
         let isIntact = bytes.withUnsafeBytes { memory in
             var batches = RecordBatches(memory)
             while batches.remaining > 0 {
                 guard let batch = try? batches.next(), batch.isChecksumValid else { return false }
-                let header = batch.header
-                guard header.nextOffset > end, header.nextOffset <= wanted.upperBound else { return false }
-                let isWhole = Int64(header.recordCount) == header.nextOffset &- header.baseOffset
-                if header.baseOffset > end || !isWhole { hasGaps = true }
-                end = header.nextOffset
-                lastEpoch = LeaderEpoch(header.partitionLeaderEpoch)
+                let end = batch.header.nextOffset
+                guard end > offsets.upperBound, end <= wanted.upperBound else { return false }
+                add(batch.header, size: batch.bytes.count)
             }
+            addChecksums(of: memory)
             return true
         }
-        guard isIntact else { throw .other("its records from offset \(end) on are corrupt") }
-        self.bytes = bytes
-        self.lastEpoch = lastEpoch
-        self.hasGaps = hasGaps
-        offsets = wanted.lowerBound..<end
+        guard isIntact else { throw .other("its records from offset \(offsets.upperBound) on are corrupt") }
     }
 
+    private mutating func add(_ header: RecordBatchHeader, size: Int) {
+        let isWhole = Int64(header.recordCount) == header.nextOffset &- header.baseOffset
+        if header.baseOffset > offsets.upperBound || !isWhole { hasGaps = true }
+        offsets = offsets.lowerBound..<header.nextOffset
+        lastEpoch = LeaderEpoch(header.partitionLeaderEpoch)
+
+        let hasRoom = index.blocks.last.map { $0.size + size <= Self.largestBlock } ?? false
+        if !hasRoom { index.blocks.append(EntryIndex.Block(endOffset: 0, size: 0, checksum: 0, maxTimestamp: -1)) }
+        let last = index.blocks.count - 1
+        index.blocks[last].endOffset = header.nextOffset
+        index.blocks[last].size += size
+        guard header.recordCount > 0 else { return }
+        index.blocks[last].maxTimestamp = max(index.blocks[last].maxTimestamp, header.maxTimestamp)
+        index.maxTimestamp = max(index.maxTimestamp, header.maxTimestamp)
+    }
+
+    private mutating func addChecksums(of memory: UnsafeRawBufferPointer) {
+        var start = 0
+        for number in index.blocks.indices {
+            let end = start + index.blocks[number].size
+            index.blocks[number].checksum = CRC32C.of(UnsafeRawBufferPointer(rebasing: memory[start..<end]))
+            start = end
+        }
+    }
+
+    /// Adds the batches to the summary of those before them, which shows what they abort.
+    ///
+    /// - Parameter now: milliseconds since 1970.
+    mutating func summarize(into summary: inout LogSummary, now: Int64) {
+        var aborted: [AbortedTransaction] = []
+        bytes.withUnsafeBytes { memory in
+            var batches = RecordBatches(memory)
+            while let batch = try? batches.next() {
+                if let transaction = summary.add(batch) { aborted.append(transaction) }
+            }
+        }
+        setAborts(aborted)
+        index.lastStableOffset = summary.firstUnstableOffset ?? offsets.upperBound
+        index.retentionTimestamp = index.maxTimestamp >= 0 ? index.maxTimestamp : now
+    }
+
+    /// Takes over what is known of the extents with the same records, which a merge replaces.
+    mutating func takePlace(of extents: [ManifestEntry], aborted: [AbortedTransaction]) {
+        setAborts(aborted)
+        index.lastStableOffset = extents.last?.index.lastStableOffset ?? 0
+        index.retentionTimestamp = extents.map(\.index.retentionTimestamp).max() ?? 0
+    }
+
+    private mutating func setAborts(_ aborted: [AbortedTransaction]) {
+        encodedAborts = AbortedTransaction.encode(aborted)
+        index.abortCount = aborted.count
+        index.abortsChecksum = aborted.isEmpty ? 0 : encodedAborts.checksum
+    }
+
+    /// What is uploaded: the batches, and then their aborted transactions.
+    var payload: [UInt8] { encodedAborts.isEmpty ? bytes : bytes + encodedAborts }
+
+    /// - Parameter location: that of the `payload`.
     func entry(_ kind: ManifestEntry.Kind, at location: ObjectRange) -> ManifestEntry {
-        ManifestEntry(
+        var batches = location
+        if !encodedAborts.isEmpty {
+            batches.bytes = location.bytes.prefix(bytes.count)
+            batches.checksum = bytes.checksum
+        }
+        return ManifestEntry(
             kind: kind, offsets: offsets, lastEpoch: lastEpoch, hasGaps: hasGaps, size: Int64(bytes.count),
-            location: location)
+            location: batches, index: index)
     }
 }
 
 extension LeaderLogs {
     /// Reads the first extent of a range; nil if the range has no batches.
     func readExtent(
-        of partition: LedPartition, offsets: Range<Int64>, completion: @escaping RemoteCompletion<ExtentContent?>
+        of partition: LedPartition, offsets: Range<Int64>, maximumBytes: Int = ExtentContent.largest,
+        completion: @escaping RemoteCompletion<ExtentContent?>
     ) {
-        read(partition, offsets: offsets, maximumBytes: ExtentContent.largest) { result in
+        read(partition, offsets: offsets, maximumBytes: maximumBytes) { result in
             completion(
                 result.flatMap { bytes in
                     Result { () throws(RemoteError) in try ExtentContent(bytes, wanted: offsets) }

@@ -20,8 +20,14 @@ public struct PartitionCut: Sendable {
     public let size: Int64
     /// Everything below this offset was compacted.
     public let cleanedOffset: Int64
+    /// Set if the topic has `remote.storage.enable`.
+    public let tiering: TieringSettings?
 
-    public init(partition: LedPartition, offsets: Range<Int64>, size: Int64, cleanedOffset: Int64) {
+    public init(
+        partition: LedPartition, offsets: Range<Int64>, size: Int64, cleanedOffset: Int64,
+        tiering: TieringSettings? = nil
+    ) {
+        self.tiering = tiering
         self.partition = partition
         self.offsets = offsets
         self.size = size

@@ -13,7 +13,7 @@ struct ObjectWriter {
     /// Uploads bytes as an object of their own.
     func write(_ bytes: [UInt8], completion: @escaping RemoteCompletion<ObjectRange>) {
         let location = ObjectRange(object: makeID(), bytes: bytes.indices, checksum: bytes.checksum)
-        bucket.put(bytes, at: location.object.key) { completion($0.map { location }) }
+        bucket.put(bytes, as: location.object) { completion($0.map { location }) }
     }
 }
 
@@ -42,7 +42,7 @@ final class PackWriter {
     /// Uploads what has been added since the last upload.
     func flush(completion: @escaping RemoteCompletion<Void>) {
         guard !bytes.isEmpty else { return completion(.success(())) }
-        let key = exchange(&object, with: writer.makeID()).key
-        writer.bucket.put(exchange(&bytes, with: []), at: key, completion: completion)
+        let full = exchange(&object, with: writer.makeID())
+        writer.bucket.put(exchange(&bytes, with: []), as: full, completion: completion)
     }
 }

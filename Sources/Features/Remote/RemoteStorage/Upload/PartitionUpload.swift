@@ -1,24 +1,28 @@
 import BugInjection
 import Bytes
 import Controller
+import LogStorage
 import Metadata
 
 /// One partition's part in a round: its next manifest, while that is being built.
 final class PartitionUpload {
     /// How many extents a page lists. As many stay outside of pages, where merges can reach them.
-    private static var pageLength: Int { Threshold.backupManifest.isSmall ? 3 : 128 }
+    static var pageLength: Int { Threshold.backupManifest.isSmall ? 3 : 128 }
 
     let partition: LedPartition
     let previous: RemotePointer
     /// The offsets that the bucket is to have after this round.
-    let target: Range<Int64>
+    private(set) var target: Range<Int64>
     /// nil until the previous manifest is loaded, and if it is damaged.
     private(set) var manifest: Manifest?
     /// Whether this round has uploaded an extent that is not small.
     private(set) var isBusy = false
     /// Set when nothing can be appended to what the bucket has.
     var needsFullCopy = false
+    private let cut: PartitionCut
     private let store: RemoteStore
+    /// That of the manifest's records, if it is newer than the one in the manifest.
+    private var summary: LogSummary?
     private var rewrite: Rewrite?
     private var loaded: Manifest?
     private var oldestRound: Int64
@@ -30,14 +34,21 @@ final class PartitionUpload {
         self.rewrite = rewrite
         self.store = store
         oldestRound = store.round
+        self.cut = cut
         target = cut.offsets.raised(toStartOf: previous.offsets)
+        if cut.tiering?.isCopyingDisabled == true {
+            target = target.clamped(to: 0..<max(previous.offsets.upperBound, target.lowerBound))
+        }
     }
 
     /// Whether there is anything to do. There is not if a later round has come first.
     var isDue: Bool {
         guard target.upperBound >= previous.offsets.upperBound else { return false }
-        return target != previous.offsets || rewrite != nil || isManifestOld
+        return target != previous.offsets || rewrite != nil || isManifestOld || concernsTiering
     }
+
+    /// Only the manifest shows whether retention deletes records of a tiered partition.
+    private var concernsTiering: Bool { previous.isTiered || cut.tiering != nil && previous.manifest != nil }
 
     /// An idle partition would otherwise keep the whole pack of its manifest for ever.
     private var isManifestOld: Bool {
@@ -45,7 +56,7 @@ final class PartitionUpload {
         return object.store != store.id || object.round < store.fence
     }
 
-    /// Begins the next manifest from the previous one, which is nil if it is damaged.
+    /// Begins the next manifest from the previous one, which is nil if it is damaged or of version 0.
     func begin(with previousManifest: Manifest?) {
         loaded = previousManifest
         manifest = previousManifest
@@ -56,8 +67,8 @@ final class PartitionUpload {
 
     /// A rewrite that does not fit is dropped, and a later round plans another one.
     private func apply(_ rewrite: Rewrite) {
-        // A full copy needs no earlier manifest.
-        guard manifest != nil || rewrite.copied != nil else { return }
+        // A merge brings no summary, so it needs the earlier manifest. That may be damaged, or its pointer have been reset.
+        guard rewrite.copied != nil || manifest?.offsets != nil else { return }
         var next = manifest ?? Manifest()
         guard next.replaceRecords(with: rewrite.extents) else { return }
         next.removeRecords(before: target.lowerBound)
@@ -70,10 +81,33 @@ final class PartitionUpload {
             guard copied.offsets.lowerBound <= target.lowerBound else { return }
             next.copiedCleanedOffset = copied.cleanedOffset
             next.copyRound = rewrite.round
+            if offsets.upperBound == copied.offsets.upperBound { summary = rewrite.summary }
         }
         manifest = next
         oldestRound = rewrite.round
     }
+
+    // MARK: Retention
+
+    /// Removes the extents of a tiered partition that retention does not keep. The replicas then raise their logs' starts.
+    ///
+    /// - Returns: a page with such extents. `replacePage` has to follow, and then another call.
+    func enforceRetention(now: Int64) -> ManifestEntry? {
+        guard previous.isTiered, let manifest, let settings = cut.tiering else { return nil }
+        let expired = settings.expiredEntries(of: manifest, now: now)
+        if let lastExtent = expired.last(where: { $0.kind != .page }) {
+            target = lastExtent.offsets.upperBound..<target.upperBound
+            self.manifest?.removeRecords(before: target.lowerBound)
+        }
+        return expired.last?.kind == .page ? expired.last : nil
+    }
+
+    func replacePage(by extents: [ManifestEntry]) {
+        let isReplaced = manifest?.replaceRecords(with: extents)
+        precondition(isReplaced == true, "a page has the offsets of its extents")
+    }
+
+    // MARK: New records
 
     /// The offsets that have yet to be uploaded; nil if there are none, or they cannot be appended.
     var missingOffsets: Range<Int64>? {
@@ -82,10 +116,30 @@ final class PartitionUpload {
         return end < target.upperBound ? end..<target.upperBound : nil
     }
 
+    /// Completes the index of the next extent. `append` has to follow, unless the whole round fails.
+    func summarize(_ content: inout ExtentContent, now: Int64) {
+        guard var next = summary.take() ?? manifest?.summary else {
+            preconditionFailure("a loaded manifest has a summary")
+        }
+        content.summarize(into: &next, now: now)
+        summary = next
+    }
+
+    /// Puts the summary into the manifest, when the round has appended all its extents.
+    func storeSummary(now: Int64) {
+        guard var summary = summary.take() else { return }
+        // Only replicas of a tiered partition begin with the summary. For any other, the open transactions are enough.
+        summary.removeProducers(silentSince: cut.tiering.map { now - $0.producerExpirationMs } ?? .max)
+        summary.removeEpochs(before: target.lowerBound)
+        manifest?.encodedSummary = summary.encoded
+    }
+
     func append(_ extent: ManifestEntry) {
         manifest?.append(extent)
         if extent.kind == .extent { isBusy = true }
     }
+
+    // MARK: The result
 
     /// Old extents that are to be moved into a page; nil if there are not enough.
     var extentsForPage: [ManifestEntry]? {
@@ -101,7 +155,7 @@ final class PartitionUpload {
         guard let offsets = page.offsets, let last = extents.last else { return }
         let entry = ManifestEntry(
             kind: .page, offsets: offsets, lastEpoch: last.lastEpoch, hasGaps: extents.contains(where: \.hasGaps),
-            size: page.size, location: location)
+            size: page.size, location: location, index: EntryIndex(ofPage: extents))
         let isReplaced = manifest?.replaceRecords(with: [entry])
         precondition(isReplaced == true, "a page has the offsets of its extents")
     }
@@ -109,7 +163,15 @@ final class PartitionUpload {
     /// Whether the partition gets a new pointer.
     var hasChanged: Bool {
         guard let manifest else { return false }
+        if isTiered != previous.isTiered { return true }
         return manifest != loaded || isManifestOld || target.lowerBound > previous.offsets.lowerBound
+    }
+
+    /// See `RemotePointer.isTiered`. The topic may have been compacted until lately. The gaps from that time call for a
+    /// full copy, and are all behind the uploads once those have reached a cut.
+    private var isTiered: Bool {
+        guard cut.tiering != nil, let offsets = manifest?.offsets else { return false }
+        return previous.isTiered || offsets.upperBound == cut.offsets.upperBound
     }
 
     /// - Parameter location: where the new manifest is; nil if it has no entries.
@@ -119,6 +181,8 @@ final class PartitionUpload {
         next.lastEpoch = manifest?.entries.last?.lastEpoch ?? .unknown
         next.size = manifest?.size ?? 0
         next.manifest = location
+        next.isTiered = isTiered
+        if isTiered { next.maxTimestamp = manifest?.entries.map(\.index.maxTimestamp).max() ?? -1 }
         return PointerCommit(
             partition: partition.key, leaderEpoch: partition.leaderEpoch, previous: previous, next: next,
             oldestRound: oldestRound)

@@ -5,7 +5,7 @@ import Metadata
 
 /// A broker's uploads in one round. The steps follow each other, each for all partitions:
 ///
-/// 1. *Load* the previous manifests that are not cached.
+/// 1. *Load* the previous manifests that are not cached, and apply retention to those of tiered partitions.
 /// 2. *Upload* the new records. Partitions take turns until the time is up.
 /// 3. *Write* the pages and the new manifests.
 /// 4. *Commit* the new pointers to the metadata.
@@ -56,7 +56,10 @@ final class RoundUpload {
         let first = uploads.isEmpty ? 0 : Int(writer.bucket.environment.randomNumber() % UInt64(uploads.count))
         let order = Array(uploads[first...] + uploads[..<first])
         let loaded = orFail(completion) { [self] in uploadRecords(of: order) }
-        order.forEach(limit: Bucket.parallelRequests, loadManifest, completion: loaded)
+        let prepare = { [self] (upload: PartitionUpload, done: @escaping RemoteCompletion<Void>) in
+            loadManifest(of: upload, done: orFail(done) { [self] in enforceRetention(of: upload, done: done) })
+        }
+        order.forEach(limit: Bucket.parallelRequests, prepare, completion: loaded)
     }
 
     // MARK: Loading
@@ -73,17 +76,38 @@ final class RoundUpload {
         guard !isTimeUp else { return done(.success(())) }
         writer.bucket.readManifest(at: location) { [self] result in
             switch result {
+            case .success(let manifest) where manifest.summary == nil:
+                // It is of version 0. A full copy gives the records their indexes.
+                upload.begin(with: nil)
             case .success(let manifest):
                 cache.set(manifest, of: upload.partition.key, at: location)
                 upload.begin(with: manifest)
             case .failure(let error) where error.isDamage:
-                // The disk has all records, so a full copy repairs the backup.
+                // A full copy repairs the backup, if the disk has all records.
                 problems.append((upload.partition.key, error))
                 upload.begin(with: nil)
             case .failure(let error):
                 return done(.failure(error))
             }
             done(.success(()))
+        }
+    }
+
+    private func enforceRetention(of upload: PartitionUpload, done: @escaping RemoteCompletion<Void>) {
+        guard let page = upload.enforceRetention(now: writer.bucket.environment.expiryClockMs), !isTimeUp else {
+            return done(.success(()))
+        }
+        writer.bucket.readExtents(ofPage: page) { [self] result in
+            switch result {
+            case .success(let extents):
+                upload.replacePage(by: extents)
+                enforceRetention(of: upload, done: done)
+            case .failure(let error) where error.isDamage:
+                problems.append((upload.partition.key, error))
+                done(.success(()))
+            case .failure(let error):
+                done(.failure(error))
+            }
         }
     }
 
@@ -117,11 +141,16 @@ final class RoundUpload {
     /// 1. The bucket has a value for some key.
     /// 2. During an outage the key gets a tombstone, which compaction later removes with the value.
     /// 3. The bucket would keep the value for ever. Likewise it could keep an aborted batch, and miss its marker.
+    ///
+    /// A tiered log is not compacted. Its gaps come from a recovery or a mirror, and no copy ever had records in them.
     private func append(_ content: ExtentContent?, to upload: PartitionUpload, done: @escaping () -> Void) {
-        guard let content, !content.hasGaps || PlantedBug.compactedRangeAppended.isOn else {
+        let allowsGaps = upload.previous.isTiered || PlantedBug.compactedRangeAppended.isOn
+        guard var summarized = content, !summarized.hasGaps || allowsGaps else {
             upload.needsFullCopy = true
             return done()
         }
+        upload.summarize(&summarized, now: writer.bucket.environment.wallClockMs)
+        let content = summarized
         // The small rest of a busy partition is not packed. Its merge would cost a request too.
         let isPacked = content.bytes.count < ExtentContent.smallLimit && !upload.isBusy
         let written: RemoteCompletion<ObjectRange> = { [self] result in
@@ -135,9 +164,9 @@ final class RoundUpload {
             done()
         }
         if isPacked {
-            recordPacks.add(content.bytes, completion: written)
+            recordPacks.add(content.payload, completion: written)
         } else {
-            writer.write(content.bytes, completion: written)
+            writer.write(content.payload, completion: written)
         }
     }
 
@@ -147,6 +176,7 @@ final class RoundUpload {
         let written = orFail(completion) { [self] in
             manifestPacks.flush(completion: orFail(completion, then: commitPointers))
         }
+        for upload in uploads { upload.storeSummary(now: writer.bucket.environment.expiryClockMs) }
         let changed = uploads.filter(\.hasChanged)
         changed.forEach(limit: Self.parallelExtents, writeManifest, completion: written)
     }

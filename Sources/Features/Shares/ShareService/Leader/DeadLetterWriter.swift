@@ -82,6 +82,8 @@ private struct DeadLetterAttempt {
         case failed(String)
     }
 
+    private static let downloadPollInterval = Interval.milliseconds(50)
+
     let partition: SharePartition
     let letters: DeadLetters
     let topic: String
@@ -122,6 +124,9 @@ private struct DeadLetterAttempt {
         }
         partition.readBatches(from: letters.firstOffset, maxBytes: 1 << 20) { outcome in
             switch outcome {
+            case .success(let originals) where originals.isDownloading:
+                guard !partition.isClosed else { return completion(.failed("the partition is closed")) }
+                environment.loop.schedule(after: Self.downloadPollInterval) { readOriginals() }
             case .success(let originals):
                 encode(originals: originals.bytes, below: highWatermark)
             case .failure(let error) where error.code == .corruptMessage || !partition.rules.copiesRecords:

@@ -31,6 +31,9 @@ final class SharePartition: PartitionSubscriber {
     var subscriberIndex = 0
     /// The size of the last batch that was read, to estimate how many bytes the next fetch needs.
     var lastBatch = (bytes: 1 << 10, records: 1)
+    /// Set while available records are being downloaded from the bucket. To wake a fetch for them would only make it wait
+    /// again. Any change clears it.
+    var awaitsDownload = false
     private var contenders = ShareContenders<ShareFetchID>()
     private let deadLetterWriter = DeadLetterWriter()
     /// Runs until the next lock or pause ends.
@@ -136,7 +139,7 @@ final class SharePartition: PartitionSubscriber {
     }
 
     private func wakeFetches() {
-        guard let records, !storage.isFailing else { return }
+        guard let records, !storage.isFailing, !awaitsDownload else { return }
         let fetches = contenders.wake(for: records, below: readableEnd, now: now, rules: rules)
         for fetch in fetches { environment.wake(fetch) }
     }
@@ -185,6 +188,7 @@ final class SharePartition: PartitionSubscriber {
         // First, since it changes the records further.
         finishUndeliverableRecords()
         storeChanges()
+        awaitsDownload = false
         wakeFetches()
         scheduleTimer()
     }
@@ -249,6 +253,7 @@ final class SharePartition: PartitionSubscriber {
         if hasLogStartMoved {
             recordsDidChange()
         } else {
+            awaitsDownload = false
             wakeFetches()
         }
     }
@@ -257,6 +262,8 @@ final class SharePartition: PartitionSubscriber {
 
     /// Expires waiters and silent members, and closes the partition if nothing needs it. It is called every second.
     func sweep() {
+        // A download for which the cache had no room has not begun, so nothing would announce its end.
+        if awaitsDownload { recordsDidChange() }
         expireWaiters()
         contenders.removeSilentMembers(now: now)
         // The remaining members may hold more locks now.

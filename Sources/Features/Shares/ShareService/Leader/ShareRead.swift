@@ -88,7 +88,7 @@ final class ShareRead {
             if acquisition == nil {
                 acquisition = partition.beginAcquisition(by: order.member.id, demand: order.demand)
             }
-            guard let (offsets, maxBytes) = nextRead() else {
+            guard let (offsets, maxBytes, availableEnd) = nextRead() else {
                 finishPartition()
                 continue
             }
@@ -99,7 +99,7 @@ final class ShareRead {
             let readsCommitted = partition.rules.readsCommitted && !PlantedBug.shareDeliversAbortedRecords.isOn
             partition.readBatches(from: offsets.lowerBound, maxBytes: maxBytes, readsCommitted: readsCommitted) {
                 [self] outcome in
-                readEnded(outcome, offsets: offsets)
+                readEnded(outcome, offsets: offsets, availableEnd: availableEnd)
                 hasReadEnded = true
                 if hasLeftLoop { readRemainingPartitions() }
             }
@@ -112,7 +112,8 @@ final class ShareRead {
     }
 
     /// Plans a read from the first available offset to the readable end. Returns nil if there is nothing to read.
-    private func nextRead() -> (offsets: Range<Int64>, maxBytes: Int)? {
+    /// `availableEnd` is the end of the run of available offsets with which the read begins.
+    private func nextRead() -> (offsets: Range<Int64>, maxBytes: Int, availableEnd: Int64)? {
         guard workBudget > 0, let position, let acquisition, let records = partition.records else { return nil }
         guard order.remainingBytes > 0 || !acquisition.demand.hasRecords else { return nil }
         let end = partition.readableEnd
@@ -124,17 +125,26 @@ final class ShareRead {
         let sample = partition.lastBatch
         // One batch more, since the first record may be in the middle of one.
         let estimatedBytes = recordCount * sample.bytes / sample.records + sample.bytes
-        return (available.lowerBound..<end, min(order.remainingBytes, workBudget, estimatedBytes))
+        return (available.lowerBound..<end, min(order.remainingBytes, workBudget, estimatedBytes), available.upperBound)
     }
 
-    private func readEnded(_ outcome: Result<SharePartition.Batches, ShareError>, offsets: Range<Int64>) {
+    private func readEnded(
+        _ outcome: Result<SharePartition.Batches, ShareError>, offsets: Range<Int64>, availableEnd: Int64
+    ) {
         position = nil
         guard offsets.lowerBound >= partition.hosted.log.logStartOffset else {
             // The records were deleted during the read. The partition skips them, and the member gets no error.
             partition.recordsDidChange()
             return
         }
+        // The pass may go on behind retries, but never behind records that have not been delivered yet.
+        let areRetries = availableEnd <= partition.records?.nextOffset ?? 0
+        let nextRun = areRetries && availableEnd < offsets.upperBound ? availableEnd : nil
         switch outcome {
+        case .success(let read) where read.isDownloading && !PlantedBug.shareSkipsRemoteRecords.isOn:
+            leaveRemoteRecords(goingOnAt: nextRun)
+        case .failure where nextRun != nil && offsets.lowerBound < partition.hosted.log.localStartOffset:
+            leaveRemoteRecords(goingOnAt: nextRun)
         case .failure(let error):
             if batches.isEmpty { failed.append(SharedRecords(key: partition.hosted.key, error: error.code)) }
             partition.recordsDidChange()
@@ -152,6 +162,13 @@ final class ShareRead {
                 self.acquisition = acquisition
             }
         }
+    }
+
+    /// Leaves records available that the bucket has not delivered. They must not hold up the newer ones on the disk.
+    private func leaveRemoteRecords(goingOnAt offset: Int64?) {
+        partition.awaitsDownload = true
+        workBudget -= Self.minimumReadCost
+        position = offset
     }
 
     /// Acquires the available records of the batches in `bytes`, and finishes offsets that have nothing to deliver.
@@ -290,6 +307,8 @@ extension SharePartition {
     struct Batches {
         let bytes: [UInt8]
         let aborted: AbortedTransactionFilter
+        /// Whether there are no bytes only because they are still on their way from the bucket.
+        let isDownloading: Bool
     }
 
     /// Copies committed batches from the one with this offset on: at least one, if there is any. It completes at once
@@ -309,7 +328,8 @@ extension SharePartition {
             guard bytes.count == fetched.byteCount else { return completion(.failure(ShareError(.kafkaStorageError))) }
             let transactions = fetched.header.abortedTransactions ?? []
             let aborted = AbortedTransactionFilter(transactions.map { ($0.producerId, $0.firstOffset) })
-            completion(.success(Batches(bytes: bytes, aborted: aborted)))
+            completion(
+                .success(Batches(bytes: bytes, aborted: aborted, isDownloading: fetched.isRemote && bytes.isEmpty)))
         }
     }
 }

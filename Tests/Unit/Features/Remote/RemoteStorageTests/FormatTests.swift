@@ -9,7 +9,7 @@ import Testing
 /// The objects in a bucket outlive the version that wrote them.
 @Suite struct FormatTests {
     private let key = ObjectKey("an/object")
-    private let manifest = Manifest(entries: [Samples.entry(2..<9, .page), Samples.entry(9..<12, .packedExtent)])
+    private let manifest = Manifest(entries: [Samples.entry(0..<2, .page), Self.indexedEntry])
     private let identity = StoreIdentity(id: StoreID(1), clusterID: "cluster", creationTime: 2, lender: StoreID(3))
     private let point = RestorePoint(
         name: Samples.name(round: 10, time: 99), clusterID: "cluster",
@@ -30,14 +30,38 @@ import Testing
         #expect(decoded.image == point.image)
     }
 
+    private static var indexedEntry: ManifestEntry {
+        var entry = Samples.entry(2..<9, .packedExtent, size: 10)
+        entry.index = EntryIndex(
+            blocks: [EntryIndex.Block(endOffset: 9, size: 10, checksum: 8, maxTimestamp: 20)], maxTimestamp: 20,
+            retentionTimestamp: 20, lastStableOffset: 6, abortCount: 1, abortsChecksum: 9)
+        return entry
+    }
+
     /// These bytes were written by hand. Varlongs are in zigzag form, so 2 is written as 4.
+    private func manifestUpToIndex(version: UInt8) -> [UInt8] {
+        var bytes = Array("MRTM".utf8)
+        bytes += [version, 0, 0, 1]  // cleaned offset, round of the copy, entries
+        bytes += [1, 4, 14, 6, 0, 20]  // kind, first offset, offsets, epoch, gaps, size
+        bytes += [0, 0, 0, 0, 0, 0, 0, 0xA, 10, 0, 0, 0, 0, 0, 0, 0, 2]  // store, round, random
+        bytes += [0, 20, 0, 0, 0, 7]  // position, length, checksum
+        return bytes
+    }
+
     @Test func theFormatOfAManifestIsFixed() {
-        var expected = Array("MRTM".utf8)
-        expected += [0, 0, 0, 1]  // version, cleaned offset, round of the copy, entries
-        expected += [1, 4, 14, 6, 0, 20]  // kind, first offset, offsets, epoch, gaps, size
-        expected += [0, 0, 0, 0, 0, 0, 0, 0xA, 10, 0, 0, 0, 0, 0, 0, 0, 2]  // store, round, random
-        expected += [0, 20, 0, 0, 0, 7]  // position, length, checksum
-        #expect(Manifest(entries: [Samples.entry(2..<9, .packedExtent, size: 10)]).encoded == withChecksum(expected))
+        var expected = manifestUpToIndex(version: 1)
+        expected += [40, 0, 6, 2, 0, 0, 0, 9]  // the two timestamps, unstable offsets, aborts, their checksum
+        expected += [1, 0, 20, 0, 0, 0, 8, 0]  // blocks; offsets after it, size, checksum, timestamp
+        expected += [2, 0xAB, 0xCD]  // summary
+        var manifest = Manifest(entries: [Self.indexedEntry])
+        manifest.encodedSummary = [0xAB, 0xCD]
+        #expect(manifest.encoded == withChecksum(expected))
+    }
+
+    @Test func aManifestOfVersion0IsReadWithoutASummary() throws {
+        let old = try Manifest.decode(withChecksum(manifestUpToIndex(version: 0)), of: key).get()
+        #expect(old.entries == [Samples.entry(2..<9, .packedExtent, size: 10)])
+        #expect(old.summary == nil)
     }
 
     @Test func everyChangedOrMissingByteIsDamage() {
@@ -54,7 +78,7 @@ import Testing
     /// A leader replaces a damaged manifest. It must not do that to one that it merely cannot read.
     @Test func aLaterVersionIsNoDamage() {
         var content = manifest.encoded.dropLast(4)
-        content[4] = 1
+        content[4] = 2
         let error = #expect(throws: RemoteError.self) { try Manifest.decode(withChecksum(content), of: key).get() }
         #expect(error?.isDamage == false)
     }

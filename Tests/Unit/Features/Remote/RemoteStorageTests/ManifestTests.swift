@@ -32,18 +32,19 @@ import Testing
 
 @Suite struct RewritePlanTests {
     private func plan(
-        _ manifest: Manifest, fence: Int64 = 0, logSize: Int64 = 1_000, cleanedOffset: Int64 = 0
+        _ manifest: Manifest, fence: Int64 = 0, logSize: Int64 = 1_000, cleanedOffset: Int64 = 0,
+        tiering: TieringSettings? = nil
     ) -> RewritePlan? {
         let cut = PartitionCut(
             partition: LedPartition(key: Samples.partition, leaderEpoch: 4), offsets: 0..<1_000, size: logSize,
-            cleanedOffset: cleanedOffset)
+            cleanedOffset: cleanedOffset, tiering: tiering)
         return RewritePlan(for: manifest, cut: cut, store: Samples.store(fence: fence))
     }
 
     @Test func packedExtentsAreMergedWhenThereAreMany() {
         let entries = (0..<64).map { Samples.entry($0..<$0 + 1, .packedExtent) }
         #expect(plan(Manifest(entries: entries.dropLast())) == nil)
-        #expect(plan(Manifest(entries: entries)) == .merge(0..<64))
+        #expect(plan(Manifest(entries: entries)) == .merge(entries))
     }
 
     @Test func anOldPackIsEmptiedTogetherWithTheSmallExtentsBeforeIt() {
@@ -51,7 +52,7 @@ import Testing
             Samples.entry(0..<10, size: 201), Samples.entry(10..<20), Samples.entry(20..<30, .packedExtent),
         ])
         #expect(plan(manifest, fence: 5) == nil)
-        #expect(plan(manifest, fence: 6) == .merge(10..<30))
+        #expect(plan(manifest, fence: 6) == .merge(Array(manifest.entries[1...])))
     }
 
     @Test func aCompactionIsCopiedSoonIfItHasRemovedMuchAndElseInTime() {
@@ -65,5 +66,21 @@ import Testing
 
     @Test func aRestoredClusterCopiesWhatItHasBorrowed() {
         #expect(plan(Manifest(entries: [Samples.entry(0..<10, store: StoreID(0xB))])) == .fullCopy)
+    }
+
+    @Test func aTieredPartitionCopiesBorrowedExtentsFromTheBucket() {
+        let borrowed = [
+            Samples.entry(10..<20, store: StoreID(0xB)), Samples.entry(20..<30, .packedExtent, store: StoreID(0xB)),
+        ]
+        let manifest = Manifest(entries: [Samples.entry(0..<10)] + borrowed + [Samples.entry(30..<40)])
+        #expect(plan(manifest, fence: 6, cleanedOffset: 5, tiering: TieringSettings()) == .adopt(borrowed))
+    }
+
+    @Test func anOldExtentOfATieredPartitionIsLeftToExpire() {
+        var packed = Samples.entry(10..<20, .packedExtent)
+        packed.index.retentionTimestamp = 501
+        let manifest = Manifest(entries: [Samples.entry(0..<10), packed])
+        #expect(plan(manifest, fence: 6, tiering: TieringSettings(segmentMs: 1_002)) == .merge(manifest.entries))
+        #expect(plan(manifest, fence: 6, tiering: TieringSettings(segmentMs: 1_000)) == .merge([packed]))
     }
 }

@@ -133,5 +133,6 @@ final class FakeReplica: FollowedPartition {
 }
 
 extension FollowedPartition where Self: AnyObject {
+    func restartAtEndOfTier(completion: @escaping (Bool) -> Void) { completion(false) }
     var identity: ObjectIdentifier { ObjectIdentifier(self) }
 }

@@ -37,9 +37,11 @@ export function topicPage(signal, topic) {
 
 function summary({ partitions, ...topic }) {
   const faults = { offline: partitions.filter(isOffline).length, underReplicated: partitions.filter(isUnderReplicated).length };
+  const backup = { "In bucket": format.bytes(topic.remoteSize), "Backup age": format.duration(topic.restorePointAgeMs) };
   return stats({
     Records: format.number(topic.records),
     Size: format.bytes(topic.size),
+    ...(topic.remoteSize == null ? {} : backup),
     Partitions: [format.number(partitions.length), " ", health(faults)],
     Replicas: partitions[0]?.replicas.length,
     "Records in": format.rate(topic.recordsInPerSecond),
@@ -52,6 +54,11 @@ function offlineReason({ awaitedBrokers }) {
   if (!awaitedBrokers) return null;
   if (awaitedBrokers.length === 0) return h("small", "No replica is known to have all records");
   return h("small", `Waits for broker ${awaitedBrokers.join(" or ")}`);
+}
+
+/** The disk of a tiered partition has only its newest records. */
+function sizes(size, { localStartOffset, remoteSize }) {
+  return [format.bytes(size), localStartOffset != null && h("small", `${format.bytes(remoteSize)} in bucket`)];
 }
 
 function partitionList(signal, poll, topic) {
@@ -70,7 +77,7 @@ function partitionList(signal, poll, topic) {
       sortable(numeric("Start offset", "startOffset")),
       sortable(numeric("End offset", "endOffset")),
       sortable(numeric("Records", "records")),
-      sortable(numeric("Size", "size", format.bytes)),
+      sortable(numeric("Size", "size", sizes)),
     ],
   });
 }

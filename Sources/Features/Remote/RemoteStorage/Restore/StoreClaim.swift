@@ -1,0 +1,70 @@
+import Controller
+import Metadata
+
+/// Moves a running cluster into a new store, when another cluster has written to its old one.
+///
+/// It *reads* the newest metadata, *creates* the store, *pins* the present pointers in the old store, and *switches* the
+/// metadata. The pointers stay as they are, so the cluster then borrows their objects as a restored one does. A claim that
+/// fails leaves at most the pin and an empty store, which `StoreRemoval` deletes.
+public struct StoreClaim {
+    private let parts: RoundDriver.Parts
+
+    public init(_ parts: RoundDriver.Parts) { self.parts = parts }
+
+    /// - Parameter completion: gets the id of the new store.
+    public func run(completion: @escaping RemoteCompletion<StoreID>) {
+        parts.metadata.decide { controller in
+            ControllerResult(reply: controller.image)
+        } completion: { image in
+            guard let image else { return completion(.failure(.metadataNotStored)) }
+            guard let old = image.remote.store else { return completion(.failure(.other("no backup is running"))) }
+            let identified = orFail(completion) { (_: StoreIdentity) in
+                createStore(replacing: old, image: image, completion: completion)
+            }
+            parts.bucket.readIdentity(of: old.id, completion: identified)
+        }
+    }
+
+    private func createStore(
+        replacing old: RemoteStore, image: ClusterImage, completion: @escaping RemoteCompletion<StoreID>
+    ) {
+        let environment = parts.bucket.environment
+        let new = RemoteStore(
+            id: StoreID(environment.randomNumber()), url: parts.settings.url, lender: old.id,
+            creationTime: environment.wallClockMs)
+        let identity = StoreIdentity(
+            id: new.id, clusterID: parts.clusterID, creationTime: new.creationTime, lender: old.id)
+        let name = PointName(
+            round: old.round, time: new.creationTime, isComplete: false, floor: 0, token: old.roundToken)
+        let pin = RestorePoint(
+            name: name, clusterID: parts.clusterID, image: RestorePoint.image(atCut: image, atEnd: image),
+            shortfalls: [])
+        let pinned = orFail(completion) { switchStore(to: new, pinned: image.remote, completion: completion) }
+        let created = orFail(completion) {
+            parts.bucket.put(pin.encoded, at: BucketLayout.pin(of: new.id, in: old.id), completion: pinned)
+        }
+        parts.bucket.write(identity, completion: created)
+    }
+
+    private func switchStore(to new: RemoteStore, pinned: RemoteImage, completion: @escaping RemoteCompletion<StoreID>)
+    {
+        parts.metadata.decide { controller in
+            controller.switchStore(to: new, pinned: pinned)
+        } completion: { isSwitched in
+            guard let isSwitched else { return completion(.failure(.metadataNotStored)) }
+            let refusal = RemoteError.other(
+                "the backup has gone on meanwhile. Remove the unused store \(new.id) with 'martlet remote remove'")
+            completion(isSwitched ? .success(new.id) : .failure(refusal))
+        }
+    }
+}
+
+extension Controller {
+    /// The reply is false if a pointer has changed since the pin, which then would not protect its objects.
+    fileprivate func switchStore(to new: RemoteStore, pinned: RemoteImage) -> ControllerResult<Bool> {
+        guard image.remote.store?.id == new.lender, image.remote.sortedPointers == pinned.sortedPointers else {
+            return ControllerResult(reply: false)
+        }
+        return ControllerResult(records: [.remote(.state(.running(new)))], reply: true)
+    }
+}

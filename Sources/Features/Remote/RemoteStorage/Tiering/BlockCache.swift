@@ -1,0 +1,327 @@
+import BugInjection
+import Bytes
+import LogStorage
+import MartletCollections
+import Metadata
+
+/// The blocks of tiered partitions that the readers of one shard have asked for, or are expected to ask for next.
+///
+/// A download belongs to the cache, and not to a fetch. So it goes on when a fetch times out, and readers of the same records
+/// share it. A block is *being listed*, *listed*, *downloading*, and then *ready* or *failed*. A failed one is forgotten
+/// after a second, and the next read begins anew with the newest pointer. Nothing is stored on the disk.
+public final class BlockCache {
+    /// What the cache has to tell its shard.
+    public enum Event {
+        /// A reader that was told to wait should look again.
+        case wake
+        case failed(RemoteError)
+    }
+
+    /// A ready block stays at least so long after its arrival, or after a reader has last asked for it.
+    private static let protectionMs: Int64 = 10_000
+    /// If that was the last block before the disk, no later request shows that its reader has gone on.
+    private static let lastBlockProtectionMs: Int64 = 1_000
+    private static let retryDelayMs: Int64 = 1_000
+    /// Readers get an error when they have waited so long.
+    private static let patienceMs: Int64 = 30_000
+    /// The most blocks that are downloaded ahead of one reader.
+    private static let largestWindow = 32
+
+    private enum State {
+        /// The slot has one offset, until the bounds of its block are known.
+        case listing
+        case listed(BlockLocation)
+        case downloading
+        case ready(RemoteBlock)
+        case failed(RemoteError)
+    }
+
+    private final class Slot {
+        let offsets: Range<Int64>
+        /// The manifest in which the block was looked up.
+        let manifest: ObjectRange?
+        /// Whether the slot stands for one offset whose block is not known. It is being listed, or that has failed.
+        let isPlaceholder: Bool
+        var state: State
+        /// The bytes that count against the capacity.
+        var cost = 0
+        var isAwaited = false
+        /// How many blocks are downloaded ahead when a reader reaches this one. It doubles from block to block.
+        var window = 1
+        var protectedUntilMs: Int64 = 0
+
+        init(_ offsets: Range<Int64>, manifest: ObjectRange?, state: State) {
+            self.offsets = offsets
+            self.manifest = manifest
+            self.state = state
+            isPlaceholder = if case .listing = state { true } else { false }
+        }
+    }
+
+    private final class Partition {
+        let key: PartitionKey
+        /// By offset, without overlaps.
+        var slots: [Slot] = []
+        var pointer = RemotePointer()
+        /// The sum of the costs of its slots.
+        var size = 0
+        var lastReadMs: Int64 = 0
+        /// Since when readers have waited without any download succeeding.
+        var waitingSinceMs: Int64?
+
+        init(_ key: PartitionKey) { self.key = key }
+
+        /// The index of the slot with an offset, or that at which such a slot belongs.
+        func place(of offset: Int64) -> Int { slots.partitionPoint { $0.offsets.upperBound > offset } }
+
+        func slot(at offset: Int64) -> Slot? {
+            let place = place(of: offset)
+            return place < slots.count && slots[place].offsets.contains(offset) ? slots[place] : nil
+        }
+    }
+
+    private let source: any BlockSource
+    private let environment: any RemoteEnvironment
+    private let capacity: Int
+    private let report: (PartitionKey, Event) -> Void
+    private var partitions: [PartitionKey: Partition] = [:]
+    /// Before this time, no block can be evicted.
+    private var nextEvictionMs = Int64.min
+    /// Before this time, no partition is expected to have a block to spare.
+    private var nextTakingMs = Int64.min
+    private var isSweepScheduled = false
+    /// The bytes of the blocks that are ready or on their way.
+    public private(set) var size = 0
+
+    /// - Parameter capacity: in bytes. One block more than that may be held.
+    public init(
+        capacity: Int, source: any BlockSource, environment: any RemoteEnvironment,
+        report: @escaping (PartitionKey, Event) -> Void
+    ) {
+        self.capacity = Threshold.backupManifest.isSmall ? 8 * ExtentContent.largestBlock : capacity
+        self.source = source
+        self.environment = environment
+        self.report = report
+    }
+
+    private var nowMs: Int64 { environment.nowMs }
+
+    // MARK: Reading
+
+    /// Looks for the block with an offset of the pointer, and begins the downloads that its reader needs next. If the cache
+    /// has no room, none begins and no event follows. The reader then has to come back by itself.
+    ///
+    /// - Parameter localStartOffset: the reader needs no blocks from here on.
+    public func block(
+        at offset: Int64, of key: PartitionKey, pointer: RemotePointer, localStartOffset: Int64
+    ) -> RemoteBlockLookup {
+        let partition = partitions[key] ?? addPartition(key)
+        partition.pointer = pointer
+        partition.lastReadMs = nowMs
+        // Its reader has gone on, so the block before makes room if any is needed.
+        if let passed = partition.slot(at: offset - 1), passed.offsets.upperBound == offset {
+            protect(passed, forMs: 0)
+        }
+        if let slot = partition.slot(at: offset), isOutdated(slot, of: partition, localStartOffset: localStartOffset) {
+            remove(slot, from: partition)
+        }
+        guard let slot = request(offset, of: partition) else { return .downloading }
+        switch slot.state {
+        case .ready(let block):
+            let isLast = block.offsets.upperBound >= localStartOffset
+            protect(slot, forMs: isLast ? Self.lastBlockProtectionMs : Self.protectionMs)
+            readAhead(after: slot, of: partition, upTo: min(localStartOffset, pointer.offsets.upperBound))
+            return .ready(block)
+        case .failed(let error) where error.isDamage:
+            return .damaged
+        case .listing, .listed, .downloading, .failed:
+            slot.isAwaited = true
+            let sinceMs = partition.waitingSinceMs ?? nowMs
+            partition.waitingSinceMs = sinceMs
+            return nowMs - sinceMs < Self.patienceMs ? .downloading : .unavailable
+        }
+    }
+
+    private func isOutdated(_ slot: Slot, of partition: Partition, localStartOffset: Int64) -> Bool {
+        switch slot.state {
+        case .ready(let block): block.isOutdated(localStartOffset: localStartOffset)
+        // A merge may have replaced the object, and garbage collection have deleted it.
+        case .failed(let error): error.isDamage && slot.manifest != partition.pointer.manifest
+        case .listing, .listed, .downloading: false
+        }
+    }
+
+    /// The readers share half of the capacity for this, so that there is room for the blocks that they wait for.
+    private func readAhead(after slot: Slot, of partition: Partition, upTo end: Int64) {
+        let share = capacity / (2 * partitions.count * ExtentContent.largestBlock)
+        let window = min(slot.window, share, Self.largestWindow)
+        var offset = slot.offsets.upperBound
+        for _ in 0..<window where offset < end {
+            guard let next = request(offset, of: partition) else { return }
+            next.window = max(next.window, 2 * window)
+            if next.isPlaceholder { return }
+            // A slow reader would otherwise lose these blocks before it has reached them.
+            protect(next, forMs: Self.protectionMs)
+            offset = next.offsets.upperBound
+        }
+    }
+
+    // MARK: Downloading
+
+    /// Returns the slot of an offset, after beginning what it needs next; nil if there is no room for that.
+    private func request(_ offset: Int64, of partition: Partition) -> Slot? {
+        guard let slot = partition.slot(at: offset) else {
+            return makeRoom(for: partition) ? list(from: offset, of: partition) : nil
+        }
+        guard case .listed(let location) = slot.state else { return slot }
+        protect(slot, forMs: Self.protectionMs)
+        guard makeRoom(for: partition) else { return nil }
+        download(location, into: slot, of: partition)
+        return slot
+    }
+
+    private func list(from offset: Int64, of partition: Partition) -> Slot {
+        let slot = Slot(offset..<offset + 1, manifest: partition.pointer.manifest, state: .listing)
+        partition.slots.insert(slot, at: partition.place(of: offset))
+        setCost(of: slot, in: partition, to: ExtentContent.largestBlock)
+        source.listBlocks(of: partition.pointer, from: offset) { [self] result in
+            switch result {
+            case .success(let locations): replace(slot, by: locations, in: partition)
+            case .failure(let error): fail(slot, of: partition, with: error)
+            }
+        }
+        return slot
+    }
+
+    /// Puts blocks in the place of a slot that was being listed, as far as no other block has their offsets.
+    ///
+    /// The placeholders of other readers give way. Their offsets may lie in a gap, and a block that ended there would have no
+    /// batch for a reader just before its end.
+    private func replace(_ listing: Slot, by locations: [BlockLocation], in partition: Partition) {
+        let offset = listing.offsets.lowerBound
+        guard partition.slot(at: offset) === listing, let first = locations.first, let last = locations.last else {
+            return
+        }
+        let listed = first.offsets.lowerBound..<last.offsets.upperBound
+        let placeholders = partition.slots.filter { $0.isPlaceholder && $0.offsets.overlaps(listed) }
+        for placeholder in placeholders { remove(placeholder, from: partition) }
+
+        let place = partition.place(of: offset)
+        let start = place > 0 ? partition.slots[place - 1].offsets.upperBound : 0
+        let end = place < partition.slots.count ? partition.slots[place].offsets.lowerBound : .max
+        let free = start..<end
+        let slots = locations.filter { $0.offsets.overlaps(free) }.map { location in
+            var part = location
+            part.offsets = location.offsets.clamped(to: free)
+            return Slot(part.offsets, manifest: listing.manifest, state: .listed(part))
+        }
+        partition.slots.insert(contentsOf: slots, at: place)
+        for slot in slots { protect(slot, forMs: Self.protectionMs) }
+        for placeholder in placeholders {
+            guard let slot = request(placeholder.offsets.lowerBound, of: partition) else { continue }
+            if placeholder.isAwaited { slot.isAwaited = true }
+            slot.window = max(slot.window, placeholder.window)
+        }
+    }
+
+    private func download(_ location: BlockLocation, into slot: Slot, of partition: Partition) {
+        slot.state = .downloading
+        // Even a tiny block costs a request, so the cache does not hold any number of them.
+        setCost(of: slot, in: partition, to: max(location.range.bytes.count, ExtentContent.largestBlock / 16))
+        source.download(location, of: partition.pointer) { [self] result in
+            switch result {
+            case .success(let block):
+                slot.state = .ready(block)
+                protect(slot, forMs: Self.protectionMs)
+                partition.waitingSinceMs = nil
+                if slot.isAwaited { report(partition.key, .wake) }
+            case .failure(let error):
+                fail(slot, of: partition, with: error)
+            }
+        }
+    }
+
+    private func fail(_ slot: Slot, of partition: Partition, with error: RemoteError) {
+        slot.state = .failed(error)
+        setCost(of: slot, in: partition, to: 0)
+        report(partition.key, .failed(error))
+        if slot.isAwaited, error.isDamage { report(partition.key, .wake) }
+        environment.schedule(afterMilliseconds: Self.retryDelayMs) { [self] in
+            remove(slot, from: partition)
+            if slot.isAwaited { report(partition.key, .wake) }
+        }
+    }
+
+    // MARK: Memory
+
+    private func addPartition(_ key: PartitionKey) -> Partition {
+        let partition = Partition(key)
+        partitions[key] = partition
+        scheduleSweep()
+        return partition
+    }
+
+    private func setCost(of slot: Slot, in partition: Partition, to cost: Int) {
+        partition.size += cost - slot.cost
+        size += cost - slot.cost
+        slot.cost = cost
+    }
+
+    private func protect(_ slot: Slot, forMs duration: Int64) {
+        slot.protectedUntilMs = nowMs + duration
+        nextEvictionMs = min(nextEvictionMs, slot.protectedUntilMs)
+    }
+
+    private func remove(_ slot: Slot, from partition: Partition) {
+        setCost(of: slot, in: partition, to: 0)
+        partition.slots.removeAll { $0 === slot }
+    }
+
+    /// Returns whether another download may begin.
+    private func makeRoom(for partition: Partition) -> Bool {
+        if size >= capacity, nowMs >= nextEvictionMs { evict() }
+        if size >= capacity, partition.size == 0, nowMs >= nextTakingMs { takeFromLargestPartition() }
+        return size < capacity
+    }
+
+    /// Otherwise a reader that keeps asking for many blocks of one partition would starve the readers of all others.
+    private func takeFromLargestPartition() {
+        if let largest = partitions.values.max(by: { $0.size < $1.size }) {
+            let ready = largest.slots.filter { if case .ready = $0.state { true } else { false } }
+            if ready.count > 1, let last = ready.last { return remove(last, from: largest) }
+        }
+        nextTakingMs = nowMs + Self.retryDelayMs
+    }
+
+    /// Removes all blocks that are not protected. Those with a request or a timer under way stay.
+    private func evict() {
+        nextEvictionMs = .max
+        for partition in partitions.values {
+            partition.slots = partition.slots.filter { slot in
+                switch slot.state {
+                case .listing, .downloading, .failed:
+                    return true
+                case .listed, .ready:
+                    guard slot.protectedUntilMs <= nowMs else {
+                        nextEvictionMs = min(nextEvictionMs, slot.protectedUntilMs)
+                        return true
+                    }
+                    setCost(of: slot, in: partition, to: 0)
+                    return false
+                }
+            }
+        }
+    }
+
+    /// Returns the memory of readers that have gone.
+    private func scheduleSweep() {
+        guard !isSweepScheduled, !partitions.isEmpty else { return }
+        isSweepScheduled = true
+        environment.schedule(afterMilliseconds: Self.protectionMs) { [self] in
+            evict()
+            partitions = partitions.filter { !$1.slots.isEmpty || nowMs - $1.lastReadMs < Self.protectionMs }
+            isSweepScheduled = false
+            scheduleSweep()
+        }
+    }
+}

@@ -1,0 +1,80 @@
+import BugInjection
+
+/// Decides which segments of a log may go. It is asked about one after the other, the oldest first.
+struct RetentionCheck {
+    private let configuration: LogConfiguration
+    private let tier: RemoteTier?
+    private let localStartOffset: Int64
+    private let now: Int64
+    private let scope: RetentionScope
+    private let isDiskFull: Bool
+    /// The bytes of the segments that have not been removed.
+    private var remainingSize: Int64
+    /// Whether the bucket has records of the log before the next segment.
+    private var hasOlderRecords: Bool
+
+    /// - Parameter now: milliseconds since 1970.
+    init(of log: Log, now: Int64, scope: RetentionScope, isDiskFull: Bool) {
+        configuration = log.configuration
+        tier = log.tier
+        localStartOffset = log.localStartOffset
+        self.now = now
+        self.scope = scope
+        self.isDiskFull = isDiskFull
+        remainingSize = log.size
+        hasOlderRecords = log.logStartOffset < log.localStartOffset
+    }
+
+    /// Returns nil if the segment stays.
+    func reason(toDelete segment: Segment) -> DeletionReason? {
+        if segment.nextOffset <= localStartOffset { return .startOffset }
+        if PlantedBug.retentionOvertakesStart.isOn, segment.baseOffset < localStartOffset { return .startOffset }
+        guard scope == .all else { return nil }
+        if configuration.cleanupPolicy.contains(.delete) {
+            if isExpired(segment) { return .time }
+            if isSurplus(segment, limit: configuration.retentionBytes) { return .size }
+        }
+        return mayLeaveDisk(segment) ? .localRetention : nil
+    }
+
+    mutating func remove(_ segment: Segment, because reason: DeletionReason) {
+        remainingSize -= segment.size
+        switch reason {
+        case .localRetention: hasOlderRecords = true
+        case .time, .size: hasOlderRecords = false
+        case .startOffset: break
+        }
+    }
+
+    /// A deletion takes all earlier records with it, so those in the bucket have to be expired too. Otherwise:
+    ///
+    /// 1. Today's records have left the disk.
+    /// 2. A producer loads records with the timestamps of last year.
+    /// 3. Their segment expires at once, and the log's start passes today's records.
+    private func isExpired(_ segment: Segment) -> Bool {
+        let limit = configuration.retentionMs
+        guard isOlder(segment.retentionTimestamp, than: limit), segment.isNewestTimeConfirmed else { return false }
+        guard hasOlderRecords, let tier else { return true }
+        return isOlder(tier.maxTimestamp, than: limit)
+    }
+
+    private func mayLeaveDisk(_ segment: Segment) -> Bool {
+        guard let tier, let limits = configuration.localRetention, segment.nextOffset <= tier.offsets.upperBound else {
+            return false
+        }
+        // One record from the future would keep all later segments on the disk.
+        let timestamp = segment.retentionTimestamp > now ? segment.createdAt : segment.retentionTimestamp
+        return isDiskFull || isOlder(timestamp, than: limits.ms) || isSurplus(segment, limit: limits.bytes)
+    }
+
+    /// - Parameter limit: milliseconds; negative means no limit.
+    private func isOlder(_ timestamp: Int64, than limit: Int64) -> Bool {
+        let (age, overflows) = now.subtractingReportingOverflow(timestamp)
+        return limit >= 0 && !overflows && age > limit
+    }
+
+    /// Whether the log has `limit` bytes without the segment. A negative limit means none.
+    private func isSurplus(_ segment: Segment, limit: Int64) -> Bool {
+        limit >= 0 && remainingSize - segment.size >= limit
+    }
+}

@@ -1,0 +1,46 @@
+/// The part of a tiered log that is in the bucket (KIP-405). The disk may have some of these records too.
+public struct RemoteTier: Sendable, Equatable {
+    public let offsets: Range<Int64>
+    /// No record there has a larger timestamp. Milliseconds since 1970; -1 if none has any.
+    public let maxTimestamp: Int64
+
+    public init(offsets: Range<Int64>, maxTimestamp: Int64) {
+        self.offsets = offsets
+        self.maxTimestamp = maxTimestamp
+    }
+}
+
+/// How much of what the bucket has a tiered log keeps on the disk. A negative value means no limit.
+public struct LocalRetention: Sendable, Equatable {
+    /// `local.retention.ms`
+    public let ms: Int64
+    /// `local.retention.bytes`
+    public let bytes: Int64
+
+    public init(ms: Int64, bytes: Int64) {
+        self.ms = ms
+        self.bytes = bytes
+    }
+}
+
+extension Log {
+    /// Tells the log what the bucket has of it. With nil, the log begins where its disk does.
+    public func setTier(_ tier: RemoteTier?) {
+        self.tier = tier
+        updateLogStart()
+    }
+
+    /// The start of a tiered log follows from deletions, and never from the files that the disk happens to have. Otherwise:
+    ///
+    /// 1. The bucket has the offsets `0..<1000`, and the disk has those from 900 on.
+    /// 2. The broker restarts, and takes 900 for the log's start.
+    /// 3. The next round commits that start, and the first 900 records become garbage.
+    ///
+    /// So the start falls when a log that was just opened learns of its tier.
+    func updateLogStart() {
+        let before = logStartOffset
+        logStartOffset = localStartOffset
+        if let tier { logStartOffset = min(max(tier.offsets.lowerBound, deletedOffset), localStartOffset) }
+        if logStartOffset > before { epochs.truncate(before: logStartOffset) }
+    }
+}

@@ -1,0 +1,78 @@
+import Bytes
+public import Records
+
+/// What a log knows of the batches before some offset: their producers, open transactions and leader epochs. With it, a
+/// replica can begin at that offset without ever having had these batches.
+public struct LogSummary: Sendable {
+    private(set) var producers = ProducerState()
+    private(set) var epochs = LeaderEpochCache()
+
+    /// The summary of no batches.
+    public init() {}
+
+    /// Adds the next batch. Returns the transaction that it aborts, if any.
+    public mutating func add(_ batch: RecordBatchView) -> AbortedTransaction? {
+        let header = batch.header
+        epochs.assign(LeaderEpoch(header.partitionLeaderEpoch), startOffset: header.baseOffset)
+        let marker = header.attributes.isControl ? EndTransactionMarker(controlBatch: batch) : nil
+        guard header.hasProducerId, marker != nil || !header.attributes.isControl else {
+            if header.isMirrorEnd { _ = producers.forgetAll() }
+            return nil
+        }
+        guard let completed = producers.apply(header, marker: marker) else { return nil }
+        // Only committed batches are summarized.
+        producers.highWatermarkAdvanced(to: header.nextOffset)
+        return completed.isAborted ? AbortedTransaction(completed) : nil
+    }
+
+    /// The first offset of the oldest open transaction; nil if none is open.
+    public var firstUnstableOffset: Int64? { producers.firstUnstableOffset }
+
+    /// Forgets the producers that have no transaction open, and whose last timestamp is not after this one.
+    public mutating func removeProducers(silentSince timestamp: Int64) { producers.expire(now: timestamp, after: 0) }
+
+    /// Forgets the leader epochs that have no record from this offset on.
+    public mutating func removeEpochs(before offset: Int64) { epochs.truncate(before: offset) }
+}
+
+// MARK: - Stored form
+
+extension LogSummary {
+    private static let epochSize = 12
+
+    /// The number of epochs (i32), each epoch (i32) with its first offset (i64), and then a `ProducerSnapshot`.
+    public var encoded: [UInt8] {
+        var writer = ByteWriter()
+        writer.write(Int32(epochs.entries.count))
+        for entry in epochs.entries {
+            writer.write(entry.epoch.rawValue)
+            writer.write(entry.startOffset)
+        }
+        return writer.bytes + ProducerSnapshot.encode(producers)
+    }
+
+    /// Returns nil if the bytes are not a whole summary.
+    public static func decode(_ bytes: [UInt8]) -> LogSummary? {
+        bytes.withUnsafeBytes { memory in
+            var cursor = ByteCursor(memory)
+            guard let epochs = try? readEpochs(&cursor), let producers = ProducerSnapshot.decode(cursor.rest) else {
+                return nil
+            }
+            var summary = LogSummary()
+            summary.epochs = epochs
+            summary.producers = producers
+            return summary
+        }
+    }
+
+    private static func readEpochs(_ cursor: inout ByteCursor) throws(DecodeError) -> LeaderEpochCache {
+        let count = Int(try cursor.int32())
+        guard count >= 0, count <= cursor.remaining / epochSize else { throw .invalidLength }
+        var epochs = LeaderEpochCache()
+        for _ in 0..<count {
+            let epoch = LeaderEpoch(try cursor.int32())
+            epochs.assign(epoch, startOffset: try cursor.int64())
+        }
+        return epochs
+    }
+}

@@ -1,0 +1,41 @@
+public import LogStorage
+import MartletConfiguration
+public import Metadata
+
+/// The bucket, as the tiered partitions of one shard read it. All calls and completions are on that shard.
+public protocol RemoteLogs: AnyObject {
+    /// Looks for the block that has an offset of the tier, and begins its download if necessary. When that has ended, the
+    /// consumers of the partition are woken.
+    func block(at offset: Int64, of partition: HostedPartition, pointer: RemotePointer) -> RemoteBlockLookup
+
+    /// Downloads the summary of the records before the end of a pointer; nil if that fails.
+    func downloadSummary(
+        of partition: HostedPartition, at pointer: RemotePointer, completion: @escaping (LogSummary?) -> Void)
+
+    /// Searches the records of a pointer from `start` on.
+    func search(
+        _ search: TimestampSearch, in pointer: RemotePointer, from start: Int64,
+        completion: @escaping (Result<TimestampedOffset?, SearchFailure>) -> Void)
+}
+
+/// A search by time could not read the disk or the bucket. That says nothing about the records.
+public struct SearchFailure: Error, Sendable {
+    public init() {}
+}
+
+extension PartitionHost {
+    /// Set by the service of a broker that has a bucket, before there are partitions.
+    public var remoteLogs: (any RemoteLogs)? {
+        get { resources.remoteLogs }
+        set { resources.remoteLogs = newValue }
+    }
+
+    /// Tells the partitions that are or were tiered about new pointers and settings.
+    func updateTiers(after delta: ClusterDelta) {
+        guard resources.remoteLogs != nil else { return }
+        let tiered = topics.entries.filter { $0.configuration.remoteStorageEnabled || delta.image.isTiered($0.id) }
+        for entry in tiered.sorted(by: { $0.name < $1.name }) {
+            for route in entry.partitions { route.hosted?.tiering.applyMetadata() }
+        }
+    }
+}

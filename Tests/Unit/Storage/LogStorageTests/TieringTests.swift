@@ -1,0 +1,70 @@
+import Bytes
+import Files
+import LogStorage
+import Records
+import Simulator
+import Testing
+
+/// A log whose oldest records are only in the bucket.
+@Suite struct TieringTests {
+    private let folder: TemporaryDirectory
+    private let leader: LogHarness
+
+    /// The leader has the offsets 0 to 4 in epoch 1, and 5 to 9 in epoch 2. Producer 7 has a transaction open from offset 5.
+    init() throws {
+        folder = try TemporaryDirectory()
+        var configuration = LogConfiguration()
+        configuration.localRetention = LocalRetention(ms: -1, bytes: 0)
+        leader = try LogHarness(RealFileSystem(), "\(folder.path)/leader", configuration: configuration)
+        try leader.append(Batch(count: 5), leaderEpoch: 1)
+        try leader.append(
+            Batch(count: 5, producer: (id: 7, epoch: 0, sequence: 0), isTransactional: true), leaderEpoch: 2)
+    }
+
+    private func tier(_ offsets: Range<Int64>) -> RemoteTier { RemoteTier(offsets: offsets, maxTimestamp: leader.now) }
+
+    private func checkKnowsOfRemoteRecords(_ log: Log) {
+        log.setTier(tier(0..<10))
+        #expect(log.logStartOffset == 0)
+        #expect(log.localStartOffset == 10)
+        #expect(log.lastStableOffset(highWatermark: 10) == 5)
+        #expect(log.offset(forLeaderEpoch: 1)?.endOffset == 5)
+        #expect(log.leaderEpoch(at: 9) == 2)
+    }
+
+    @Test(arguments: [true, false])
+    func aSegmentLeavesTheDiskOnlyWhenTheBucketHasAllOfIt(stopsCleanly: Bool) throws {
+        leader.log.setTier(tier(0..<5))
+        #expect(leader.log.enforceRetention(now: leader.now, highWatermark: 10) == nil)
+        leader.log.setTier(tier(0..<10))
+        let deletion = try #require(leader.log.enforceRetention(now: leader.now, highWatermark: 10))
+        #expect(deletion.segments.map(\.reason) == [.localRetention])
+        try deletion.rename()
+        checkKnowsOfRemoteRecords(leader.log)
+        try leader.reopen(cleanly: stopsCleanly, recoveryPoint: 10)
+        checkKnowsOfRemoteRecords(leader.log)
+
+        #expect(leader.log.deleteRecords(before: 3))
+        #expect(leader.log.logStartOffset == 3)
+        leader.log.setTier(nil)
+        #expect(leader.log.logStartOffset == 10)
+    }
+
+    @Test(arguments: [true, false])
+    func aRestartAtTheEndOfTheTierKeepsItsSummary(isInterrupted: Bool) throws {
+        var summary = LogSummary()
+        try leader.bytes(from: 0).withUnsafeBytes { memory in
+            var batches = RecordBatches(memory)
+            while let batch = try batches.next() { _ = summary.add(batch) }
+        }
+        let follower = try LogHarness(RealFileSystem(), "\(folder.path)/follower", configuration: leader.configuration)
+        let restart = follower.log.beginRestart(at: 10, after: LogSummary.decode(summary.encoded), now: follower.now)
+        try restart.prepare()
+        if !isInterrupted {
+            follower.log.endTruncation(try restart.perform())
+            checkKnowsOfRemoteRecords(follower.log)
+        }
+        try follower.reopen(cleanly: false, recoveryPoint: 10)
+        checkKnowsOfRemoteRecords(follower.log)
+    }
+}
