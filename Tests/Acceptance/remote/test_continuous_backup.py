@@ -374,21 +374,23 @@ def test_a_missing_object_is_uploaded_again(make_broker, backup, restore):
 def test_the_bucket_keeps_what_the_disk_has_lost(make_broker, backup, restore):
     broker = make_broker(settings=backup.settings).start()
     create_topic(broker, "orders", **{"segment.ms": "1"})
-    for value in numbers(0, 4):
+    orders = [f"order {number}" for number in range(4)]
+    for value in orders:
         produce(broker, "orders", [value])
     checkpoint(broker)
     broker.stop()
+    (pack,) = backup.files_with(b"order 1")
     for path in (broker.data / "orders-0").glob(f"{1:020}.*"):
         path.unlink()
 
-    # With this window, the records are merged at once.
+    # With this window, the records are merged at once, and their first object is deleted.
     broker.settings = broker.settings | {"martlet.remote.interval.ms": 100, "martlet.remote.restore.window.ms": 1_000}
     broker.start()
-    wait_until(lambda: "its records from offset 1 on are corrupt" in broker.log_text())
+    wait_until(lambda: not pack.exists())
     checkpoint(broker)
     broker.stop()
 
-    assert values(restore(backup), "orders") == numbers(0, 4)
+    assert values(restore(backup), "orders") == orders
 
 
 def test_a_lost_partition_is_recovered_from_the_bucket(make_broker, backup):

@@ -1,0 +1,382 @@
+"""Topics whose old records are only in the bucket: what readers get, what is deleted, and what bad days do."""
+
+import json
+import os
+import shutil
+import subprocess
+import time
+
+import pytest
+from confluent_kafka import KafkaException
+
+from testkit import backups, queues, wire
+from testkit.backups import Backup, await_recovery, checkpoint, produce, read, values
+from testkit.cli import call, run
+from testkit.clients import create_topic
+from testkit.clusters import Cluster
+from testkit.object_stores import ACCESS_KEY, BUCKET, SECRET
+from testkit.pages import run_script, shell_blocks
+from testkit.paths import BINARY
+from testkit.raw import Raw, parse_fetch
+from testkit.record_batches import build_batch
+from testkit.reserved_ports import reserve_port
+from testkit.waiting import wait_until
+
+pytestmark = pytest.mark.martlet
+
+# Nothing stays on the disk once the bucket has it.
+TIERED = {"remote.storage.enable": "true", "local.retention.bytes": "0"}
+LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, PENDING_UPLOAD = range(-1, -7, -1)
+CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR = 2, 56
+DAY_MS = 86_400_000
+
+
+def numbers(first, end):
+    return [str(number) for number in range(first, end)]
+
+
+@pytest.fixture
+def backup(tmp_path):
+    return Backup.in_directory(tmp_path / "bucket", interval_ms=3_600_000)
+
+
+@pytest.fixture
+def tiered_broker(make_broker, backup):
+    """A broker with the tiered topic `events`."""
+    broker = make_broker(settings=backup.settings).start()
+    create_topic(broker, "events", **TIERED)
+    return broker
+
+
+def list_offset(broker, timestamp, topic="events"):
+    """The error code and the offset."""
+    row = {"partitionIndex": 0, "currentLeaderEpoch": -1, "timestamp": timestamp}
+    raw = Raw(broker)
+    try:
+        response = raw.call("ListOffsets", 11, replicaId=-1, topics=[{"name": topic, "partitions": [row]}])
+    finally:
+        raw.close()
+    (found,) = response["topics"][0]["partitions"]
+    return found["errorCode"], found["offset"]
+
+
+def offset(broker, timestamp, topic="events"):
+    error, found = list_offset(broker, timestamp, topic)
+    assert error == 0
+    return found
+
+
+def describe(servers, topic="events"):
+    return json.loads(call(servers, "topic", "describe", topic, "--json"))
+
+
+def offload(servers, topic="events"):
+    """Uploads everything, and waits until it has left the leaders' disks."""
+    checkpoint(servers)
+
+    def is_empty():
+        return all(row["localStartOffset"] == row["endOffset"] for row in describe(servers, topic)["partitions"])
+
+    wait_until(is_empty, what=lambda: describe(servers, topic))
+
+
+def write_batch(broker, records, **fields):
+    """The error code and the base offset. A record is a tuple of key, value and timestamp."""
+    raw = Raw(broker)
+    try:
+        raw.send("Produce", 8, **wire.produce_values("events", {0: build_batch(records, **fields)}))
+        return raw.receive_produce()[:2]
+    finally:
+        raw.close()
+
+
+def fetch(broker, start, wait_ms=20_000, **fields):
+    raw = Raw(broker, timeout=60)
+    try:
+        return parse_fetch(raw.call("Fetch", 4, **wire.fetch_values("events", {0: start}, maxWaitMs=wait_ms, **fields)))
+    finally:
+        raw.close()
+
+
+def configure(servers, *settings, status=0):
+    return run(servers, "config", "set", "--topic", "events", *settings, status=status)
+
+
+def test_old_records_leave_the_disk_and_outlive_a_crash(tiered_broker):
+    broker = tiered_broker
+    assert [offset(broker, each) for each in (EARLIEST_LOCAL, LATEST_TIERED, PENDING_UPLOAD)] == [0, -1, 0]
+    produce(broker, "events", numbers(0, 30))
+    offload(broker)
+    assert offset(broker, PENDING_UPLOAD) == -1
+    produce(broker, "events", numbers(30, 35))
+    # These are the values of Apache Kafka 4.3.1 for the same state.
+    special = (EARLIEST, EARLIEST_LOCAL, LATEST_TIERED, PENDING_UPLOAD, LATEST)
+    assert [offset(broker, each) for each in special] == [0, 30, 29, 30, 35]
+
+    broker.restart_after_kill()
+    assert values(broker, "events") == numbers(0, 35)
+    offload(broker)
+    assert values(broker, "events") == numbers(0, 35)
+    assert describe(broker)["size"] == 0 < describe(broker)["remoteSize"]
+    assert "in the bucket; the newest complete restore point is" in call(broker, "topic", "describe", "events")
+
+
+def test_many_blocks_come_from_a_real_server(make_broker, server, monkeypatch):
+    monkeypatch.setenv("AWS_ACCESS_KEY_ID", ACCESS_KEY)
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", SECRET)
+    backup = Backup(f"s3://{BUCKET}/{os.urandom(4).hex()}", server.endpoint, interval_ms=3_600_000)
+    broker = make_broker(settings=backup.settings | {"martlet.shards": 3}).start()
+    create_topic(broker, "events", 3, **TIERED)
+    large = [number.ljust(2_000, ".") for number in numbers(0, 10_000)]
+    produce(broker, "events", large)
+    produce(broker, "events", numbers(0, 10), partition=1)
+    offload(broker)
+    assert values(broker, "events") == large
+    assert values(broker, "events", 1) == numbers(0, 10)
+    # The fetch responds with one block, although that has fewer bytes than it has asked for.
+    error, records = fetch(broker, 5_000, wait_ms=600_000, minBytes=5 << 20)
+    assert error == 0
+    assert b"5000." in records
+
+
+def test_aborted_records_stay_hidden_wherever_their_markers_are(tiered_broker):
+    broker = tiered_broker
+    client = backups.producer(broker, **{"transactional.id": "writer"})
+    client.init_transactions(60)
+
+    def begin(value):
+        client.begin_transaction()
+        client.produce("events", value)
+        assert client.flush(60) == 0
+
+    def upload_when_stable():
+        wait_until(lambda: "Prepare" not in call(broker, "txn", "list"))
+        offload(broker)
+
+    begin("marker in the same extent")
+    client.abort_transaction(60)
+    begin("committed")
+    client.commit_transaction(60)
+    begin("marker in a later extent")
+    upload_when_stable()
+    produce(broker, "events", ["plain"])
+    offload(broker)
+    assert values(broker, "events") == ["committed"], "the open transaction holds back what follows it"
+    client.abort_transaction(60)
+    begin("marker on the disk")
+    upload_when_stable()
+    client.abort_transaction(60)
+    produce(broker, "events", ["last"])
+    wait_until(lambda: values(broker, "events")[-1] == "last")
+    assert values(broker, "events") == ["committed", "plain", "last"]
+    broker.restart_after_kill()
+    assert values(broker, "events") == ["committed", "plain", "last"]
+
+
+def test_a_search_by_time_covers_both_tiers(tiered_broker):
+    broker = tiered_broker
+    base = int(time.time() * 1_000) - DAY_MS
+    for times in ([10, 90, 20], [30, 50], [40]):
+        write_batch(broker, [(None, "value", base + each) for each in times], timestamp=base)
+        offload(broker)
+    write_batch(broker, [(None, "value", base + each) for each in (45, 60)], timestamp=base)
+
+    def found():
+        return [offset(broker, base + each) for each in (0, 25, 55, 91)] + [offset(broker, MAX_TIMESTAMP)]
+
+    assert found() == [0, 1, 1, -1, 1]
+    call(broker, "topic", "trim", "events", "--before-offset", "2", "--yes")
+    assert found() == [2, 3, 7, -1, 7]
+    offload(broker)
+    assert found() == [2, 3, 7, -1, 7]
+
+
+def test_deleted_records_stay_deleted_before_the_bucket_knows(tiered_broker):
+    broker = tiered_broker
+    produce(broker, "events", numbers(0, 30))
+    offload(broker)
+    call(broker, "topic", "trim", "events", "--before-offset", "10", "--yes")
+    broker.restart_after_kill()
+    assert values(broker, "events") == numbers(10, 30)
+
+
+def test_retention_covers_both_tiers_but_spares_fresh_records_before_old_ones(tiered_broker):
+    broker = tiered_broker
+    now = int(time.time() * 1_000)
+    for age_days in (5, 0, 9, 0):
+        write_batch(broker, [(None, f"{age_days} days")], timestamp=now - age_days * DAY_MS)
+        offload(broker)
+    checkpoint(broker)
+    assert values(broker, "events") == ["5 days", "0 days", "9 days", "0 days"]
+    for setting, start in [(f"retention.ms={DAY_MS}", 1), ("retention.bytes=1", 3), ("retention.bytes=0", 4)]:
+        configure(broker, setting)
+        checkpoint(broker)
+        wait_until(lambda start=start: offset(broker, EARLIEST) == start)
+    produce(broker, "events", ["new"])
+    assert read(broker, "events") == [(4, None, "new")]
+
+
+def test_a_bucket_that_is_away_never_looks_like_an_empty_log(tiered_broker, backup):
+    broker = tiered_broker
+    produce(broker, "events", numbers(0, 10))
+    offload(broker)
+    broker.stop()
+    away = backup.folder.rename(backup.folder.with_name("away"))
+    # Another bucket has no object at all, which must not count as damage either.
+    (backup.folder / ".martlet-store").mkdir(parents=True)
+    broker.start()
+    produce(broker, "events", ["local"])
+    assert fetch(broker, 0, wait_ms=1_500) == (0, b"")
+    assert b"local" in fetch(broker, 10)[1]
+    assert offset(broker, EARLIEST) == 0
+    assert list_offset(broker, 0)[0] == KAFKA_STORAGE_ERROR
+    shutil.rmtree(backup.folder)
+    away.rename(backup.folder)
+    assert values(broker, "events") == [*numbers(0, 10), "local"]
+
+
+@pytest.mark.gate
+def test_a_long_outage_becomes_an_error_that_clients_retry(tiered_broker, backup):
+    produce(tiered_broker, "events", numbers(0, 10))
+    offload(tiered_broker)
+    away = backup.folder.rename(backup.folder.with_name("away"))
+    wait_until(lambda: fetch(tiered_broker, 0, wait_ms=1_000)[0] == KAFKA_STORAGE_ERROR, 90)
+    away.rename(backup.folder)
+    assert values(tiered_broker, "events") == numbers(0, 10)
+
+
+def test_a_lost_object_is_an_error_and_nothing_is_skipped(tiered_broker, backup):
+    broker = tiered_broker
+    for value in ("first", "doomed", "third"):
+        produce(broker, "events", [value])
+        offload(broker)
+    (doomed,) = backup.files_with(b"doomed")
+    doomed.unlink()
+    assert b"first" in fetch(broker, 0)[1]
+    assert fetch(broker, 1) == (CORRUPT_MESSAGE, b"")
+    assert b"third" in fetch(broker, 2)[1]
+    # The first round after a start looks for missing objects. It must not give up the intact ones.
+    broker.restart_after_kill()
+    checkpoint(broker)
+    wait_until(lambda: "objects of the backup are missing" in broker.log_text())
+    checkpoint(broker)
+    assert b"first" in fetch(broker, 0)[1]
+    call(broker, "topic", "trim", "events", "--before-offset", "2", "--yes")
+    assert values(broker, "events") == ["third"]
+
+
+def test_settings_that_would_lose_records_are_refused(tiered_broker):
+    broker = tiered_broker
+    produce(broker, "events", numbers(0, 10))
+    offload(broker)
+    for setting, reason in [
+        ("cleanup.policy=compact", "cannot be compacted"),
+        ("martlet.remote.backup.enable=false", "always a part of the backup"),
+        ("local.retention.ms=-1", "must not keep more than retention.ms"),
+        ("remote.log.copy.disable=true", "has to be -2"),
+        ("remote.storage.enable=false", "remote.log.delete.on.disable=true"),
+    ]:
+        assert reason in configure(broker, setting, status=1).stderr
+    assert "Tiered topics would lose" in run(broker, "remote", "disable", "--force", "--yes", status=1).stderr
+    with pytest.raises(KafkaException, match="cannot be compacted"):
+        create_topic(broker, "state", **TIERED, **{"cleanup.policy": "compact"})
+
+    produce(broker, "events", ["local"])
+    configure(broker, "remote.storage.enable=false", "remote.log.delete.on.disable=true")
+    assert values(broker, "events") == ["local"]
+    configure(broker, "remote.storage.enable=true")
+    assert values(broker, "events") == ["local"]
+
+
+def test_without_copying_the_bucket_stays_readable_and_points_stay_complete(tiered_broker):
+    broker = tiered_broker
+    produce(broker, "events", numbers(0, 10))
+    offload(broker)
+    configure(broker, "remote.log.copy.disable=true", "local.retention.bytes=-2")
+    produce(broker, "events", numbers(10, 20))
+    checkpoint(broker)
+    assert offset(broker, LATEST_TIERED) == 9
+    assert values(broker, "events") == numbers(0, 20)
+
+
+def test_workers_get_jobs_and_retries_from_the_bucket(make_broker, backup):
+    broker = make_broker(settings=backup.settings | queues.SETTINGS).start()
+    queue = queues.Queue(broker)
+    queue.set(*(f"{name}={value}" for name, value in TIERED.items()), topic="jobs")
+    queue.add(range(6))
+    offload(broker, "jobs")
+    jobs = queues.take(broker, 6)
+    assert queues.numbers(jobs) == list(range(6))
+    queues.acknowledge(broker, accept=jobs[:4], release=jobs[4:])
+    broker.restart_after_kill()
+    queues.reject(queue, 2)
+    assert [letter["value"] for letter in queue.letters()] == [b"4", b"5"]
+
+
+def test_a_restored_cluster_needs_no_download_and_becomes_independent(make_broker, tmp_path):
+    backup = Backup.in_directory(tmp_path / "bucket", interval_ms=100, restore_window_ms=2_000)
+    original = make_broker(settings=backup.settings).start()
+    create_topic(original, "events", **TIERED)
+    for first in range(0, 50, 10):
+        produce(original, "events", numbers(first, first + 10))
+        offload(original)
+    store = checkpoint(original)["store"]
+    original.stop()
+
+    restored = make_broker("restored", settings=backup.settings)
+    backup.restore(restored)
+    await_recovery(restored.start())
+    assert offset(restored, EARLIEST_LOCAL) == 50
+    produce(restored, "events", numbers(50, 60))
+    assert values(restored, "events") == numbers(0, 60)
+    wait_until(lambda: not list((backup.folder / store).glob("pins/*")))
+    backup.command("remove", "--store", store, "--force", "--yes")
+    restored.restart_after_kill()
+    assert values(restored, "events") == numbers(0, 60)
+
+
+def test_a_clone_keeps_its_tiered_records_when_it_claims_a_store(make_broker, tiered_broker, backup):
+    original = tiered_broker
+    produce(original, "events", numbers(0, 10))
+    offload(original)
+    original.stop()
+    clone = make_broker("clone", settings=backup.settings)
+    subprocess.run(["cp", "-a", original.data, clone.data], check=True)
+    store = checkpoint(original.start())["store"]
+
+    assert "martlet remote claim" in run(clone.start(), "remote", "checkpoint", status=1).stderr
+    call(clone, "remote", "claim")
+    produce(clone, "events", ["of the clone"])
+    offload(clone)
+    assert checkpoint(clone)["store"] != store
+    assert len(list((backup.folder / store).glob("pins/*"))) == 1
+    assert values(clone, "events") == [*numbers(0, 10), "of the clone"]
+    assert checkpoint(original)["store"] == store
+
+
+def test_a_new_replica_copies_only_the_tail_and_knows_the_producers(tmp_path):
+    backup = Backup.in_directory(tmp_path / "bucket", interval_ms=3_600_000)
+    with Cluster(tmp_path, backup.settings) as cluster:
+        create_topic(cluster, "events", 1, 1, **{"remote.storage.enable": "true", "min.insync.replicas": "1"})
+        old = cluster.brokers[describe(cluster)["partitions"][0]["leader"] - 1]
+        new = next(broker for broker in cluster.brokers if broker is not old)
+        produce(cluster, "events", numbers(0, 10))
+        once = {"producer_id": 77, "producer_epoch": 0, "sequence": 0}
+        assert write_batch(old, [(None, "once")], **once) == (0, 10)
+        checkpoint(cluster)
+        produce(cluster, "events", ["tail"])
+
+        cluster.call("cluster", "move", "events", "--to", str(new.settings["node.id"]))
+        wait_until(lambda: list_offset(new, EARLIEST_LOCAL) == (0, 11), what=lambda: list_offset(new, EARLIEST_LOCAL))
+        new.restart_after_kill()
+        wait_until(lambda: list_offset(new, LATEST) == (0, 12))
+        assert write_batch(new, [(None, "once")], **once) == (0, 10), "the retry is recognized"
+        assert values(cluster, "events") == [*numbers(0, 10), "once", "tail"]
+
+
+def test_the_page_leads_to_records_from_the_bucket(tmp_path):
+    script = "\n".join(shell_blocks("docs/TIERED-STORAGE.md", "## Try it")).replace("9092", str(reserve_port()))
+    environment = {"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "HOME": str(tmp_path)}
+    printed = run_script(f"trap 'kill $(jobs -p) 2>/dev/null' ERR\n{script}", cwd=tmp_path, env=environment).stdout
+    assert "local start" in printed
+    assert printed.count("click 1\nclick 2\n") == 1
