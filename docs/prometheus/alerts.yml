@@ -117,6 +117,11 @@ groups:
         for: 0s
         labels: {severity: ticket}
         annotations: {summary: 'objects of the backup are missing, or old ones cannot be deleted: run martlet remote verify'}
+      - alert: TieredRecordsDamaged
+        expr: 'increase(martlet_remote_damaged_reads_total[15m]) > 0'
+        for: 0s
+        labels: {severity: page}
+        annotations: {summary: 'records of a tiered topic are missing or corrupt in the bucket: run martlet remote verify --read'}
       - alert: LogsUncleanable
         expr: 'kafka_log_logcleanermanager_uncleanable_partitions_count > 0'
         for: 0s
