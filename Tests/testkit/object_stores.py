@@ -51,7 +51,7 @@ class S3Server:
             endpoint_url=self.endpoint,
             aws_access_key_id=ACCESS_KEY,
             aws_secret_access_key=SECRET,
-            config=botocore.config.Config(retries={"total_max_attempts": 1}, proxies={}),
+            config=botocore.config.Config(retries={"total_max_attempts": 1}, proxies={}, signature_version="s3v4"),
         )
 
     def __enter__(self):
