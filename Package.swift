@@ -368,10 +368,9 @@ let featuresTargets: [Target] = [
         "Features/Remote/RemoteStorage",
         [
             "BugInjection", "Bytes", "Controller", "LogStorage", "MartletCollections", "MartletConfiguration",
-            "Metadata",
-            "ObjectStorage", "Records",
+            "Metadata", "ObjectStorage", "Records",
         ]),
-    tests("Features/Remote/RemoteStorage", ["Bytes", "LogStorage", "Metadata", "ObjectStorage", "Records"]),
+    tests("Features/Remote/RemoteStorage", ["Bytes", "LogStorage", "Metadata", "ObjectStorage"]),
     library(
         "Features/Remote/RemoteService",
         [

@@ -7,7 +7,7 @@
 
 The bucket is the S3 server that the variable S3_SERVER names, with its files in memory. It is behind toxiproxy
 (TOXIPROXY), with 50 ms of latency and 10 MB/s for each download. Both run at the lowest priority, but share the cores
-with the brokers. The sides of a ratio take turns, and each figure is a median with its range.
+with the brokers. Each repetition measures both sides of a ratio, and each figure is a median with its range.
 """
 
 import argparse
@@ -18,12 +18,14 @@ import shutil
 import subprocess
 import tempfile
 import time
+import urllib.error
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 from backup import ONE_HOUR_MS, new_folder
 from run import use_martlet
 from testkit import backups, brokers, wire
+from testkit.backups import TIERED
 from testkit.cli import call, martlet
 from testkit.clients import create_topic
 from testkit.clusters import Cluster
@@ -34,11 +36,10 @@ from testkit.reserved_ports import reserve_port
 from testkit.waiting import wait_until
 from transactions import summary
 
-TIERED = {"remote.storage.enable": "true", "local.retention.bytes": "0"}
 RANGE_BYTES = 4 << 20
 
 
-class DistantBucket(Versity):
+class ProxiedBucket(Versity):
     """`endpoint` is the server itself, and `distant_endpoint` the proxy."""
 
     def command(self):
@@ -85,7 +86,7 @@ class DistantBucket(Versity):
 def new_bucket():
     with (
         tempfile.TemporaryDirectory(dir="/dev/shm") as folder,
-        DistantBucket(os.environ["S3_SERVER"], folder) as bucket,
+        ProxiedBucket(os.environ["S3_SERVER"], folder) as bucket,
     ):
         yield bucket
 
@@ -162,7 +163,10 @@ def replacement_seconds(options, is_tiered):
                 rows = json.loads(call(cluster.brokers[0], "topic", "describe", "events", "--json"))["partitions"]
                 return all(len(row["inSync"]) == 3 for row in rows)
 
-            return seconds_of(lambda: replaced.start() and wait_until(is_in_sync, 3_600))
+            start = time.monotonic()
+            replaced.start()
+            wait_until(is_in_sync, 3_600)
+            return time.monotonic() - start
 
 
 def measure_replace(options):

@@ -9,6 +9,8 @@ from testkit.waiting import wait_until
 
 # Few partitions of internal topics keep the restores short.
 SMALL_INTERNAL_TOPICS = {"offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3}
+# The settings of a topic of which nothing stays on the disk once the bucket has it.
+TIERED = {"remote.storage.enable": "true", "local.retention.bytes": "0"}
 
 
 class Backup:
@@ -73,6 +75,10 @@ def await_recovery(servers):
 
 def producer(servers, **settings):
     return Producer({"bootstrap.servers": servers.address, "enable.idempotence": True, "log_level": 2} | settings)
+
+
+def numbers(first, end):
+    return [str(number) for number in range(first, end)]
 
 
 def produce(servers, topic, values, partition=0, key=lambda value: None):

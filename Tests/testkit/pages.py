@@ -1,5 +1,6 @@
 """Finds the code blocks of the documents, and runs them as a reader does."""
 
+import os
 import re
 import subprocess
 
@@ -25,6 +26,13 @@ def run_script(script, timeout=200, **options):
     )
     assert done.returncode == 0, f"{script}\n{done.stdout}\n{done.stderr}"
     return done
+
+
+def run_script_with_servers(script, folder):
+    """Runs commands that start `martlet server` in the background, and returns what they have printed."""
+    environment = {"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "HOME": str(folder)}
+    # The brokers must end even if a command fails.
+    return run_script(f"trap 'kill $(jobs -p) 2>/dev/null' ERR\n{script}", cwd=folder, env=environment).stdout
 
 
 def checkout(place, broker):

@@ -28,6 +28,7 @@ package struct BackupAdmin {
             return client.send(
                 request, to: .controller, refusal: \.errorCode.retriedByAdministration, completion: responded)
         }
+        // These two wait for the bucket, and are not retried: each attempt would write another point or store.
         // The first request finds the controller, with the usual retries.
         let found = orFail(completion) { (_: ManageBackupResponse) in
             client.attempt(request, to: .controller, timeout: Self.checkpointTimeout, completion: responded)

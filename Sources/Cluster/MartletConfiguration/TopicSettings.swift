@@ -118,13 +118,15 @@ extension TopicSettings {
         guard topic.remoteBackupEnabled else {
             throw Refusal(message: "A topic with remote.storage.enable=true is always a part of the backup.")
         }
-        try checkLocalRetention(topic.localRetentionMilliseconds, of: topic.retentionMilliseconds, .retentionMs, topic)
-        try checkLocalRetention(topic.localRetentionBytes, of: topic.retentionBytes, .retentionBytes, topic)
+        try checkLocalRetention(
+            of: topic, key: .retentionMs, local: topic.localRetentionMilliseconds, total: topic.retentionMilliseconds)
+        try checkLocalRetention(
+            of: topic, key: .retentionBytes, local: topic.localRetentionBytes, total: topic.retentionBytes)
     }
 
     /// - Parameter total: the value of `key`; nil means no limit.
     private func checkLocalRetention(
-        _ local: Int64, of total: Int64?, _ key: TopicKey, _ topic: TopicConfiguration
+        of topic: TopicConfiguration, key: TopicKey, local: Int64, total: Int64?
     ) throws(Refusal) {
         guard local != TopicConfiguration.sameAsRetention, local != total ?? -1 else { return }
         if let total, local < 0 || local > total {

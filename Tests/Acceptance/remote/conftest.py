@@ -3,6 +3,7 @@ import functools
 
 import pytest
 
+from testkit.backups import Backup
 from testkit.object_stores import SERVERS
 from testkit.selection import need
 
@@ -23,3 +24,9 @@ def server_named(tmp_path_factory):
 @pytest.fixture(params=SERVERS)
 def server(request, server_named):
     return server_named(request.param)
+
+
+@pytest.fixture
+def backup(tmp_path):
+    """A backup that has its first round within seconds, and further ones only when a test asks for them."""
+    return Backup.in_directory(tmp_path / "bucket", interval_ms=3_600_000)

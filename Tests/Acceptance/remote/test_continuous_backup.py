@@ -9,13 +9,12 @@ import pytest
 from confluent_kafka import KafkaException
 
 from testkit import backups, queues, registries
-from testkit.backups import Backup, await_recovery, checkpoint, produce, read, values
+from testkit.backups import Backup, await_recovery, checkpoint, numbers, produce, read, values
 from testkit.brokers import StartFailed
 from testkit.cli import call, martlet, run
 from testkit.clients import create_topic
 from testkit.object_stores import ACCESS_KEY, BUCKET, SECRET
-from testkit.pages import run_script, shell_blocks
-from testkit.paths import BINARY
+from testkit.pages import run_script_with_servers, shell_blocks
 from testkit.reserved_ports import reserve_port
 from testkit.waiting import wait_for_value, wait_until
 
@@ -27,16 +26,6 @@ QUICK_CLEANING = {
     "log.retention.check.interval.ms": 200,
     "log.initial.task.delay.ms": 0,
 }
-
-
-def numbers(first, end):
-    return [str(number) for number in range(first, end)]
-
-
-@pytest.fixture
-def backup(tmp_path):
-    """A backup that has its first round within seconds, and further ones only when a test asks for them."""
-    return Backup.in_directory(tmp_path / "bucket", interval_ms=3_600_000)
 
 
 @pytest.fixture
@@ -491,8 +480,6 @@ def test_the_commands_need_permissions(make_broker, backup):
 def test_the_page_leads_to_a_tested_restore(tmp_path):
     script = "\n".join(shell_blocks(PAGE, "## Try it"))
     script = script.replace("9092", str(reserve_port())).replace("9093", str(reserve_port()))
-    environment = {"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "HOME": str(tmp_path)}
-    # The brokers must end even if a command fails.
-    printed = run_script(f"trap 'kill $(jobs -p) 2>/dev/null' ERR\n{script}", cwd=tmp_path, env=environment).stdout
+    printed = run_script_with_servers(script, tmp_path)
     assert printed.count("order 1\norder 2\n") == 1
     assert len(os.listdir(tmp_path / "backups/stores")) == 1

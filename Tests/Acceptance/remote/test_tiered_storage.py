@@ -1,5 +1,6 @@
 """Topics whose old records are only in the bucket: what readers get, what is deleted, and what bad days do."""
 
+import contextlib
 import json
 import os
 import shutil
@@ -10,13 +11,12 @@ import pytest
 from confluent_kafka import KafkaException
 
 from testkit import backups, queues, wire
-from testkit.backups import Backup, await_recovery, checkpoint, produce, read, values
+from testkit.backups import TIERED, Backup, await_recovery, checkpoint, numbers, produce, read, values
 from testkit.cli import call, run
 from testkit.clients import create_topic
 from testkit.clusters import Cluster
 from testkit.object_stores import ACCESS_KEY, BUCKET, SECRET
-from testkit.pages import run_script, shell_blocks
-from testkit.paths import BINARY
+from testkit.pages import run_script_with_servers, shell_blocks
 from testkit.raw import Raw, parse_fetch
 from testkit.record_batches import build_batch
 from testkit.reserved_ports import reserve_port
@@ -24,20 +24,9 @@ from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
-# Nothing stays on the disk once the bucket has it.
-TIERED = {"remote.storage.enable": "true", "local.retention.bytes": "0"}
 LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, PENDING_UPLOAD = range(-1, -7, -1)
 CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR = 2, 56
 DAY_MS = 86_400_000
-
-
-def numbers(first, end):
-    return [str(number) for number in range(first, end)]
-
-
-@pytest.fixture
-def backup(tmp_path):
-    return Backup.in_directory(tmp_path / "bucket", interval_ms=3_600_000)
 
 
 @pytest.fixture
@@ -51,11 +40,8 @@ def tiered_broker(make_broker, backup):
 def list_offset(broker, timestamp, topic="events"):
     """The error code and the offset."""
     row = {"partitionIndex": 0, "currentLeaderEpoch": -1, "timestamp": timestamp}
-    raw = Raw(broker)
-    try:
+    with contextlib.closing(Raw(broker)) as raw:
         response = raw.call("ListOffsets", 11, replicaId=-1, topics=[{"name": topic, "partitions": [row]}])
-    finally:
-        raw.close()
     (found,) = response["topics"][0]["partitions"]
     return found["errorCode"], found["offset"]
 
@@ -82,20 +68,14 @@ def offload(servers, topic="events"):
 
 def write_batch(broker, records, **fields):
     """The error code and the base offset. A record is a tuple of key, value and timestamp."""
-    raw = Raw(broker)
-    try:
+    with contextlib.closing(Raw(broker)) as raw:
         raw.send("Produce", 8, **wire.produce_values("events", {0: build_batch(records, **fields)}))
         return raw.receive_produce()[:2]
-    finally:
-        raw.close()
 
 
 def fetch(broker, start, wait_ms=20_000, **fields):
-    raw = Raw(broker, timeout=60)
-    try:
+    with contextlib.closing(Raw(broker, timeout=60)) as raw:
         return parse_fetch(raw.call("Fetch", 4, **wire.fetch_values("events", {0: start}, maxWaitMs=wait_ms, **fields)))
-    finally:
-        raw.close()
 
 
 def configure(servers, *settings, status=0):
@@ -376,7 +356,6 @@ def test_a_new_replica_copies_only_the_tail_and_knows_the_producers(tmp_path):
 
 def test_the_page_leads_to_records_from_the_bucket(tmp_path):
     script = "\n".join(shell_blocks("docs/TIERED-STORAGE.md", "## Try it")).replace("9092", str(reserve_port()))
-    environment = {"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "HOME": str(tmp_path)}
-    printed = run_script(f"trap 'kill $(jobs -p) 2>/dev/null' ERR\n{script}", cwd=tmp_path, env=environment).stdout
+    printed = run_script_with_servers(script, tmp_path)
     assert "local start" in printed
     assert printed.count("click 1\nclick 2\n") == 1

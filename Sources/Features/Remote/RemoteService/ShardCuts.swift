@@ -120,11 +120,16 @@ extension HostedPartition {
     var cut: PartitionCut? {
         guard replica.isHighWatermarkCurrent else { return nil }
         let end = replica.highWatermark
-        let settings = TieringSettings(
-            log.configuration, producerExpirationMs: tiering.producerExpirationMs,
-            isCopyingDisabled: tiering.isCopyingDisabled)
         return PartitionCut(
             partition: led, offsets: min(log.logStartOffset, end)..<end, size: log.size,
-            cleanedOffset: log.cleanedOffset, tiering: settings)
+            cleanedOffset: log.cleanedOffset, tiering: tieringSettings)
+    }
+
+    /// nil unless the topic is tiered. A cut holds back acknowledgements, so it looks up nothing for the other topics.
+    private var tieringSettings: TieringSettings? {
+        guard log.configuration.isTiered else { return nil }
+        return TieringSettings(
+            log.configuration, producerExpirationMs: tiering.producerExpirationMs,
+            isCopyingDisabled: tiering.isCopyingDisabled)
     }
 }

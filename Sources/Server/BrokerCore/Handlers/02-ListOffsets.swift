@@ -149,7 +149,7 @@ enum ListOffsetsHandler {
     /// As in Kafka 4.3, there is none if the topic is not tiered, or the bucket has all its records.
     private static func firstOffsetToUpload(of local: HostedPartition) -> Int64? {
         let log = local.log
-        guard log.configuration.localRetention != nil else { return nil }
+        guard log.configuration.isTiered else { return nil }
         guard let tier = log.tier else { return log.logStartOffset }
         let first = max(tier.offsets.upperBound, log.logStartOffset)
         return first < log.logEndOffset ? first : nil

@@ -80,7 +80,7 @@ package final class UsageService: ShardService {
                 partitionIndex: Int32(index), size: size, startOffset: hosted.log.logStartOffset,
                 endOffset: hosted.replica.highWatermark)
             if isBackedUp { row.remoteSize = image.remote[hosted.key].size }
-            if hosted.log.configuration.localRetention != nil { row.localStartOffset = hosted.log.localStartOffset }
+            if hosted.log.configuration.isTiered { row.localStartOffset = hosted.log.localStartOffset }
             topic.leaderCount += 1
             topic.leaderBytes += row.size
             topic.leaderRecords &+= max(row.endOffset - row.startOffset, 0)

@@ -39,6 +39,9 @@ public struct LogConfiguration: Sendable, Equatable {
     /// Set for a topic with `remote.storage.enable`.
     public var localRetention: LocalRetention?
 
+    /// Whether the topic has `remote.storage.enable`. Its log gets a `tier` only once the uploads have caught up.
+    public var isTiered: Bool { localRetention != nil }
+
     public init(
         segmentBytes: Int, segmentMs: Int64, segmentJitterMs: Int64, segmentIndexBytes: Int, indexIntervalBytes: Int,
         retentionMs: Int64, retentionBytes: Int64, cleanupPolicy: CleanupPolicy, flushMessages: Int64, flushMs: Int64,

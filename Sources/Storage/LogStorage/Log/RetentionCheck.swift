@@ -22,7 +22,7 @@ struct RetentionCheck {
         self.scope = scope
         self.isDiskFull = isDiskFull
         remainingSize = log.size
-        hasOlderRecords = log.logStartOffset < log.localStartOffset
+        hasOlderRecords = log.hasRemoteRecords
     }
 
     /// Returns nil if the segment stays.

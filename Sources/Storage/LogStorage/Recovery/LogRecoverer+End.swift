@@ -126,7 +126,7 @@ extension LogRecoverer {
         producers.highWatermarkAdvanced(to: end)
         epochs.truncate(from: end)
         // The epochs of a tiered log also cover the records that are only in the bucket.
-        if configuration.localRetention == nil { epochs.truncate(before: logStart) }
+        if !configuration.isTiered { epochs.truncate(before: logStart) }
         if !isClean, segments[0].exists {
             try disk { () throws(FileError) in
                 try storeEpochs()

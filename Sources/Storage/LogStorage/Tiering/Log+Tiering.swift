@@ -8,6 +8,12 @@ public struct RemoteTier: Sendable, Equatable {
         self.offsets = offsets
         self.maxTimestamp = maxTimestamp
     }
+
+    /// The start of a log that has this tier. The arguments are the values of the same names in `Log`.
+    public func logStartOffset(deletedOffset: Int64, localStartOffset: Int64) -> Int64 {
+        let firstUndeleted = max(offsets.lowerBound, deletedOffset)
+        return min(firstUndeleted, localStartOffset)
+    }
 }
 
 /// How much of what the bucket has a tiered log keeps on the disk. A negative value means no limit.
@@ -24,6 +30,9 @@ public struct LocalRetention: Sendable, Equatable {
 }
 
 extension Log {
+    /// Whether some records are only in the bucket.
+    public var hasRemoteRecords: Bool { logStartOffset < localStartOffset }
+
     /// Tells the log what the bucket has of it. With nil, the log begins where its disk does.
     public func setTier(_ tier: RemoteTier?) {
         self.tier = tier
@@ -40,7 +49,9 @@ extension Log {
     func updateLogStart() {
         let before = logStartOffset
         logStartOffset = localStartOffset
-        if let tier { logStartOffset = min(max(tier.offsets.lowerBound, deletedOffset), localStartOffset) }
+        if let tier {
+            logStartOffset = tier.logStartOffset(deletedOffset: deletedOffset, localStartOffset: localStartOffset)
+        }
         if logStartOffset > before { epochs.truncate(before: logStartOffset) }
     }
 }

@@ -65,8 +65,8 @@ public struct PartitionBackup {
     /// has it repaired. Otherwise:
     ///
     /// 1. The bucket has the offsets 0 to 7. The file of the segment with the offsets 2 and 3 is lost.
-    /// 2. A merge reads 0, 1, 4 and so on, and takes the gap for the work of compaction.
-    /// 3. A full copy replaces the extents, and garbage collection deletes the last copy of 2 and 3.
+    /// 2. A full copy reads 0, 1, 4 and so on, and takes the gap for the work of compaction.
+    /// 3. It replaces the extents, and garbage collection deletes the last copy of 2 and 3.
     private static func batchesBeforeGap(in bytes: [UInt8], from offset: Int64) -> Result<[UInt8], ReadFailure> {
         var expectedOffset = offset
         var size = 0

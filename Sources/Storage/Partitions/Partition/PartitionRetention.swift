@@ -25,7 +25,7 @@ public struct PartitionRetention {
     var keptStart: Int64 {
         let localStart = hosted.beginning.keptLocalStart
         guard let tier = log.tier else { return localStart }
-        return min(max(tier.offsets.lowerBound, hosted.beginning.keptDeletedOffset), localStart)
+        return tier.logStartOffset(deletedOffset: hosted.beginning.keptDeletedOffset, localStartOffset: localStart)
     }
 
     /// Drops segments that are too old or too many; their files are removed after `file.delete.delay.ms`. Waits for the
@@ -68,9 +68,7 @@ public struct PartitionRetention {
         if hosted.beginning.add(deletion) { renameNext() }
     }
 
-    /// Renames the files of the first deletion, and retries as long as that fails for lack of space.
-    ///
-    /// A tiered log first stores up to where its records are deleted. Otherwise:
+    /// Begins the first deletion that waits. A tiered log first stores up to where its records are deleted. Otherwise:
     ///
     /// 1. Retention deletes segments that the bucket does not have yet, and the broker crashes.
     /// 2. The log begins in the bucket again, and has a hole between the tier and the disk. That looks like damage.
@@ -82,6 +80,7 @@ public struct PartitionRetention {
         storeStart(log.logStartOffset, attempts: 1) { _ in renameFirst() }
     }
 
+    /// Renames the files of the first deletion, and retries as long as that fails for lack of space.
     private func renameFirst() {
         guard !hosted.replica.isClosed, let deletion = hosted.beginning.deletions.first else { return }
         resources.runOnPool({ deletion.renamed() }) { error in

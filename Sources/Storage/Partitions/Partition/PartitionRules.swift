@@ -36,9 +36,9 @@ struct PartitionRules {
             minCleanableDirtyRatio: topic.minCleanableDirtyRatio, maxMessageBytes: topic.maxMessageBytes)
         if topic.cleanupPolicy.contains(.delete) { log.cleanupPolicy.insert(.delete) }
         if topic.remoteStorageEnabled {
+            // A tiered topic is not compacted, even if that becomes the default policy of its brokers.
             log.localRetention = localRetention(topic)
         } else if topic.cleanupPolicy.contains(.compact) {
-            // A tiered topic is not compacted, even if that becomes the default policy of its brokers.
             log.cleanupPolicy.insert(.compact)
         }
         return log

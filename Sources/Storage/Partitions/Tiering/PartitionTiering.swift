@@ -27,9 +27,6 @@ public struct PartitionTiering {
     private var resources: PartitionResources { hosted.resources }
     private var pointer: RemotePointer { resources.image.remote[hosted.key] }
 
-    /// Whether some records are only in the bucket.
-    private var hasRemoteRecords: Bool { log.logStartOffset < log.localStartOffset }
-
     /// `producer.id.expiration.ms`
     public var producerExpirationMs: Int64 { resources.configuration.current.logs.producerIdExpiration }
     /// `remote.log.copy.disable`
@@ -56,7 +53,9 @@ public struct PartitionTiering {
     /// if tiering were turned on again before the next round.
     private func endTiering() {
         guard log.tier != nil else { return }
-        if hasRemoteRecords, hosted.replica.isLeader { hosted.retention.raiseStart(to: log.localStartOffset) { _ in } }
+        if log.hasRemoteRecords, hosted.replica.isLeader {
+            hosted.retention.raiseStart(to: log.localStartOffset) { _ in }
+        }
         setTier(nil)
     }
 
@@ -97,8 +96,8 @@ public struct PartitionTiering {
         let pointer = pointer
         remoteLogs.downloadSummary(of: hosted, at: pointer) { summary in
             guard let summary, log.tier != nil else { return completion(nil) }
-            completion(
-                (pointer.offsets.upperBound, PlantedBug.restartForgetsTransactions.isOn ? LogSummary() : summary))
+            let known = PlantedBug.restartForgetsTransactions.isOn ? LogSummary() : summary
+            completion((offset: pointer.offsets.upperBound, summary: known))
         }
     }
 
@@ -179,7 +178,7 @@ extension PartitionTiering {
     private func searchBucket(
         for search: TimestampSearch, reaching timestamp: Int64, completion: @escaping SearchCompletion
     ) {
-        guard hasRemoteRecords, let tier = log.tier, tier.maxTimestamp >= timestamp else {
+        guard log.hasRemoteRecords, let tier = log.tier, tier.maxTimestamp >= timestamp else {
             return completion(.success(nil))
         }
         guard let remoteLogs = resources.remoteLogs else { return completion(.failure(SearchFailure())) }

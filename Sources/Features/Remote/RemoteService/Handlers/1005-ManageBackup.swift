@@ -40,36 +40,39 @@ enum ManageBackupHandler {
     }
 
     private static func checkpoint(_ context: RequestContext, service: RemoteStorageService) {
-        let respond: Respond = context.respondLater()
-        service.callWorker { worker, reply in
+        respond(to: context, service: service) { worker, reply in
             worker.checkpoint(completion: reply)
-        } completion: { [shard = context.shard] (result: Result<RoundOutcome, RemoteError>?) in
-            switch result {
-            case .success(let outcome):
-                var response = status(shard, service: service, problems: outcome.problems)
-                response.point = outcome.point.description
-                response.isPointComplete = outcome.point.isComplete
-                respond(response)
-            case .failure(let error):
-                respond(ManageBackupResponse(ControllerError(.unknownServerError, "\(error)")))
-            case nil:
-                respond(ManageBackupResponse(ControllerError(.notController, "The broker is stopping.")))
-            }
+        } makeResponse: { [shard = context.shard] (outcome: RoundOutcome) in
+            var response = status(shard, service: service, problems: outcome.problems)
+            response.point = outcome.point.description
+            response.isPointComplete = outcome.point.isComplete
+            return response
         }
     }
 
     private static func claim(_ context: RequestContext, service: RemoteStorageService) {
-        let respond: Respond = context.respondLater()
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
-        service.callWorker { worker, reply in
+        respond(to: context, service: service) { worker, reply in
             worker.claim(completion: reply)
-        } completion: { [shard = context.shard] (result: Result<StoreID, RemoteError>?) in
+        } makeResponse: { [shard = context.shard] (store: StoreID) in
+            audit({ ["the backup goes on in the store \(store)"] }, true)
+            var response = status(shard, service: service, problems: [])
+            response.store = store.description
+            return response
+        }
+    }
+
+    /// Runs `work` on the worker's thread. The response is its error, or else what `makeResponse` makes of its result.
+    private static func respond<Value: Sendable>(
+        to context: RequestContext, service: RemoteStorageService,
+        work: @escaping @Sendable (RemoteWorker, @escaping RemoteCompletion<Value>) -> Void,
+        makeResponse: @escaping (Value) -> ManageBackupResponse
+    ) {
+        let respond: Respond = context.respondLater()
+        service.callWorker(work) { (result: Result<Value, RemoteError>?) in
             switch result {
-            case .success(let store):
-                audit({ ["the backup goes on in the store \(store)"] }, true)
-                var response = status(shard, service: service, problems: [])
-                response.store = store.description
-                respond(response)
+            case .success(let value):
+                respond(makeResponse(value))
             case .failure(let error):
                 respond(ManageBackupResponse(ControllerError(.unknownServerError, "\(error)")))
             case nil:

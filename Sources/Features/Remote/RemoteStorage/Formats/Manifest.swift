@@ -123,7 +123,10 @@ extension Manifest {
             manifest.entries = try cursor.elements(minimumSize: 29) { cursor throws(DecodeError) in
                 try ManifestEntry(from: &cursor, version: version)
             }
-            if version >= 1 { manifest.encodedSummary = Array(try cursor.take(Int(try cursor.unsignedVarint()))) }
+            if version >= 1 {
+                let summarySize = Int(try cursor.unsignedVarint())
+                manifest.encodedSummary = Array(try cursor.take(summarySize))
+            }
             guard areContiguous(manifest.entries) else { throw DecodeError.invalidNumber }
             return manifest
         }
@@ -155,6 +158,7 @@ extension ManifestEntry {
         index = try EntryIndex(endOffset: offsets.upperBound, from: &cursor)
         let indexedSize = index.blocks.reduce(0) { $0 &+ $1.size }
         guard index.blocks.isEmpty || indexedSize == location.bytes.count else { throw .invalidLength }
+        // The aborted transactions follow these bytes, and the calculation of their end must not overflow.
         guard location.bytes.upperBound <= Int.max / 2 else { throw .invalidLength }
     }
 }

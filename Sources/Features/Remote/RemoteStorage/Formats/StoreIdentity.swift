@@ -31,3 +31,9 @@ public struct StoreIdentity: Sendable, Equatable {
         }
     }
 }
+
+extension StoreIdentity {
+    init(of store: RemoteStore, clusterID: String) {
+        self.init(id: store.id, clusterID: clusterID, creationTime: store.creationTime, lender: store.lender)
+    }
+}

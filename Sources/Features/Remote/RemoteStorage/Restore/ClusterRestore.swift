@@ -121,7 +121,7 @@ public struct ClusterRestore {
             id: StoreID(environment.randomNumber()), url: url, lender: store, creationTime: environment.wallClockMs)
         let image = RestoredMetadata(from: point, for: target, store: newStore).image
         guard writesToBucket else { return completion(.success(image)) }
-        let identity = StoreIdentity(id: newStore.id, clusterID: "", creationTime: newStore.creationTime, lender: store)
+        let identity = StoreIdentity(of: newStore, clusterID: "")
         let created = orFail(completion) {
             pin(point, for: newStore.id) { completion($0.map { image }) }
         }

@@ -32,8 +32,7 @@ public struct StoreClaim {
         let new = RemoteStore(
             id: StoreID(environment.randomNumber()), url: parts.settings.url, lender: old.id,
             creationTime: environment.wallClockMs)
-        let identity = StoreIdentity(
-            id: new.id, clusterID: parts.clusterID, creationTime: new.creationTime, lender: old.id)
+        let identity = StoreIdentity(of: new, clusterID: parts.clusterID)
         let name = PointName(
             round: old.round, time: new.creationTime, isComplete: false, floor: 0, token: old.roundToken)
         let pin = RestorePoint(
@@ -46,8 +45,9 @@ public struct StoreClaim {
         parts.bucket.write(identity, completion: created)
     }
 
-    private func switchStore(to new: RemoteStore, pinned: RemoteImage, completion: @escaping RemoteCompletion<StoreID>)
-    {
+    private func switchStore(
+        to new: RemoteStore, pinned: RemoteImage, completion: @escaping RemoteCompletion<StoreID>
+    ) {
         parts.metadata.decide { controller in
             controller.switchStore(to: new, pinned: pinned)
         } completion: { isSwitched in

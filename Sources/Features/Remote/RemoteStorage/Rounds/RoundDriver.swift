@@ -162,8 +162,7 @@ public final class RoundDriver {
     private func writeIdentity(completion: @escaping RemoteCompletion<StoreID>) {
         let store = RemoteStore(
             id: StoreID(environment.randomNumber()), url: parts.settings.url, creationTime: environment.wallClockMs)
-        let identity = StoreIdentity(
-            id: store.id, clusterID: parts.clusterID, creationTime: store.creationTime, lender: nil)
+        let identity = StoreIdentity(of: store, clusterID: parts.clusterID)
         parts.bucket.write(
             identity, completion: orFail(completion) { [self] in startBackup(in: store, completion: completion) })
     }

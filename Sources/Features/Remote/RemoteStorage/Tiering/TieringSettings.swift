@@ -15,9 +15,8 @@ public struct TieringSettings: Sendable {
 }
 
 extension TieringSettings {
-    /// Returns nil for a log that is not tiered.
-    public init?(_ configuration: LogConfiguration, producerExpirationMs: Int64, isCopyingDisabled: Bool) {
-        guard configuration.localRetention != nil else { return nil }
+    /// - Parameter configuration: that of a tiered log.
+    public init(_ configuration: LogConfiguration, producerExpirationMs: Int64, isCopyingDisabled: Bool) {
         if configuration.cleanupPolicy.contains(.delete) {
             retentionMs = configuration.retentionMs < 0 ? nil : configuration.retentionMs
             retentionBytes = configuration.retentionBytes < 0 ? nil : configuration.retentionBytes
@@ -35,6 +34,7 @@ extension TieringSettings {
         var surplus = retentionBytes.map { manifest.size - $0 } ?? -1
         var count = 0
         for entry in manifest.entries {
+            // The sizes within a page are not known. Its download is worthwhile once a full extent could be deleted.
             let firstExtentSize = entry.kind == .page ? Int64(ExtentContent.largest) : entry.size
             guard isExpired(entry, now: now) || surplus >= firstExtentSize else { break }
             count += 1

@@ -145,15 +145,14 @@ final class RoundUpload {
     /// A tiered log is not compacted. Its gaps come from a recovery or a mirror, and no copy ever had records in them.
     private func append(_ content: ExtentContent?, to upload: PartitionUpload, done: @escaping () -> Void) {
         let allowsGaps = upload.previous.isTiered || PlantedBug.compactedRangeAppended.isOn
-        guard var summarized = content, !summarized.hasGaps || allowsGaps else {
+        guard var content, !content.hasGaps || allowsGaps else {
             upload.needsFullCopy = true
             return done()
         }
-        upload.summarize(&summarized, now: writer.bucket.environment.wallClockMs)
-        let content = summarized
+        upload.summarize(&content, now: writer.bucket.environment.wallClockMs)
         // The small rest of a busy partition is not packed. Its merge would cost a request too.
         let isPacked = content.bytes.count < ExtentContent.smallLimit && !upload.isBusy
-        let written: RemoteCompletion<ObjectRange> = { [self] result in
+        let written: RemoteCompletion<ObjectRange> = { [self, content] result in
             switch result {
             case .success(let location):
                 upload.append(content.entry(isPacked ? .packedExtent : .extent, at: location))

@@ -53,6 +53,15 @@ final class ShareRead {
         let batches: [UInt8]
     }
 
+    /// One read of a partition's log.
+    private struct PlannedRead {
+        /// From the first available offset to the readable end.
+        let offsets: Range<Int64>
+        let maxBytes: Int
+        /// The end of the run of available offsets with which the read begins.
+        let availableEnd: Int64
+    }
+
     private var order: ShareFetchOrder
     private let partitions: [SharePartition]
     private let completion: ([SharedRecords]) -> Void
@@ -88,7 +97,7 @@ final class ShareRead {
             if acquisition == nil {
                 acquisition = partition.beginAcquisition(by: order.member.id, demand: order.demand)
             }
-            guard let (offsets, maxBytes, availableEnd) = nextRead() else {
+            guard let plan = nextRead() else {
                 finishPartition()
                 continue
             }
@@ -97,9 +106,10 @@ final class ShareRead {
             var hasReadEnded = false
             var hasLeftLoop = false
             let readsCommitted = partition.rules.readsCommitted && !PlantedBug.shareDeliversAbortedRecords.isOn
-            partition.readBatches(from: offsets.lowerBound, maxBytes: maxBytes, readsCommitted: readsCommitted) {
-                [self] outcome in
-                readEnded(outcome, offsets: offsets, availableEnd: availableEnd)
+            partition.readBatches(
+                from: plan.offsets.lowerBound, maxBytes: plan.maxBytes, readsCommitted: readsCommitted
+            ) { [self] outcome in
+                readEnded(outcome, plan: plan)
                 hasReadEnded = true
                 if hasLeftLoop { readRemainingPartitions() }
             }
@@ -111,9 +121,8 @@ final class ShareRead {
         confirmAndComplete()
     }
 
-    /// Plans a read from the first available offset to the readable end. Returns nil if there is nothing to read.
-    /// `availableEnd` is the end of the run of available offsets with which the read begins.
-    private func nextRead() -> (offsets: Range<Int64>, maxBytes: Int, availableEnd: Int64)? {
+    /// Returns nil if there is nothing to read.
+    private func nextRead() -> PlannedRead? {
         guard workBudget > 0, let position, let acquisition, let records = partition.records else { return nil }
         guard order.remainingBytes > 0 || !acquisition.demand.hasRecords else { return nil }
         let end = partition.readableEnd
@@ -125,12 +134,12 @@ final class ShareRead {
         let sample = partition.lastBatch
         // One batch more, since the first record may be in the middle of one.
         let estimatedBytes = recordCount * sample.bytes / sample.records + sample.bytes
-        return (available.lowerBound..<end, min(order.remainingBytes, workBudget, estimatedBytes), available.upperBound)
+        let maxBytes = min(order.remainingBytes, workBudget, estimatedBytes)
+        return PlannedRead(offsets: available.lowerBound..<end, maxBytes: maxBytes, availableEnd: available.upperBound)
     }
 
-    private func readEnded(
-        _ outcome: Result<SharePartition.Batches, ShareError>, offsets: Range<Int64>, availableEnd: Int64
-    ) {
+    private func readEnded(_ outcome: Result<SharePartition.Batches, ShareError>, plan: PlannedRead) {
+        let offsets = plan.offsets
         position = nil
         guard offsets.lowerBound >= partition.hosted.log.logStartOffset else {
             // The records were deleted during the read. The partition skips them, and the member gets no error.
@@ -138,8 +147,8 @@ final class ShareRead {
             return
         }
         // The pass may go on behind retries, but never behind records that have not been delivered yet.
-        let areRetries = availableEnd <= partition.records?.nextOffset ?? 0
-        let nextRun = areRetries && availableEnd < offsets.upperBound ? availableEnd : nil
+        let areRetries = plan.availableEnd <= partition.records?.nextOffset ?? 0
+        let nextRun = areRetries && plan.availableEnd < offsets.upperBound ? plan.availableEnd : nil
         switch outcome {
         case .success(let read) where read.isDownloading && !PlantedBug.shareSkipsRemoteRecords.isOn:
             leaveRemoteRecords(goingOnAt: nextRun)
