@@ -8,7 +8,9 @@ from contextlib import closing
 import pytest
 
 from containers import Network, podman, unique_name
+from testkit.object_stores import ACCESS_KEY, SECRET
 from testkit.programs import need_program
+from testkit.selection import need
 from testkit.waiting import wait_until
 
 
@@ -42,6 +44,27 @@ def network(request, image):
     with closing(Network(image)) as network:
         request.node.containers = network.containers
         yield network
+
+
+@pytest.fixture
+def bucket_variables(network, tmp_path):
+    """Starts an S3 server in `network`, and returns the variables with which a broker there keeps a backup in it."""
+    (tmp_path / "buckets/backups").mkdir(parents=True)
+    server = network.start(
+        "--user=0",
+        "--no-healthcheck",
+        f"--volume={need('S3_SERVER')}:/s3server:ro",
+        f"--volume={tmp_path}/buckets:/buckets",
+        hostname="s3",
+        command=["/s3server", "-addr", "0.0.0.0:9000", "-dir", "/buckets", "-access", ACCESS_KEY, "-secret", SECRET],
+    )
+    server.exec("curl", "--fail", "--noproxy", "*", "--retry", "30", "--retry-connrefused", "http://s3:9000/health")
+    return {
+        "MARTLET_REMOTE_URL": "s3://backups/test",
+        "MARTLET_REMOTE_ENDPOINT": "http://s3:9000",
+        "AWS_ACCESS_KEY_ID": ACCESS_KEY,
+        "AWS_SECRET_ACCESS_KEY": SECRET,
+    }
 
 
 @pytest.fixture(scope="session")

@@ -1,6 +1,4 @@
-"""Runs a pod of a rendered StatefulSet as a container, with the command, environment, mounts and probes that a kubelet
-would use.
-"""
+"""Runs a rendered pod as a container, with the command, environment, mounts and probes that a kubelet would use."""
 
 import json
 import os
@@ -13,17 +11,17 @@ NODE_ADDRESS = "192.0.2.1"
 
 
 class Pod:
-    def __init__(self, network, directory, stateful_set, ordinal, sources):
-        """`sources` has the data of the config maps and secrets, by name. Each ordinal is in a zone of its own."""
-        self.name = f"{stateful_set['metadata']['name']}-{ordinal}"
-        self.host = f"{self.name}.{stateful_set['spec']['serviceName']}.default.svc"
+    def __init__(self, network, directory, spec, sources, *, name, service, zone):
+        """`sources` has the data of the config maps and secrets, by name."""
+        self.name = name
+        self.host = f"{name}.{service}.default.svc"
         self.network, self.directory, self.sources = network, directory / self.name, sources
-        self.spec = stateful_set["spec"]["template"]["spec"]
+        self.spec = spec
         (self.definition,) = self.spec["containers"]
         self.fields = {
             "metadata.name": self.name,
             "status.hostIP": NODE_ADDRESS,
-            "metadata.labels['topology.kubernetes.io/zone']": f"zone-{ordinal}",
+            "metadata.labels['topology.kubernetes.io/zone']": zone,
         }
 
     def start(self):

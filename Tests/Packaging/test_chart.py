@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 import pods
-from containers import run
+from containers import podman, run
 from testkit.certificates import Identity
 from testkit.paths import ROOT
 from testkit.programs import need_program
@@ -45,21 +45,30 @@ def named(kind, manifests):
     return {each["metadata"]["name"]: each for each in manifests if each["kind"] == kind}
 
 
+def config_maps(manifests):
+    return {name: each["data"] for name, each in named("ConfigMap", manifests).items()}
+
+
 @pytest.fixture
 def pods_of(network, tmp_path):
+    """Makes the pods of a StatefulSet, each in a zone of its own."""
+
     def make(name, manifests, **secrets):
-        sources = {name: each["data"] for name, each in named("ConfigMap", manifests).items()} | secrets
-        stateful_set = named("StatefulSet", manifests)[name]
+        sources = config_maps(manifests) | secrets
+        spec = named("StatefulSet", manifests)[name]["spec"]
+        common = (network, tmp_path, spec["template"]["spec"], sources)
         return [
-            pods.Pod(network, tmp_path, stateful_set, ordinal, sources)
-            for ordinal in range(stateful_set["spec"]["replicas"])
+            pods.Pod(*common, name=f"{name}-{ordinal}", service=spec["serviceName"], zone=f"zone-{ordinal}")
+            for ordinal in range(spec["replicas"])
         ]
 
     return make
 
 
 @pytest.mark.parametrize(
-    "settings, values, version", [(NODE_PORTS, "", "1.28"), (SECURED, DOCUMENTED, "1.37")], ids=["plain", "documented"]
+    "settings, values, version",
+    [(NODE_PORTS, "", "1.28"), (SECURED, DOCUMENTED, "1.37"), (f"{SECURED},restoring=true", DOCUMENTED, "1.37")],
+    ids=["plain", "documented", "restoring"],
 )
 def test_manifests_fit_the_schemas_of_kubernetes(settings, values, version):
     helm("lint --strict", settings, values, version)
@@ -107,6 +116,7 @@ def test_settings_restart_the_pods_and_scaling_does_not():
         ("external.type=NodePort", "would let everybody outside"),
         (f"{SECURED},external.type=NodePort", "external.domain is required"),
         (f"{NODE_PORTS},external.loadBalancerSourceRanges[0]=10.0.0.0/8", "restricts only"),
+        ("restoring=true", "needs martlet.remote.url"),
         ("zones.enabled=true", "needs Kubernetes 1.35"),
         ("existingEtcd.userSecretName=user", "needs existingEtcd.url"),
         ("existingEtcd.url=etcd://etcd/shop,existingEtcd.caSecretName=ca", "with etcds://"),
@@ -280,3 +290,41 @@ def test_brokers_with_tls_users_zones_and_an_existing_etcd(pods_of, network, ima
         (first.directory / "tls" / name).write_text(text)
     for port in (9092, 9093, 9094, 9644, 8081):
         wait_until(lambda: ssl.get_server_certificate((first.address, port)) in renewed["tls.crt"])
+
+
+def test_a_secured_cluster_is_restored_before_its_brokers_start(
+    pods_of, network, image, etcd_image, bucket_variables, tmp_path
+):
+    secrets = {
+        "tls": tls_secret(Identity(tmp_path), "CN=martlet", "*.martlet.default.svc"),
+        "users": {"client-users": "admin", "client-passwords": "one", "inter-broker-password": "two"},
+    }
+    config = {"martlet.remote.url": bucket_variables.pop("MARTLET_REMOTE_URL")}
+    variables = [{"name": name, "value": value} for name, value in bucket_variables.items()]
+    values = json.dumps({"config": config, "extraEnv": variables})
+    settings = f"image={image},etcd.image={etcd_image},{SECURED}"
+    running = render(settings, values)
+    etcd = pods_of("martlet-etcd", running)
+    first, *_ = brokers = pods_of("martlet", running, **secrets)
+    pods.start(etcd + brokers)
+    first.martlet("topic create orders")
+    first.martlet("produce orders", input="tea\n")
+    first.martlet("remote checkpoint")
+    for pod in etcd + brokers:
+        podman("rm", "--force", "--time=0", pod.container.name)
+        shutil.rmtree(pod.directory)
+
+    restoring = render(f"{settings},restoring=true", values)
+    assert pods_of("martlet", restoring) == []
+    manifest = named("Pod", restoring)["martlet-restore"]
+    admitted = named("NetworkPolicy", restoring)["martlet-etcd"]["spec"]["ingress"][0]["from"]
+    assert {"podSelector": {"matchLabels": manifest["metadata"]["labels"]}} in admitted
+    sources = config_maps(restoring) | secrets
+    restorer = pods.Pod(network, tmp_path, manifest["spec"], sources, name="restore", service="none", zone=None)
+    restorer.start()
+    pods.start(etcd)
+    assert "topics    orders" in restorer.container.exec("bash", "/etc/martlet/restore.sh", "--dry-run")
+    restorer.container.exec("bash", "/etc/martlet/restore.sh")
+    pods.start(brokers)
+    first.martlet("remote status --wait")
+    assert first.martlet("consume orders --from beginning --until-end") == "tea"

@@ -1,6 +1,7 @@
 """The files of deploy/compose, run by Docker Compose on podman."""
 
 import itertools
+import json
 import os
 import subprocess
 import threading
@@ -118,3 +119,23 @@ def test_a_cluster_under_load_survives_the_loss_of_containers_and_volumes(projec
         assert (progress.failed, progress.delivered) == ([], progress.sent)
         read = [(record.key, record.value) for record in Confluent().consume(project, "events", partition)]
         assert read == [(records.key(number), records.value(number)) for number in range(progress.sent)]
+
+
+@pytest.mark.parametrize(
+    "file, services, options", [("single.yaml", ["martlet"], []), ("cluster.yaml", BROKERS, ["--brokers=1,2,3"])]
+)
+def test_a_backup_outlasts_all_volumes(network, bucket_variables, project, services, options, tmp_path):
+    override = tmp_path / "network.json"
+    override.write_text(json.dumps({"networks": {"default": {"name": network.name, "external": True}}}))
+    project.environment["COMPOSE_FILE"] += f":{override}"
+    project.environment |= bucket_variables
+    first = services[0]
+    project.up(*services)
+    project[first].exec("martlet", "produce", "greetings", input="hello\n")
+    project[first].exec("martlet", "remote", "checkpoint")
+    project.compose("down", "--volumes", "--timeout=0")
+
+    restore = ["martlet", "remote", "restore", bucket_variables["MARTLET_REMOTE_URL"], "--kafka-env", *options]
+    project.compose("run", "--rm", first, *restore)
+    project.up(*services)
+    assert project[first].exec("martlet", "consume", "greetings", "--from", "beginning", "--until-end") == "hello"

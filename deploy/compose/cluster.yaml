@@ -22,6 +22,13 @@ x-broker-environment: &broker-environment
   KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
   KAFKA_MIN_INSYNC_REPLICAS: 2
+  # These are passed on from your shell. The credentials matter only if the URL is set.
+  MARTLET_REMOTE_URL:
+  MARTLET_REMOTE_ENDPOINT:
+  MARTLET_REMOTE_REGION:
+  AWS_ACCESS_KEY_ID:
+  AWS_SECRET_ACCESS_KEY:
+  AWS_SESSION_TOKEN:
 
 x-etcd: &etcd
   image: ${ETCD_IMAGE:-gcr.io/etcd-development/etcd:v3.6.16}

@@ -17,6 +17,9 @@ extraEnv: []
 # An existing service account for the brokers, for example one whose role may write to the bucket of the backup.
 serviceAccountName: ""
 
+# Runs no brokers, but a pod in which you restore a backup. It is meant for a new installation.
+restoring: false
+
 # The DNS domain of the Kubernetes cluster. The console and the HTTP API accept the full names of their services in it.
 clusterDomain: cluster.local
 

@@ -1,8 +1,6 @@
 {{- $name := include "martlet.name" . }}
 {{- $labels := include "martlet.labels" (list . "broker") }}
-{{- $scheme := include "martlet.scheme" . | upper }}
-{{- $etcd := .Values.existingEtcd }}
-{{- $secrets := dict "tls" .Values.tls.secretName "etcd-ca" $etcd.caSecretName "etcd-certificate" $etcd.certificateSecretName "etcd-user" $etcd.userSecretName -}}
+{{- $scheme := include "martlet.scheme" . | upper -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -10,7 +8,7 @@ metadata:
   labels: {{ $labels }}
 spec:
   serviceName: {{ $name }}
-  replicas: {{ .Values.replicas }}
+  replicas: {{ if .Values.restoring }}0{{ else }}{{ .Values.replicas }}{{ end }}
   # A broker may need the others to become ready. Updates still take one pod at a time.
   podManagementPolicy: Parallel
   selector:
@@ -31,8 +29,6 @@ spec:
           image: {{ quote .Values.image }}
           command: [bash, /etc/martlet/start.sh]
           env:
-            - name: XDG_CONFIG_HOME
-              value: /etc
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: NODE_IP
@@ -41,23 +37,7 @@ spec:
             - name: MARTLET_BROKER_RACK
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             {{- end }}
-            {{- with .Values.users.secretName }}
-            - name: KAFKA_CLIENT_USERS
-              valueFrom: {secretKeyRef: {name: {{ quote . }}, key: client-users}}
-            - name: KAFKA_CLIENT_PASSWORDS
-              valueFrom: {secretKeyRef: {name: {{ quote . }}, key: client-passwords}}
-            - name: KAFKA_INTER_BROKER_USER
-              value: inter-broker
-            - name: KAFKA_INTER_BROKER_PASSWORD
-              valueFrom: {secretKeyRef: {name: {{ quote . }}, key: inter-broker-password}}
-            {{- end }}
-            {{- with $etcd.userSecretName }}
-            - name: MARTLET_METADATA_STORE_USER
-              valueFrom: {secretKeyRef: {name: {{ quote . }}, key: username}}
-            {{- end }}
-            {{- range .Values.extraEnv }}
-            - {{ toJson . }}
-            {{- end }}
+            {{- include "martlet.settingVariables" . | nindent 12 }}
           ports:
             - {name: client, containerPort: 9092}
             - {name: internal, containerPort: 9093}
@@ -82,20 +62,9 @@ spec:
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}
-            - {name: config, mountPath: /etc/martlet, readOnly: true}
-            - {name: tmp, mountPath: /tmp}
-            {{- range $volume, $secret := $secrets }}{{ if $secret }}
-            - {name: {{ $volume }}, mountPath: /mnt/{{ $volume }}, readOnly: true}
-            {{- end }}{{ end }}
+            {{- include "martlet.settingMounts" . | nindent 12 }}
       volumes:
-        - name: config
-          configMap: {name: {{ $name }}}
-        - name: tmp
-          emptyDir: {medium: Memory, sizeLimit: 16Mi}
-        {{- range $volume, $secret := $secrets }}{{ if $secret }}
-        - name: {{ $volume }}
-          secret: {secretName: {{ quote $secret }}}
-        {{- end }}{{ end }}
+        {{- include "martlet.settingVolumes" . | nindent 8 }}
   volumeClaimTemplates:
     {{- include "martlet.volumeClaims" .Values.storage | nindent 4 }}
 ---

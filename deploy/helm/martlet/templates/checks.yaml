@@ -27,6 +27,9 @@
 {{- if and (or .existingEtcd.caSecretName .existingEtcd.certificateSecretName) (not (hasPrefix "etcds://" .existingEtcd.url)) }}
   {{- fail "the certificates of existingEtcd need an existingEtcd.url with etcds://" }}
 {{- end }}
+{{- if and .restoring (not (get .config "martlet.remote.url")) }}
+  {{- fail "restoring needs martlet.remote.url in config" }}
+{{- end }}
 {{- $fixed := include "martlet.fixedSettings" $ | fromYaml }}
 {{- range $key, $value := .config }}
   {{- if or (hasKey $fixed $key) (has $key (list "node.id" "broker.id" "broker.rack" "advertised.listeners")) }}

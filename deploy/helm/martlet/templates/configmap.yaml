@@ -58,3 +58,9 @@ data:
 
     exec martlet server --kafka-env --config /etc/martlet/server.properties --set "node.id=$ordinal" --set "advertised.listeners=$advertised" \
         --set "martlet.console.hosts=$console_hosts"
+  {{- if .Values.restoring }}
+
+  restore.sh: |
+    exec martlet remote restore {{ get .Values.config "martlet.remote.url" | squote }} --brokers {{ until (int .Values.replicas) | join "," }} \
+        --kafka-env --config /etc/martlet/server.properties --set node.id=0 "$@"
+  {{- end }}

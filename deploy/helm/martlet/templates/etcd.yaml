@@ -85,6 +85,10 @@ spec:
     - from:
         - podSelector:
             matchLabels: {{ include "martlet.labels" (list . "broker") }}
+        {{- if .Values.restoring }}
+        - podSelector:
+            matchLabels: {{ include "martlet.labels" (list . "restore") }}
+        {{- end }}
       ports: [{port: 2379}]
     - from:
         - podSelector:
