@@ -89,7 +89,12 @@ package struct EmbeddedStore: Sendable {
             _ = try files.create(snapshot.name.fileName, content: content)
             snapshotEnd = snapshot.endOffset
             snapshotTime = snapshot.time
-            if files.journals.last != endOffset { journal = try Journal(creating: header, in: files) }
+            if files.journals.last != endOffset {
+                let finished = journal
+                journal = try Journal(creating: header, in: files)
+                finished.releaseSpace()
+                journal.reserveSpace()
+            }
             bytesSinceSnapshot = 0
         } catch {
             throw noted(error)
