@@ -90,9 +90,8 @@ public final class HTTPExchange {
     /// The part of the body that nobody has got yet.
     private var received: [UInt8] = []
     private unowned let client: HTTPClient
+    /// The library reads the body from this array's storage while the exchange lasts. A constant array never moves.
     private let request: HTTPClientRequest
-    /// The library reads the body from here while the exchange lasts.
-    private let body: UnsafeMutableRawBufferPointer
     private var handle: OpaquePointer?
     private var stream: (([UInt8]) -> Void)?
     private var completion: ((Result<HTTPClientResponse, HTTPClientError>) -> Void)?
@@ -108,11 +107,7 @@ public final class HTTPExchange {
         self.request = request
         self.stream = stream
         self.completion = completion
-        body = .allocate(byteCount: request.body?.count ?? 0, alignment: 1)
-        body.copyBytes(from: request.body ?? [])
     }
-
-    deinit { body.deallocate() }
 
     /// Ends the exchange. Nothing is reported after this call.
     public func cancel() {
@@ -129,8 +124,8 @@ public final class HTTPExchange {
         // Without this the library waits for a second before it sends a large body.
         lines.append("Expect:")
         var settings = martlet_curl_settings()
-        settings.body = request.body == nil ? nil : UnsafeRawPointer(body.baseAddress)
-        settings.body_size = body.count
+        settings.body = request.body?.withUnsafeBytes(\.baseAddress)
+        settings.body_size = request.body?.count ?? 0
         settings.connect_timeout = Int(request.connectTimeout.milliseconds)
         settings.timeout = request.timeout.map { Int($0.milliseconds) } ?? 0
         settings.idle_timeout = request.idleTimeout.map { Int(($0.milliseconds + 999) / 1_000) } ?? 0

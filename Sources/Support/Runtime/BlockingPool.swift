@@ -19,15 +19,24 @@ public final class BlockingPool: Sendable {
         public var finished = 0
     }
 
+    /// How the pool's threads compete with the others for a processor. The raw value is added to their nice value.
+    public enum Priority: Int32, Sendable {
+        case normal = 0
+        /// About a tenth of the share of a normal thread.
+        case background = 10
+    }
+
     private let workers: PoolWorkers
 
     /// - Parameters:
     ///   - threads: the most threads that run at once.
     ///   - queueCapacity: the most jobs that wait for a thread.
     /// - Throws: if the kernel has no thread, memory or descriptor left.
-    public init(name: String, threads: Int = 4, queueCapacity: Int = 4_096) throws(SystemError) {
+    public init(name: String, threads: Int = 4, queueCapacity: Int = 4_096, priority: Priority = .normal)
+        throws(SystemError)
+    {
         precondition(threads > 0 && queueCapacity > 0, "a pool without threads or queue runs nothing")
-        workers = try PoolWorkers(name: name, threads: threads, queueCapacity: queueCapacity)
+        workers = try PoolWorkers(name: name, threads: threads, queueCapacity: queueCapacity, priority: priority)
         Simulation.onThisThread?.add(workers)
     }
 

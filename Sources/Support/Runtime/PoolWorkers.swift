@@ -1,3 +1,4 @@
+import Glibc
 import MartletCollections
 import Synchronization
 
@@ -19,11 +20,13 @@ final class PoolWorkers: Sendable {
     private let name: String
     private let limit: Int
     private let capacity: Int
+    private let priority: BlockingPool.Priority
 
-    init(name: String, threads: Int, queueCapacity: Int) throws(SystemError) {
+    init(name: String, threads: Int, queueCapacity: Int, priority: BlockingPool.Priority) throws(SystemError) {
         self.name = name
         limit = threads
         capacity = queueCapacity
+        self.priority = priority
         activity = Simulation.onThisThread?.callerActivity
         work = activity == nil ? try CountingSemaphore() : nil
     }
@@ -66,6 +69,8 @@ final class PoolWorkers: Sendable {
     }
 
     private func run(_ work: CountingSemaphore) {
+        // On Linux each thread has a nice value of its own. If the call fails, the jobs only run sooner.
+        if priority != .normal { _ = nice(priority.rawValue) }
         repeat { work.wait() } while runJob()
     }
 

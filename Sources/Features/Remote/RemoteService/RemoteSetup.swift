@@ -33,7 +33,8 @@ package struct RemoteSetup: Sendable {
             openStore = makeStore
         } else {
             // A mounted file system that hangs must not take the threads that the logs need.
-            let pool = try BlockingPool(name: "remote-pool", threads: 4)
+            // Hashing an extent takes tens of milliseconds, for which no producer should wait.
+            let pool = try BlockingPool(name: "remote-pool", threads: 4, priority: .background)
             openStore = { try access.open(on: $0, pool: pool) }
         }
     }
