@@ -10,6 +10,7 @@ from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 from testkit import brokers, clients, records
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
@@ -57,6 +58,8 @@ def said(broker, level, text):
 def test_damaged_log_start_checkpoint_brings_nothing_back_and_loses_nothing(broker, content, is_wrong_line, cleanly):
     fill(broker, "kept", 100)
     delete_records(broker, "kept", 40)
+    # The response does not wait for this second copy of the start.
+    wait_until(lambda: (broker.data / "kept-0/leader-epoch-checkpoint").read_text().split()[-1] == "40")
     if cleanly:
         assert broker.stop() == 0
     else:

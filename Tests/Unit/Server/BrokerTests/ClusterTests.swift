@@ -213,12 +213,14 @@ import Testing
         let cluster = try SimulatedCluster(seed: 12, brokers: 1) { _ in settings }
         let client = try ClusterClient(of: cluster)
         try client.createTopic(on: [1], settings: ["segment.ms": "1", "retention.bytes": "1"])
-        for timestamp in [10, 20] as [Int64] {
-            let options = KeyedOptions(timestamp: cluster.simulation.wallClockMs + timestamp)
-            #expect(try client.produce(batch: keyedBatch([Keyed("a", "1")], options), to: 1) == .none)
+        // The first batch of a segment makes the log itself sync. Others may go to the write-ahead log.
+        func produceInNewSegment(aheadMs: Int64) throws -> ErrorCode {
+            let options = KeyedOptions(timestamp: cluster.simulation.wallClockMs + aheadMs)
+            return try client.produce(batch: keyedBatch([Keyed("a", "1")], options), to: 1)
         }
+        for aheadMs: Int64 in [10, 20] { #expect(try produceInNewSegment(aheadMs: aheadMs) == .none) }
         cluster.brokers[1]?.setSyncsHanging(true)
-        #expect(try client.produce(to: 1) == .requestTimedOut)
+        #expect(try produceInNewSegment(aheadMs: 30) == .requestTimedOut)
         cluster.pass(.seconds(1))
         #expect(try client.fetch(from: 0, of: 1).error == .none)
         cluster.brokers[1]?.setSyncsHanging(false)
