@@ -17,10 +17,10 @@ public final class BlockCache {
         case failed(RemoteError)
     }
 
-    /// A ready block stays at least so long after its arrival, or after a reader has last asked for it.
+    /// A block that no reader has got yet stays at least so long after its arrival, or after it was last expected.
     private static let protectionMs: Int64 = 10_000
-    /// If that was the last block before the disk, no later request shows that its reader has gone on.
-    private static let lastBlockProtectionMs: Int64 = 1_000
+    /// A reader may come back for the rest of its block. But it may also have ended, and nothing shows that.
+    private static let protectionAfterReadMs: Int64 = 1_000
     private static let retryDelayMs: Int64 = 1_000
     /// Readers get an error when they have waited so long.
     private static let patienceMs: Int64 = 30_000
@@ -125,11 +125,10 @@ public final class BlockCache {
         if let slot = partition.slot(at: offset), isOutdated(slot, of: partition, localStartOffset: localStartOffset) {
             remove(slot, from: partition)
         }
-        guard let slot = request(offset, of: partition) else { return .downloading }
+        guard let slot = request(offset, of: partition, isAwaited: true) else { return .downloading }
         switch slot.state {
         case .ready(let block):
-            let isLast = block.offsets.upperBound >= localStartOffset
-            protect(slot, forMs: isLast ? Self.lastBlockProtectionMs : Self.protectionMs)
+            protect(slot, forMs: Self.protectionAfterReadMs)
             readAhead(after: slot, of: partition, upTo: min(localStartOffset, pointer.offsets.upperBound))
             return .ready(block)
         case .failed(let error) where error.isDamage:
@@ -157,7 +156,7 @@ public final class BlockCache {
         let window = min(slot.window, share, Self.largestWindow)
         var offset = slot.offsets.upperBound
         for _ in 0..<window where offset < end {
-            guard let next = request(offset, of: partition) else { return }
+            guard let next = request(offset, of: partition, isAwaited: false) else { return }
             next.window = max(next.window, 2 * window)
             if next.isPlaceholder { return }
             // A slow reader would otherwise lose these blocks before it has reached them.
@@ -169,13 +168,15 @@ public final class BlockCache {
     // MARK: Downloading
 
     /// Returns the slot of an offset, after beginning what it needs next; nil if there is no room for that.
-    private func request(_ offset: Int64, of partition: Partition) -> Slot? {
+    ///
+    /// - Parameter isAwaited: false for reading ahead.
+    private func request(_ offset: Int64, of partition: Partition, isAwaited: Bool) -> Slot? {
         guard let slot = partition.slot(at: offset) else {
-            return makeRoom(for: partition) ? list(from: offset, of: partition) : nil
+            return makeRoom(for: partition, isAwaited: isAwaited) ? list(from: offset, of: partition) : nil
         }
         guard case .listed(let location) = slot.state else { return slot }
         protect(slot, forMs: Self.protectionMs)
-        guard makeRoom(for: partition) else { return nil }
+        guard makeRoom(for: partition, isAwaited: isAwaited) else { return nil }
         download(location, into: slot, of: partition)
         return slot
     }
@@ -218,7 +219,8 @@ public final class BlockCache {
         partition.slots.insert(contentsOf: slots, at: place)
         for slot in slots { protect(slot, forMs: Self.protectionMs) }
         for placeholder in placeholders {
-            guard let slot = request(placeholder.offsets.lowerBound, of: partition) else { continue }
+            let wanted = placeholder.offsets.lowerBound
+            guard let slot = request(wanted, of: partition, isAwaited: placeholder.isAwaited) else { continue }
             if placeholder.isAwaited { slot.isAwaited = true }
             slot.window = max(slot.window, placeholder.window)
         }
@@ -277,11 +279,15 @@ public final class BlockCache {
         partition.slots.removeAll { $0 === slot }
     }
 
-    /// Returns whether another download may begin.
-    private func makeRoom(for partition: Partition) -> Bool {
-        if size >= capacity, nowMs >= nextEvictionMs { evict() }
-        if size >= capacity, partition.size == 0, nowMs >= nextTakingMs { takeFromLargestPartition() }
-        return size < capacity
+    /// Returns whether another download may begin. Reading ahead leaves a quarter of the capacity free. Otherwise:
+    ///
+    /// 1. The console pages backwards. Each page is a new reader, and ends with blocks downloaded ahead of it.
+    /// 2. These blocks fill the cache, and the next page waits until their protection is over.
+    private func makeRoom(for partition: Partition, isAwaited: Bool) -> Bool {
+        let limit = isAwaited ? capacity : capacity / 4 * 3
+        if size >= limit, nowMs >= nextEvictionMs { evict() }
+        if size >= limit, partition.size == 0, nowMs >= nextTakingMs { takeFromLargestPartition() }
+        return size < limit
     }
 
     /// Otherwise a reader that keeps asking for many blocks of one partition would starve the readers of all others.

@@ -131,6 +131,17 @@ private final class SlowSource: BlockSource {
         #expect(read(0, partition: 1) == .ready)
     }
 
+    @Test func aReaderThatPagesBackwardsDoesNotWaitForWhatWasDownloadedAheadOfIt() {
+        capacity = 8 << 20
+        for page in stride(from: Int64(9_000), to: 0, by: -200) {
+            for offset in [page, page + 10, page + 20] {
+                let startMs = source.environment.nowMs
+                while read(offset) != .ready { pass(10) }
+                #expect(source.environment.nowMs - startMs < 2_000)
+            }
+        }
+    }
+
     @Test func aSlowReaderDownloadsEachBlockOnce() {
         for offset in stride(from: Int64(0), to: 1_000, by: 10) {
             while read(offset, localStart: 1_000) != .ready { pass(10) }
