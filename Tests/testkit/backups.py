@@ -9,8 +9,14 @@ from testkit.waiting import wait_until
 
 # Few partitions of internal topics keep the restores short.
 SMALL_INTERNAL_TOPICS = {"offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3}
+QUICK_CLEANING = {
+    "log.cleaner.backoff.ms": 100,
+    "log.retention.check.interval.ms": 200,
+    "log.initial.task.delay.ms": 0,
+}
 # The settings of a topic of which nothing stays on the disk once the bucket has it.
 TIERED = {"remote.storage.enable": "true", "local.retention.bytes": "0"}
+TIERED_ARGUMENTS = [f"{name}={value}" for name, value in TIERED.items()]
 
 
 class Backup:
@@ -115,7 +121,7 @@ def read(servers, topic, partition=0):
     try:
         while True:
             message = client.poll(60)
-            assert message, f"{topic}-{partition} cannot be read"
+            assert message is not None, f"{topic}-{partition} cannot be read"
             if message.error() and message.error().code() == KafkaError._PARTITION_EOF:
                 return found
             assert not message.error(), message.error()

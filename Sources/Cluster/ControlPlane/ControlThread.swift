@@ -61,6 +61,10 @@ package final class ControlThread {
         let member = ClusterMember(context, loop, store, controllerEvents, kept: kept) { [unowned self] brokers in
             for shard in contacts { shard.doubt(brokers) }
         }
+        store.copies.onWritten = { [unowned self] image in
+            guard context.configuration.remoteURL != nil else { return }
+            for shard in contacts { shard.metadataWasCopied(image.remote) }
+        }
         cluster = member
         prepareMigrationFromEtcd(from: store)
         return member

@@ -133,7 +133,7 @@ extension Controller {
         guard commit.oldestRound >= store.fence || PlantedBug.pointerCommittedBelowFence.isOn else { return false }
         // Garbage collection would never reach the objects of a round that has not begun.
         guard max(commit.oldestRound, commit.next.manifest?.object.round ?? 0) <= store.round else { return false }
-        guard !endsTiering(commit) else { return false }
+        guard !endsTiering(commit), !beginsTieringTooLate(commit) else { return false }
         return commit.next.offsets.lowerBound >= current.offsets.lowerBound
             && commit.next.offsets.upperBound >= current.offsets.upperBound
     }

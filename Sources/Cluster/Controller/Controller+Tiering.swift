@@ -43,6 +43,12 @@ extension Controller {
             .policyViolation, "Tiered topics would lose the records that are only in the bucket: \(first)\(others).")
     }
 
+    /// Whether a commit would give `isTiered` to a partition whose topic has lost the setting since the cut. Its log may
+    /// have been compacted meanwhile.
+    func beginsTieringTooLate(_ commit: PointerCommit) -> Bool {
+        commit.next.isTiered && !commit.previous.isTiered && !image.isTiered(commit.partition.topicID)
+    }
+
     /// Whether a commit would take `isTiered` from a partition that still needs it. Otherwise:
     ///
     /// 1. Tiering is turned off, a round takes its cut, and tiering is turned on again.

@@ -270,7 +270,9 @@ struct BrokerStartup {
                 followers: { reply in shard.post(.call { reply($0.fetches.followers) }) },
                 setReachable: { reached in shard.post(.call { $0.partitions.roles.setReachableBrokers(reached) }) },
                 doubt: { brokers in shard.post(.call { $0.environment.lostBrokers.doubt(brokers) }) },
-                admit: { admits in shard.post(.call { $0.connections.admit(admits) }) })
+                admit: { admits in shard.post(.call { $0.connections.admit(admits) }) },
+                metadataWasCopied: { pointers in shard.post(.call { $0.partitions.metadataWasCopied(with: pointers) }) }
+            )
         }
         control.post(.watch(contacts))
     }

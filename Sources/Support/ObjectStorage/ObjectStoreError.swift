@@ -43,7 +43,7 @@ extension ObjectStoreError: CustomStringConvertible {
         case .noSuchObject: "the object does not exist"
         case .rangeNotSatisfiable: "the object is shorter than expected"
         case .unavailable(let reason): "the store is not available: \(reason)"
-        case .noSuchBucket: "the store does not exist"
+        case .noSuchBucket: "the bucket does not exist"
         case .wrongRegion(let region?): "the bucket is in the region \(region)"
         case .wrongRegion(nil): "the bucket is in another region"
         case .invalidCredentials(let reason): "there are no valid credentials: \(reason)"

@@ -172,7 +172,7 @@ extension ObjectStoreProbe.Step {
     /// What the step does, for messages.
     public var title: String {
         switch self {
-        case .findBucket: "find the store"
+        case .findBucket: "find the bucket"
         case .write: "write an object"
         case .read: "read it"
         case .readRange: "read a part of it"

@@ -168,7 +168,7 @@ def test_a_full_disk_is_said_while_it_is_tried_again(make_broker, small_disk):
     )
     warning, error, advice, summary, conclusion = done.stderr.splitlines()
     assert done.returncode == 1
-    cause = "writing to f-0: the broker's disk is full, or fails (KAFKA_STORAGE_ERROR)"
+    cause = "writing to f-0: the broker's disk is full, or its disk or bucket fails (KAFKA_STORAGE_ERROR)"
     assert (
         warning
         == f"warning: {cause}, trying again; records that are not written within 7 s are lost (--delivery-timeout)"
@@ -220,7 +220,8 @@ def test_damage_is_said_with_what_to_do(broker):
     log.write_bytes(content)
     broker.start()
     plain = martlet("consume", "damaged", "--from", "beginning", "--until-end", broker=broker)
-    error, advice = plain.stderr.splitlines()
+    error, advice, tiered_advice = plain.stderr.splitlines()
+    assert "martlet remote verify" in tiered_advice
     assert (plain.returncode, plain.stdout) == (1, "")
     assert error == "error: reading damaged-0 from offset 0: the data is damaged (CORRUPT_MESSAGE)"
     assert "martlet log verify" in advice and "--partition 0 --from OFFSET" in advice

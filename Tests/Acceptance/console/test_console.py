@@ -12,6 +12,7 @@ import pytest
 from confluent_kafka import Consumer, Producer, ShareConsumer
 
 from testkit import cli, consoles, mirrors
+from testkit.backups import TIERED_ARGUMENTS, Backup
 from testkit.consoles import Console, expect
 from testkit.secured import AUTHORIZER, Secured, password_of
 from testkit.waiting import wait_until
@@ -118,6 +119,19 @@ def alter_responses(console, pattern, change):
         route.fulfill(json=body)
 
     console.page.route(pattern, respond)
+
+
+def test_a_tiered_topic_shows_its_records_and_what_the_bucket_has(browser, tmp_path):
+    backup = Backup.in_directory(tmp_path / "bucket")
+    with consoles.open_broker(tmp_path, backup.settings) as site, Console(browser, site) as console:
+        site.create("orders", orders(3))
+        site.call("config", "set", "--topic", "orders", *TIERED_ARGUMENTS)
+        site.call("remote", "checkpoint")
+        wait_until(lambda: json.loads(site.call("topic", "describe", "orders", "--json"))["size"] == 0)
+        console.open("topics", "orders")
+        console.inspect("In bucket", "Backup age", "k0")
+        console.follow("Partitions")
+        console.inspect("B in bucket")
 
 
 def test_an_empty_broker_says_what_to_do(browser, tmp_path):

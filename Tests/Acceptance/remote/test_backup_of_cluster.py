@@ -1,5 +1,6 @@
 """Restore points of three brokers that are killed under a transactional load."""
 
+import json
 import operator
 import os
 import select
@@ -11,7 +12,7 @@ import threading
 import pytest
 
 from testkit import backups, bookkeeper, brokers
-from testkit.backups import Backup, await_recovery, checkpoint, values
+from testkit.backups import TIERED, Backup, await_recovery, checkpoint, values
 from testkit.cli import call, run
 from testkit.clients import Background, create_topic
 from testkit.clusters import Cluster
@@ -25,12 +26,16 @@ RESTORES = int(os.environ.get("RESTORES", 6))
 
 
 class Payments:
-    """Writes orders without transactions, and has bookkeepers enter each in two ledgers, in transactions."""
+    """Writes orders without transactions, and has bookkeepers enter each in two ledgers, in transactions.
+
+    The orders and one of the ledgers are tiered.
+    """
 
     def __init__(self, cluster):
         self.cluster = cluster
-        for topic in ("orders", "debits", "credits"):
-            create_topic(cluster, topic, PARTITIONS, 3)
+        for topic in ("orders", "debits"):
+            create_topic(cluster, topic, PARTITIONS, 3, **TIERED, **{"segment.ms": "500"})
+        create_topic(cluster, "credits", PARTITIONS, 3)
         self.is_ending = threading.Event()
         self.commits = [0] * PARTITIONS
 
@@ -123,6 +128,8 @@ def test_each_restore_point_shows_one_instant(tmp_path):
             cluster.heal()
             kills += 1
         points = complete_points()
+        debits = json.loads(call(cluster, "topic", "describe", "debits", "--json"))["partitions"]
+        assert all(row["localStartOffset"] > 0 for row in debits), "some records are only in the bucket"
     assert backup.verify("--read")["damage"] == []
 
     chosen = [points[index * (len(points) - 1) // (RESTORES - 1)] for index in range(RESTORES)]

@@ -9,7 +9,7 @@ import pytest
 from confluent_kafka import KafkaException
 
 from testkit import backups, queues, registries
-from testkit.backups import Backup, await_recovery, checkpoint, numbers, produce, read, values
+from testkit.backups import QUICK_CLEANING, Backup, await_recovery, checkpoint, numbers, produce, read, values
 from testkit.brokers import StartFailed
 from testkit.cli import call, martlet, run
 from testkit.clients import create_topic
@@ -21,11 +21,6 @@ from testkit.waiting import wait_for_value, wait_until
 pytestmark = pytest.mark.martlet
 
 PAGE = "docs/OBJECT-STORAGE.md"
-QUICK_CLEANING = {
-    "log.cleaner.backoff.ms": 100,
-    "log.retention.check.interval.ms": 200,
-    "log.initial.task.delay.ms": 0,
-}
 
 
 @pytest.fixture
@@ -224,6 +219,7 @@ def test_a_restored_cluster_becomes_independent(make_broker, busy_backup, restor
     new_store = busy_backup.restore(restored)
     remove = ("remove", "--store", old_store, "--yes", "--force")
     assert "still needs its objects" in busy_backup.command(*remove, status=1).stderr
+    assert [store["pinnedBy"] for store in busy_backup.stores()] == [[new_store], []]
 
     restored.start()
     wait_until(lambda: busy_backup.command(*remove, status=None).returncode == 0, interval=0.3)
@@ -402,7 +398,7 @@ def test_producers_go_on_without_the_bucket_and_the_backup_catches_up(make_broke
 
     produce(broker, "orders", numbers(0, 100))
     found = wait_for_value(lambda: run(broker, "doctor").stdout, lambda text: "backup.stale" in text)
-    assert "the store does not exist" in " ".join(found.split())
+    assert "the bucket does not exist" in " ".join(found.split())
 
     (busy_backup.folder / "unmounted").rename(marker)
     checkpoint(broker)
@@ -413,7 +409,7 @@ def test_producers_go_on_without_the_bucket_and_the_backup_catches_up(make_broke
 def test_a_wrong_store_is_named_at_the_start(make_broker, tmp_path):
     broker = make_broker(settings={"martlet.remote.url": f"file://{tmp_path}/misspelt"}).start()
     wait_until(lambda: "the object store cannot be used" in broker.log_text())
-    assert "cannot find the store" in backups.status(broker)["problems"][0]
+    assert "cannot find the bucket" in backups.status(broker)["problems"][0]
     assert not (tmp_path / "misspelt").exists()
 
     with pytest.raises(StartFailed, match="martlet.remote.url: it has to be s3://"):

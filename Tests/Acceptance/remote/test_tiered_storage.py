@@ -1,19 +1,32 @@
 """Topics whose old records are only in the bucket: what readers get, what is deleted, and what bad days do."""
 
 import contextlib
+import itertools
 import json
 import os
 import shutil
 import subprocess
+import tarfile
 import time
 
 import pytest
 from confluent_kafka import KafkaException
 
-from testkit import backups, queues, wire
-from testkit.backups import TIERED, Backup, await_recovery, checkpoint, numbers, produce, read, values
+from testkit import backups, bucket_fixtures, queues, wire
+from testkit.backups import (
+    QUICK_CLEANING,
+    TIERED,
+    TIERED_ARGUMENTS,
+    Backup,
+    await_recovery,
+    checkpoint,
+    numbers,
+    produce,
+    read,
+    values,
+)
 from testkit.cli import call, run
-from testkit.clients import create_topic
+from testkit.clients import Background, create_topic
 from testkit.clusters import Cluster
 from testkit.object_stores import ACCESS_KEY, BUCKET, SECRET
 from testkit.pages import run_script_with_servers, shell_blocks
@@ -66,16 +79,21 @@ def offload(servers, topic="events"):
     wait_until(is_empty, what=lambda: describe(servers, topic))
 
 
-def write_batch(broker, records, **fields):
+def write_batch(broker, records, partition=0, **fields):
     """The error code and the base offset. A record is a tuple of key, value and timestamp."""
     with contextlib.closing(Raw(broker)) as raw:
-        raw.send("Produce", 8, **wire.produce_values("events", {0: build_batch(records, **fields)}))
+        raw.send("Produce", 8, **wire.produce_values("events", {partition: build_batch(records, **fields)}))
         return raw.receive_produce()[:2]
 
 
 def fetch(broker, start, wait_ms=20_000, **fields):
     with contextlib.closing(Raw(broker, timeout=60)) as raw:
         return parse_fetch(raw.call("Fetch", 4, **wire.fetch_values("events", {0: start}, maxWaitMs=wait_ms, **fields)))
+
+
+def let_a_second_pass(broker):
+    """Gives the broker time for something that it must not do."""
+    fetch(broker, offset(broker, LATEST), wait_ms=1_000)
 
 
 def configure(servers, *settings, status=0):
@@ -196,6 +214,16 @@ def test_retention_covers_both_tiers_but_spares_fresh_records_before_old_ones(ti
     assert read(broker, "events") == [(4, None, "new")]
 
 
+def test_an_expired_record_does_not_take_earlier_ones_without_timestamps(make_broker, backup):
+    broker = make_broker(settings=backup.settings | QUICK_CLEANING).start()
+    create_topic(broker, "events", **TIERED)
+    write_batch(broker, ["no timestamp"], timestamp=-1)
+    offload(broker)
+    write_batch(broker, ["expired"], timestamp=int(time.time() * 1_000) - 30 * DAY_MS)
+    let_a_second_pass(broker)
+    assert values(broker, "events") == ["no timestamp", "expired"]
+
+
 def test_a_bucket_that_is_away_never_looks_like_an_empty_log(tiered_broker, backup):
     broker = tiered_broker
     produce(broker, "events", numbers(0, 10))
@@ -223,6 +251,34 @@ def test_a_long_outage_becomes_an_error_that_clients_retry(tiered_broker, backup
     wait_until(lambda: fetch(tiered_broker, 0, wait_ms=1_000)[0] == KAFKA_STORAGE_ERROR, 90)
     away.rename(backup.folder)
     assert values(tiered_broker, "events") == numbers(0, 10)
+
+
+@pytest.mark.gate
+def test_a_disk_that_has_filled_during_an_outage_is_freed_afterwards(make_broker, backup, small_disk):
+    broker = make_broker(settings=backup.settings)
+    broker.data = small_disk(100) / "data"
+    # The pointers of so many partitions do not fit into the last block of the metadata's file.
+    partitions = 200
+    create_topic(broker.start(), "events", partitions, **TIERED)
+    checkpoint(broker)
+    away = backup.folder.rename(backup.folder.with_name("away"))
+    acknowledged = {partition: [] for partition in range(partitions)}
+    for number in itertools.count():
+        value = str(number).ljust(100_000, ".")
+        error, _ = write_batch(broker, [(None, value)], partition=number % partitions)
+        if error:
+            break
+        acknowledged[number % partitions].append(value)
+    assert error == KAFKA_STORAGE_ERROR
+    with contextlib.suppress(OSError), open(broker.data.parent / "ballast", "wb", buffering=0) as ballast:
+        while True:
+            ballast.write(bytes(4_096))
+
+    away.rename(backup.folder)
+    offload(broker)
+    wait_until(lambda: write_batch(broker, [(None, value)])[0] == 0)
+    for partition in (1, partitions - 1):
+        assert values(broker, "events", partition) == acknowledged[partition]
 
 
 def test_a_lost_object_is_an_error_and_nothing_is_skipped(tiered_broker, backup):
@@ -277,12 +333,78 @@ def test_without_copying_the_bucket_stays_readable_and_points_stay_complete(tier
     checkpoint(broker)
     assert offset(broker, LATEST_TIERED) == 9
     assert values(broker, "events") == numbers(0, 20)
+    assert "keeps the new records of events out of the backup" in call(broker, "remote", "status")
+
+
+def test_what_compaction_has_removed_does_not_come_back_from_the_bucket(make_broker, backup):
+    broker = make_broker(settings=backup.settings | QUICK_CLEANING).start()
+    compacted = {"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0"}
+    create_topic(broker, "events", **compacted)
+    write_batch(broker, [("ann", "an old address")])
+    # Next to these, the removed record is too small to be worth a new copy.
+    produce(broker, "events", numbers(0, 1_000), key=lambda value: value)
+
+    def is_compacted():
+        write_batch(broker, [("ann", "a new address")], timestamp=int(time.time() * 1_000))
+        checkpoint(broker)
+        return "an old address" not in values(broker, "events")
+
+    wait_until(is_compacted)
+    configure(broker, "cleanup.policy=delete", "retention.ms=-1")
+    configure(broker, *TIERED_ARGUMENTS)
+    wait_until(lambda: checkpoint(broker) and offset(broker, EARLIEST_LOCAL) == offset(broker, LATEST))
+    assert values(broker, "events")[:1_000] == numbers(0, 1_000)
+
+
+def test_a_topic_that_is_compacted_right_after_its_tiering_is_restored_without_deleted_keys(make_broker, tmp_path):
+    backup = Backup.in_directory(tmp_path / "bucket", interval_ms=100)
+    broker = make_broker(settings=backup.settings | QUICK_CLEANING).start()
+    eager = {"segment.ms": "1", "min.cleanable.dirty.ratio": "0", "delete.retention.ms": "0"}
+    create_topic(broker, "events", **eager, **{"remote.storage.enable": "true"})
+    produce(broker, "events", numbers(0, 1_000), key=lambda value: value)
+    write_batch(broker, [("ann", "an address")])
+    checkpoint(broker)
+    away = backup.folder.rename(backup.folder.with_name("away"))
+    write_batch(broker, [("ann", None)])
+    configure(broker, "remote.storage.enable=false", "remote.log.delete.on.disable=true", "cleanup.policy=compact")
+    # After ten intervals, compaction normally waits for the bucket no longer.
+    for number in numbers(1_000, 1_003):
+        write_batch(broker, [(number, number)])
+        let_a_second_pass(broker)
+    away.rename(backup.folder)
+    checkpoint(broker)
+    broker.stop()
+    restored = make_broker("restored", settings=backup.settings)
+    backup.restore(restored)
+    latest = {key: value for _, key, value in read(restored.start(), "events")}
+    assert latest.get("ann") is None
+
+
+def test_the_rate_limits_hold_back_uploads_and_downloads_until_they_are_lifted(tiered_broker, backup):
+    broker = tiered_broker
+    uploads, downloads = (f"remote.log.manager.{kind}.max.bytes.per.second" for kind in ("copy", "fetch"))
+    large = [number.ljust(100_000, ".") for number in numbers(0, 200)]
+    produce(broker, "events", large)
+    call(broker, "config", "set", "--broker", "default", f"{uploads}=1000", f"{downloads}=1000")
+    upload = Background(checkpoint, broker)
+    wait_until(lambda: backup.files_with(b"0...."))
+    let_a_second_pass(broker)
+    assert offset(broker, LATEST_TIERED) == -1
+    call(broker, "config", "unset", "--broker", "default", uploads)
+    upload.finish()
+    offload(broker)
+
+    # The first download uses up the allowance.
+    assert b"0.." in fetch(broker, 0)[1]
+    assert fetch(broker, 199, wait_ms=1_000) == (0, b"")
+    call(broker, "config", "unset", "--broker", "default", downloads)
+    assert values(broker, "events") == large
 
 
 def test_workers_get_jobs_and_retries_from_the_bucket(make_broker, backup):
     broker = make_broker(settings=backup.settings | queues.SETTINGS).start()
     queue = queues.Queue(broker)
-    queue.set(*(f"{name}={value}" for name, value in TIERED.items()), topic="jobs")
+    queue.set(*TIERED_ARGUMENTS, topic="jobs")
     queue.add(range(6))
     offload(broker, "jobs")
     jobs = queues.take(broker, 6)
@@ -315,6 +437,22 @@ def test_a_restored_cluster_needs_no_download_and_becomes_independent(make_broke
     assert values(restored, "events") == numbers(0, 60)
 
 
+@pytest.mark.parametrize("fixture", sorted(bucket_fixtures.FOLDER.glob("*.tar.gz")), ids=lambda path: path.name)
+def test_a_backup_of_an_earlier_version_is_restored_and_can_be_tiered(make_broker, tmp_path, fixture):
+    backup = Backup.in_directory(tmp_path / "bucket", interval_ms=100)
+    with tarfile.open(fixture) as archive:
+        archive.extractall(backup.folder, filter="data")
+    assert backup.verify("--read")["damage"] == []
+    broker = make_broker(settings=backup.settings)
+    backup.restore(broker)
+    await_recovery(broker.start())
+    assert values(broker, "events") == bucket_fixtures.COMMITTED
+    configure(broker, *TIERED_ARGUMENTS)
+    offload(broker)
+    broker.restart_after_kill()
+    assert values(broker, "events") == bucket_fixtures.COMMITTED
+
+
 def test_a_clone_keeps_its_tiered_records_when_it_claims_a_store(make_broker, tiered_broker, backup):
     original = tiered_broker
     produce(original, "events", numbers(0, 10))
@@ -341,7 +479,13 @@ def test_a_new_replica_copies_only_the_tail_and_knows_the_producers(tmp_path):
         old = cluster.brokers[describe(cluster)["partitions"][0]["leader"] - 1]
         new = next(broker for broker in cluster.brokers if broker is not old)
         produce(cluster, "events", numbers(0, 10))
-        once = {"producer_id": 77, "producer_epoch": 0, "sequence": 0}
+        # By this timestamp the producer has expired already.
+        once = {
+            "producer_id": 77,
+            "producer_epoch": 0,
+            "sequence": 0,
+            "timestamp": int(time.time() * 1_000) - 2 * DAY_MS,
+        }
         assert write_batch(old, [(None, "once")], **once) == (0, 10)
         checkpoint(cluster)
         produce(cluster, "events", ["tail"])
@@ -352,6 +496,29 @@ def test_a_new_replica_copies_only_the_tail_and_knows_the_producers(tmp_path):
         wait_until(lambda: list_offset(new, LATEST) == (0, 12))
         assert write_batch(new, [(None, "once")], **once) == (0, 10), "the retry is recognized"
         assert values(cluster, "events") == [*numbers(0, 10), "once", "tail"]
+
+
+def test_segments_stay_until_the_disk_has_their_pointer(tmp_path):
+    backup = Backup.in_directory(tmp_path / "bucket", interval_ms=3_600_000)
+    with Cluster(tmp_path, backup.settings) as cluster:
+        create_topic(cluster, "events", 1, 3, **TIERED)
+        leader = cluster.brokers[describe(cluster)["partitions"][0]["leader"] - 1]
+        copy = leader.data / "metadata-copy"
+
+        def block_copy():
+            copy.unlink(missing_ok=True)
+            with contextlib.suppress(FileExistsError):
+                copy.mkdir()
+            return copy.is_dir()
+
+        wait_until(block_copy)
+        produce(cluster, "events", numbers(0, 10))
+        checkpoint(cluster)
+        wait_until(lambda: offset(leader, LATEST_TIERED) == 9)
+        let_a_second_pass(leader)
+        assert offset(leader, EARLIEST_LOCAL) == 0
+        copy.rmdir()
+        wait_until(lambda: offset(leader, EARLIEST_LOCAL) == 10)
 
 
 def test_the_page_leads_to_records_from_the_bucket(tmp_path):

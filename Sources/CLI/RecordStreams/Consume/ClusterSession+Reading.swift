@@ -132,6 +132,7 @@ extension ClusterSession {
         report(error)
         guard error.code == .broker(.corruptMessage) else { return }
         terminal.writeError(
-            "On the broker's machine, 'martlet log verify DIR' shows the damaged offsets; \(goingOn).\n")
+            "On the broker's machine, 'martlet log verify DIR' shows the damaged offsets; \(goingOn).\n"
+                + "For a tiered topic, 'martlet remote verify URL --read' checks the bucket.\n")
     }
 }

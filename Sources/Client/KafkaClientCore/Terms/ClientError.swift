@@ -85,7 +85,7 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         case .topicAlreadyExists: "it exists already"
         case .notEnoughReplicas, .notEnoughReplicasAfterAppend: "too few replicas are in sync"
         case .corruptMessage: "the data is damaged"
-        case .kafkaStorageError: "the broker's disk is full, or fails"
+        case .kafkaStorageError: "the broker's disk is full, or its disk or bucket fails"
         case .invalidTimestamp: "the timestamp is not one that the topic takes"
         case .groupIdNotFound: "there is no such group"
         case .nonEmptyGroup: "it has members"

@@ -36,7 +36,7 @@ extension Diagnosis {
         } else if !reasons.isEmpty {
             find(
                 .warning, "backup.problem", "the backup has a problem: \(reasons)",
-                why: "If it lasts, the restore points grow old, or old objects are not deleted.",
+                why: "If it lasts, restore points grow old or lack records, or old objects are not deleted.",
                 fix: "martlet remote status")
         }
     }

@@ -92,6 +92,7 @@ package struct PageReader {
 
 extension ClientError {
     static func stalled(_ partition: TopicPartition) -> ClientError {
-        ClientError(.timedOut, "\(partition) cannot be read now: it has no leader, or a quota is used up")
+        ClientError(
+            .timedOut, "\(partition) cannot be read now: it has no leader, a quota is used up, or its bucket is away")
     }
 }

@@ -3,11 +3,13 @@ import EtcdStore
 import Files
 import LogStorage
 import MartletLogging
+import Metadata
 import Partitions
 import Runtime
 
 /// Keeps the committed metadata of a cluster, and the newest entry of its log, in each log directory. Both are encoded and written on
-/// the metadata's thread. Nothing waits for that but a stop, and a directory that cannot be written does not hold back the others.
+/// the metadata's thread. Only a stop waits for that, and the removal of a tiered log's segments. A directory that cannot be
+/// written does not hold back the others.
 ///
 /// | it is | until |
 /// |---|---|
@@ -46,6 +48,8 @@ final class MetadataCopyWriter {
     /// Large metadata is written less often, so that it takes at most 4 MB in a second from each disk.
     private static let bytesPerMs = 4_000
 
+    /// Gets the metadata of each copy that is durable in at least one directory.
+    var onWritten: (ClusterImage) -> Void = { _ in }
     private let loop: EventLoop
     private let jobs: PoolJobs
     private let newest: () -> (entry: AppliedEntry, copy: MetadataCopy?)
@@ -106,6 +110,7 @@ final class MetadataCopyWriter {
         }) { [self] (written: ([Directory], Int)) in
             for (before, after) in zip(directories, written.0) { report(before, after) }
             directories = written.0
+            if let copy, directories.contains(where: { $0.written == entry }) { onWritten(copy.image) }
             completion(written.1)
         }
     }

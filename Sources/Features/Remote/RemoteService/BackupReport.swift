@@ -2,11 +2,13 @@ import MartletCollections
 import MartletMetrics
 import Metadata
 import RemoteStorage
+import Runtime
 
 /// The metrics of the backup. A broker without a bucket has their names, and no values.
 struct BackupReport: Sendable {
     struct ShardFacts: Sendable {
         let pendingOffsets: Int64
+        let lastFreeze: Interval
         let cacheSize: Int
         let damagedReads: Int
     }
@@ -48,6 +50,8 @@ struct BackupReport: Sendable {
             "martlet_remote_collection_failing", .gauge,
             "1 if the last garbage collection has failed, or has found objects to be missing.")
         if let facts { writer.sample(facts.worker.hasCollectionFailed ? 1 : 0) }
+        writer.begin("martlet_remote_freeze_seconds", .gauge, "How long the last round has held back acknowledgements.")
+        if let freeze = facts?.shards.map(\.lastFreeze).max() { writer.sample(Double(freeze.nanoseconds) / 1e9) }
         writer.begin("martlet_remote_cache_bytes", .gauge, "Records of tiered topics that were downloaded into memory.")
         if let facts { writer.sample(facts.shards.map(\.cacheSize).reduce(0, +)) }
         writer.begin(

@@ -122,7 +122,8 @@ package final class RemoteStorageService: ShardService {
         guard setup != nil else { return completion(.success(MetricsSection(BackupReport(facts: nil).write))) }
         peers.callAll { service in
             BackupReport.ShardFacts(
-                pendingOffsets: service.cuts.pendingOffsets, cacheSize: service.remoteLogs?.cacheSize ?? 0,
+                pendingOffsets: service.cuts.pendingOffsets, lastFreeze: service.cuts.lastFreeze,
+                cacheSize: service.remoteLogs?.cacheSize ?? 0,
                 damagedReads: service.remoteLogs?.damagedReads ?? 0)
         } completion: { [self] shards in
             callWorker { worker, reply in

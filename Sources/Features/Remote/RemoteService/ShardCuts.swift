@@ -20,6 +20,7 @@ final class ShardCuts {
 
     private struct Cut {
         let round: RoundID
+        let time: MonotonicTime
         var phase: Phase
         var partitions: [PartitionCut] = []
         /// The partitions that keep segments for the upload.
@@ -33,6 +34,8 @@ final class ShardCuts {
     private let longestUpload: Interval
     private var cut: Cut?
     private var hasEnded = false
+    /// How long the last freeze has held back acknowledgements.
+    private(set) var lastFreeze = Interval.zero
 
     init(host: PartitionHost, view: ClusterView, loop: EventLoop, longestUpload: Interval) {
         self.longestUpload = longestUpload
@@ -46,7 +49,7 @@ final class ShardCuts {
         guard !hasEnded else { return false }
         discard()
         if freezes { host.freezeHighWatermarks() }
-        var next = Cut(round: round, phase: .waiting)
+        var next = Cut(round: round, time: loop.now, phase: .waiting)
         host.topics.forEachHosted { hosted in
             guard let state = hosted.cut else { return }
             next.partitions.append(state)
@@ -85,7 +88,7 @@ final class ShardCuts {
 
     private func enter(_ phase: Phase) {
         if let timer = cut?.timer.take() { loop.cancel(timer) }
-        if cut?.phase == .frozen { host.releaseHighWatermarks() }
+        if let cut, cut.phase == .frozen { endFreeze(of: cut) }
         cut?.phase = phase
         switch phase {
         case .frozen: cut?.timer = loop.schedule(after: Self.longestFreeze) { [self] in enter(.waiting) }
@@ -94,10 +97,15 @@ final class ShardCuts {
         }
     }
 
+    private func endFreeze(of cut: Cut) {
+        host.releaseHighWatermarks()
+        lastFreeze = loop.now - cut.time
+    }
+
     private func discard() {
         guard let old = cut.take() else { return }
         if let timer = old.timer { loop.cancel(timer) }
-        if old.phase == .frozen { host.releaseHighWatermarks() }
+        if old.phase == .frozen { endFreeze(of: old) }
         for hosted in old.retaining { hosted.backup.releaseSegments() }
     }
 

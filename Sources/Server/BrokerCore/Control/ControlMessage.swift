@@ -47,7 +47,7 @@ package enum ControlMessage: Sendable {
     case metrics(reply: MetricsGatherer.Reply)
 }
 
-/// A shard, as the control plane talks with it about other brokers.
+/// A shard, as the control plane talks with it about the cluster.
 package struct ShardContacts: Sendable {
     /// Replies with when each follower has fetched last, in milliseconds of the monotonic clock.
     package let followers: @Sendable (_ reply: @escaping @Sendable ([NodeID: Int64]) -> Void) -> Void
@@ -58,15 +58,18 @@ package struct ShardContacts: Sendable {
     package let doubt: @Sendable (Set<NodeID>) -> Void
     /// Sets whether the shard accepts connections. If not, it closes the open ones.
     package let admit: @Sendable (Bool) -> Void
+    /// Notifies the shard that the broker's copy of the metadata is durable, with these pointers into the bucket.
+    package let metadataWasCopied: @Sendable (RemoteImage) -> Void
 
     package init(
         followers: @escaping @Sendable (_ reply: @escaping @Sendable ([NodeID: Int64]) -> Void) -> Void,
         setReachable: @escaping @Sendable (Set<NodeID>?) -> Void, doubt: @escaping @Sendable (Set<NodeID>) -> Void,
-        admit: @escaping @Sendable (Bool) -> Void
+        admit: @escaping @Sendable (Bool) -> Void, metadataWasCopied: @escaping @Sendable (RemoteImage) -> Void
     ) {
         self.followers = followers
         self.setReachable = setReachable
         self.doubt = doubt
         self.admit = admit
+        self.metadataWasCopied = metadataWasCopied
     }
 }

@@ -5,6 +5,8 @@ struct RetentionCheck {
     private let configuration: LogConfiguration
     private let tier: RemoteTier?
     private let localStartOffset: Int64
+    /// Compaction may have removed records below this offset from the disk.
+    private let compactedEnd: Int64
     private let now: Int64
     private let scope: RetentionScope
     private let isDiskFull: Bool
@@ -18,6 +20,9 @@ struct RetentionCheck {
         configuration = log.configuration
         tier = log.tier
         localStartOffset = log.localStartOffset
+        // Where a follower has copied gaps is not known. They are older than the tier, so its first removal covers them.
+        let hasCopiedGaps = log.hasGaps && !log.hasRemoteRecords
+        compactedEnd = hasCopiedGaps ? .max : log.cleanedOffset
         self.now = now
         self.scope = scope
         self.isDiskFull = isDiskFull
@@ -58,13 +63,30 @@ struct RetentionCheck {
         return isOlder(tier.maxTimestamp, than: limit)
     }
 
+    /// A segment waits until the metadata on this disk says that the bucket has it. Otherwise:
+    ///
+    /// 1. etcd stores the pointer `0..<1000`, and all replicas remove these records.
+    /// 2. All brokers crash before they have written their copies of the metadata, and etcd loses its log.
+    /// 3. The metadata is recovered from the copies, with the pointer `0..<900`. The log has a hole.
+    ///
+    /// A full disk cannot wait for that, because the copy needs the space of these very segments.
     private func mayLeaveDisk(_ segment: Segment) -> Bool {
-        guard let tier, let limits = configuration.localRetention, segment.nextOffset <= tier.offsets.upperBound else {
-            return false
-        }
+        guard let tier, let limits = configuration.localRetention else { return false }
+        if isDiskFull { return segment.nextOffset <= tier.offsets.upperBound }
+        guard segment.nextOffset <= tier.durableEnd else { return false }
+        if isRestOfCompactedPart(segment) { return true }
         // One record from the future would keep all later segments on the disk.
         let timestamp = segment.retentionTimestamp > now ? segment.createdAt : segment.retentionTimestamp
-        return isDiskFull || isOlder(timestamp, than: limits.ms) || isSurplus(segment, limit: limits.bytes)
+        return isOlder(timestamp, than: limits.ms) || isSurplus(segment, limit: limits.bytes)
+    }
+
+    /// The segments from the time when a tiered topic was compacted leave the disk together. Otherwise:
+    ///
+    /// 1. The bucket has a value and its tombstone. This replica has compacted its log further, and has neither.
+    /// 2. The segment that had the value leaves the disk, and the one that had the tombstone stays.
+    /// 3. A reader gets the value from the bucket, and never its tombstone.
+    private func isRestOfCompactedPart(_ segment: Segment) -> Bool {
+        hasOlderRecords && segment.baseOffset < compactedEnd
     }
 
     /// - Parameter limit: milliseconds; negative means no limit.

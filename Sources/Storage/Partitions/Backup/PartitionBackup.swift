@@ -106,6 +106,8 @@ public struct PartitionBackup {
     var compactionLimit: Int64 {
         let stable = hosted.replica.lastStableOffset
         guard resources.image.isBackedUp(hosted.topicID) else { return stable }
+        // The topic was tiered until lately. Until a round has noted that, uploads take gaps for harmless.
+        if resources.image.remote[hosted.key].isTiered { return 0 }
         let longestWait = Self.intervalsBeforeCompaction * resources.configuration.atStart.settings[.remoteIntervalMs]
         let overdueTime = resources.loop.wallClockMs - longestWait
         let uploadedEnd = resources.image.remote[hosted.key].offsets.upperBound

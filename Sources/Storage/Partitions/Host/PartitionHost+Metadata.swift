@@ -25,7 +25,7 @@ extension PartitionHost {
             topics[id]?.applyFirstOwnOffsets(from: image.mirrors)
         }
         if haveRolesChanged { for hosted in Array(topics.hosted) { roles.assign(to: hosted) } }
-        if delta.remoteChanged || !delta.changedConfigurations.isEmpty { updateTiers(after: delta) }
+        if delta.remoteChanged || !delta.changedConfigurations.isEmpty { updateTiers() }
         if delta.remoteChanged { roles.pointersChanged(from: delta.base.remote, to: image.remote) }
         assign(assigned, rest)
         reconfigure(delta.changedConfigurations, image, defaults)

@@ -26,6 +26,8 @@ final class PartitionResources {
     var members: ClusterMembers
     /// The newest metadata that the partitions have been given.
     var image = ClusterImage.empty
+    /// The pointers in the copy of a cluster's metadata that this broker has written to its disk.
+    var copiedPointers = ClusterImage.empty.remote
     /// Whether a round of the backup is taking its cut.
     var areHighWatermarksFrozen = false
     /// The outcomes of this tick's writes and syncs.

@@ -191,7 +191,7 @@ final class PartitionTruncation {
             return finish(true)
         }
         resources.log.info(
-            "truncated the log",
+            tierEnd == nil ? "truncated the log" : "the log goes on where the bucket ends",
             metadata: [
                 "topic": "\(hosted.id.topic)", "partition": .init(hosted.id.partition),
                 "start": .init(log.logStartOffset), "end": .init(log.logEndOffset),

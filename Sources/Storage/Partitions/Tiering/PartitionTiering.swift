@@ -39,7 +39,7 @@ public struct PartitionTiering {
         guard resources.remoteLogs != nil, !hosted.replica.isClosed else { return }
         guard resources.image.isTiered(hosted.topicID) else { return endTiering() }
         let pointer = pointer
-        let tier = pointer.isTiered ? RemoteTier(offsets: pointer.offsets, maxTimestamp: pointer.maxTimestamp) : nil
+        let tier = tier(of: pointer)
         let hasChanged = tier != log.tier
         if hasChanged { setTier(tier) }
         // Retention in the bucket may have passed the beginning of the disk.
@@ -47,6 +47,14 @@ public struct PartitionTiering {
         if start > log.logStartOffset, hosted.replica.isLeader { hosted.retention.raiseStart(to: start) { _ in } }
         // A replica without a role may not have compared its log with the pointer yet.
         if hasChanged, hosted.replica.role != .none { hosted.retention.enforce() }
+    }
+
+    private func tier(of pointer: RemotePointer) -> RemoteTier? {
+        guard pointer.isTiered else { return nil }
+        // The metadata of a broker that is alone is on its disk before it is applied.
+        let durable = resources.image.isShared ? resources.copiedPointers[hosted.key] : pointer
+        let durableEnd = durable.isTiered ? durable.offsets.upperBound : 0
+        return RemoteTier(offsets: pointer.offsets, maxTimestamp: pointer.maxTimestamp, durableEnd: durableEnd)
     }
 
     /// The leader deletes what has left its disk, and its followers do as it does. Otherwise these records would come back

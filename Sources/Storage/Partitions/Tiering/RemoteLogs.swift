@@ -30,10 +30,17 @@ extension PartitionHost {
         set { resources.remoteLogs = newValue }
     }
 
+    /// Notes that the broker's copy of the cluster's metadata is durable, with these pointers. Segments below them may then
+    /// leave the disk.
+    public func metadataWasCopied(with pointers: RemoteImage) {
+        resources.copiedPointers = pointers
+        updateTiers()
+    }
+
     /// Tells the partitions that are or were tiered about new pointers and settings.
-    func updateTiers(after delta: ClusterDelta) {
+    func updateTiers() {
         guard resources.remoteLogs != nil else { return }
-        let tiered = topics.entries.filter { $0.configuration.remoteStorageEnabled || delta.image.isTiered($0.id) }
+        let tiered = topics.entries.filter { $0.configuration.remoteStorageEnabled || resources.image.isTiered($0.id) }
         for entry in tiered.sorted(by: { $0.name < $1.name }) {
             for route in entry.partitions { route.hosted?.tiering.applyMetadata() }
         }

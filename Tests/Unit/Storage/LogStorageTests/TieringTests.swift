@@ -1,9 +1,10 @@
 import Bytes
 import Files
-import LogStorage
 import Records
 import Simulator
 import Testing
+
+@testable import LogStorage
 
 /// A log whose oldest records are only in the bucket.
 @Suite struct TieringTests {
@@ -21,7 +22,9 @@ import Testing
             Batch(count: 5, producer: (id: 7, epoch: 0, sequence: 0), isTransactional: true), leaderEpoch: 2)
     }
 
-    private func tier(_ offsets: Range<Int64>) -> RemoteTier { RemoteTier(offsets: offsets, maxTimestamp: leader.now) }
+    private func tier(_ offsets: Range<Int64>) -> RemoteTier {
+        RemoteTier(offsets: offsets, maxTimestamp: leader.now, durableEnd: offsets.upperBound)
+    }
 
     private func checkKnowsOfRemoteRecords(_ log: Log) {
         log.setTier(tier(0..<10))
@@ -48,6 +51,19 @@ import Testing
         #expect(leader.log.logStartOffset == 3)
         leader.log.setTier(nil)
         #expect(leader.log.logStartOffset == 10)
+    }
+
+    @Test(arguments: [(cleanedOffset: 0, localStart: 5), (cleanedOffset: 10, localStart: 10)] as [(Int64, Int64)])
+    func segmentsThatWereCompactedLeaveTheDiskTogether(cleanedOffset: Int64, localStart: Int64) throws {
+        var configuration = LogConfiguration()
+        configuration.localRetention = LocalRetention(ms: 1_000, bytes: -1)
+        configuration.segmentBytes = Batch(count: 5).bytes.count
+        let replica = try LogHarness(RealFileSystem(), "\(folder.path)/replica", configuration: configuration)
+        for ageMs: Int64 in [2_000, 0, 0] { try replica.append(Batch(count: 5, timestamp: replica.now - ageMs)) }
+        replica.log.cleanedOffset = cleanedOffset
+        replica.log.setTier(tier(0..<15))
+        _ = replica.log.enforceRetention(now: replica.now, highWatermark: 15)
+        #expect(replica.log.localStartOffset == localStart)
     }
 
     @Test(arguments: [true, false])

@@ -11,7 +11,8 @@ struct RemotePointsCommand: ParsableCommand {
             commandName: "points", abstract: "List the stores at a URL, and their restore points",
             discussion: """
                 Each cluster has a store of its own, and so has each cluster that was restored. Without --all, a row shows \
-                a store with its oldest and newest complete point. No broker is needed.
+                a store with its oldest and newest complete point. A store cannot be removed while it is pinned by one \
+                that was restored from it. No broker is needed.
                 """,
             examples: [
                 Example("list the stores", "martlet remote points s3://backups/production"),
@@ -28,7 +29,8 @@ struct RemotePointsCommand: ParsableCommand {
         let session = try BucketSession(options)
         let stores = try session.listStores().map { identity in
             let points: PointList = try session.run { $0.listPoints(of: identity.id, completion: $1) }
-            return Store(identity: identity, points: points.retained)
+            let borrowers: [StoreID] = try session.run { $0.listBorrowers(of: identity.id, completion: $1) }
+            return Store(identity: identity, points: points.retained, pinnedBy: borrowers.map(\.description).sorted())
         }
         let text = output.json ? stores.map { "\($0.json)\n" }.joined() : all ? pointTable(stores) : storeTable(stores)
         let status = Terminal.current().show(text)
@@ -38,6 +40,8 @@ struct RemotePointsCommand: ParsableCommand {
     private struct Store {
         let identity: StoreIdentity
         let points: [PointName]
+        /// The stores that were restored from this one, and still need its objects.
+        let pinnedBy: [String]
 
         var json: JSON {
             let rows = points.map { point in
@@ -48,13 +52,14 @@ struct RemotePointsCommand: ParsableCommand {
             return JSON(members: [
                 "store": .string("\(identity.id)"),
                 "clusterId": identity.clusterID.isEmpty ? .null : .string(identity.clusterID),
-                "restoredFrom": identity.lender.map { .string("\($0)") } ?? .null, "points": .array(rows),
+                "restoredFrom": identity.lender.map { .string("\($0)") } ?? .null,
+                "pinnedBy": .array(pinnedBy.map(JSON.string)), "points": .array(rows),
             ])
         }
     }
 
     private func storeTable(_ stores: [Store]) -> String {
-        var table = TextTable(["store", "origin", "points", "oldest complete", "newest complete"])
+        var table = TextTable(["store", "origin", "points", "oldest complete", "newest complete", "pinned by"])
         for store in stores {
             let identity = store.identity
             let complete = store.points.filter(\.isComplete)
@@ -63,6 +68,7 @@ struct RemotePointsCommand: ParsableCommand {
                 "\(identity.id)", identity.lender.map { "restored from \($0)" } ?? cluster,
                 "\(store.points.count)", complete.first.map { Instant.text($0.time) } ?? "-",
                 complete.last.map { Instant.text($0.time) } ?? "-",
+                store.pinnedBy.isEmpty ? "-" : store.pinnedBy.joined(separator: ", "),
             ])
         }
         return table.text

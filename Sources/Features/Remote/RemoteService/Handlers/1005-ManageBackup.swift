@@ -103,8 +103,17 @@ enum ManageBackupHandler {
         service.callWorker { worker, reply in
             reply(worker.status.problems)
         } completion: { (problems: [String]?) in
-            respond(status(shard, service: service, problems: problems ?? []))
+            let all = (problems ?? []) + copyingProblems(in: shard.view.image)
+            respond(status(shard, service: service, problems: all))
         }
+    }
+
+    /// Restore points count as complete without the new records of such topics, so nothing else shows the gap.
+    private static func copyingProblems(in image: ClusterImage) -> [String] {
+        let names = image.topics.all.filter { image.isCopyingDisabled($0.id) }.map(\.name).sorted()
+        guard let first = names.first else { return [] }
+        let others = names.count > 1 ? " and \(names.count - 1) more" : ""
+        return ["remote.log.copy.disable keeps the new records of \(first)\(others) out of the backup"]
     }
 
     private static func status(
@@ -128,7 +137,8 @@ enum ManageBackupHandler {
         response.completePointAgeMs = store.completePointTime.map { max(shard.loop.wallClockMs - $0, 0) } ?? -1
         response.size = remote.size
         response.recoveringPartitions = Int32(clamping: remote.recovering.count)
-        response.recoveringSize = remote.recovering.values.reduce(0, &+)
+        let downloads = remote.recovering.filter { !remote[$0.key].isTiered }
+        response.recoveringSize = downloads.map(\.value).reduce(0, &+)
         return response
     }
 }

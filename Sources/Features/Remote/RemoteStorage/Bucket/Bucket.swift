@@ -126,7 +126,7 @@ public final class Bucket {
     }
 
     /// Lists the stores that have placed a pin in this one.
-    func listBorrowers(of store: StoreID, completion: @escaping RemoteCompletion<[StoreID]>) {
+    public func listBorrowers(of store: StoreID, completion: @escaping RemoteCompletion<[StoreID]>) {
         list(below: BucketLayout.pins(of: store)) { completion($0.map { $0.compactMap(\.storeID) }) }
     }
 

@@ -75,6 +75,12 @@ struct Manifest: Sendable, Equatable {
     /// nil for a page, and for a manifest of version 0, which has no indexes either.
     var summary: LogSummary? { entries.isEmpty ? LogSummary() : LogSummary.decode(encodedSummary) }
 
+    /// Whether a log that is compacted up to an offset may have lost records since they were uploaded.
+    func lacksCompaction(upTo cleanedOffset: Int64) -> Bool {
+        guard let offsets else { return false }
+        return cleanedOffset > max(copiedCleanedOffset, offsets.lowerBound)
+    }
+
     mutating func append(_ entry: ManifestEntry) {
         precondition(entry.offsets.lowerBound == offsets?.upperBound ?? entry.offsets.lowerBound, "there is no hole")
         entries.append(entry)

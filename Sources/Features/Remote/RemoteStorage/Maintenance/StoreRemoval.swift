@@ -45,8 +45,11 @@ public struct StoreRemoval {
     private func checkForPins(completion: @escaping RemoteCompletion<Void>) {
         let listed = orFail(completion) { (borrowers: [StoreID]) in
             guard let borrower = borrowers.first else { return completion(.success(())) }
-            let reason = "the store \(borrower) was restored from this one, and still needs its objects"
-            completion(.failure(.other("\(reason). Remove it first, or wait until it has had its own for a window")))
+            let reason = """
+                the cluster with the store \(borrower) was restored from this one, and still needs its objects. That ends \
+                about one window after it has copied them. If it was only a test, stop it and remove its store first
+                """
+            completion(.failure(.other(reason)))
         }
         bucket.listBorrowers(of: identity.id, completion: listed)
     }

@@ -117,19 +117,27 @@ final class PartitionUpload {
     }
 
     /// Completes the index of the next extent. `append` has to follow, unless the whole round fails.
-    func summarize(_ content: inout ExtentContent, now: Int64) {
-        guard var next = summary.take() ?? manifest?.summary else {
-            preconditionFailure("a loaded manifest has a summary")
-        }
+    func summarize(_ content: inout ExtentContent, now: Int64, expiryClockMs: Int64) {
+        var next = summary.take() ?? previousSummary(expiryClockMs: expiryClockMs)
         content.summarize(into: &next, now: now)
         summary = next
     }
 
+    /// Producers expire by the timestamps of their records. That happens before a round's batches are added, so that a
+    /// replica also recognizes the retries of a producer that has just written old records.
+    private func previousSummary(expiryClockMs: Int64) -> LogSummary {
+        guard var summary = manifest?.summary else { preconditionFailure("a loaded manifest has a summary") }
+        if let settings = cut.tiering {
+            summary.removeProducers(silentSince: expiryClockMs - settings.producerExpirationMs)
+        }
+        return summary
+    }
+
     /// Puts the summary into the manifest, when the round has appended all its extents.
-    func storeSummary(now: Int64) {
+    func storeSummary() {
         guard var summary = summary.take() else { return }
         // Only replicas of a tiered partition begin with the summary. For any other, the open transactions are enough.
-        summary.removeProducers(silentSince: cut.tiering.map { now - $0.producerExpirationMs } ?? .max)
+        if cut.tiering == nil { summary.removeProducers(silentSince: .max) }
         summary.removeEpochs(before: target.lowerBound)
         manifest?.encodedSummary = summary.encoded
     }
@@ -170,8 +178,15 @@ final class PartitionUpload {
     /// See `RemotePointer.isTiered`. The topic may have been compacted until lately. The gaps from that time call for a
     /// full copy, and are all behind the uploads once those have reached a cut.
     private var isTiered: Bool {
-        guard cut.tiering != nil, let offsets = manifest?.offsets else { return false }
+        guard cut.tiering != nil, let offsets = manifest?.offsets, !needsCopyBeforeTiering else { return false }
         return previous.isTiered || offsets.upperBound == cut.offsets.upperBound
+    }
+
+    /// Whether the bucket still has records that compaction has removed from a log that is to be tiered. Readers would get
+    /// them again.
+    var needsCopyBeforeTiering: Bool {
+        guard cut.tiering != nil, !previous.isTiered, let manifest else { return false }
+        return manifest.lacksCompaction(upTo: cut.cleanedOffset)
     }
 
     /// - Parameter location: where the new manifest is; nil if it has no entries.
@@ -182,7 +197,10 @@ final class PartitionUpload {
         next.size = manifest?.size ?? 0
         next.manifest = location
         next.isTiered = isTiered
-        if isTiered { next.maxTimestamp = manifest?.entries.map(\.index.maxTimestamp).max() ?? -1 }
+        if isTiered {
+            let timestamps = manifest?.entries.map { max($0.index.maxTimestamp, $0.index.retentionTimestamp) }
+            next.maxTimestamp = timestamps?.max() ?? -1
+        }
         return PointerCommit(
             partition: partition.key, leaderEpoch: partition.leaderEpoch, previous: previous, next: next,
             oldestRound: oldestRound)

@@ -38,9 +38,8 @@ enum RewritePlan: Equatable {
     }
 
     private static func needsCompaction(_ manifest: Manifest, cut: PartitionCut, fence: Int64) -> Bool {
-        guard let offsets = manifest.offsets, cut.cleanedOffset > max(manifest.copiedCleanedOffset, offsets.lowerBound)
-        else { return false }
-        // The log was compacted since the last copy. What it has lost leaves the bucket soon if it is much, and else in time.
+        guard manifest.lacksCompaction(upTo: cut.cleanedOffset) else { return false }
+        // What the log has lost leaves the bucket soon if it is much, and else in time.
         return manifest.size > 2 * cut.size || manifest.copyRound < fence
     }
 

@@ -149,7 +149,8 @@ final class RoundUpload {
             upload.needsFullCopy = true
             return done()
         }
-        upload.summarize(&content, now: writer.bucket.environment.wallClockMs)
+        let clocks = writer.bucket.environment
+        upload.summarize(&content, now: clocks.wallClockMs, expiryClockMs: clocks.expiryClockMs)
         // The small rest of a busy partition is not packed. Its merge would cost a request too.
         let isPacked = content.bytes.count < ExtentContent.smallLimit && !upload.isBusy
         let written: RemoteCompletion<ObjectRange> = { [self, content] result in
@@ -175,7 +176,7 @@ final class RoundUpload {
         let written = orFail(completion) { [self] in
             manifestPacks.flush(completion: orFail(completion, then: commitPointers))
         }
-        for upload in uploads { upload.storeSummary(now: writer.bucket.environment.expiryClockMs) }
+        for upload in uploads { upload.storeSummary() }
         let changed = uploads.filter(\.hasChanged)
         changed.forEach(limit: Self.parallelExtents, writeManifest, completion: written)
     }

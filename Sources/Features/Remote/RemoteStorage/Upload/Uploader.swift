@@ -76,7 +76,7 @@ public final class Uploader {
     }
 
     private func beginRewrites(of cuts: [PartitionCut], after uploads: [PartitionUpload], store: RemoteStore) {
-        for upload in uploads where upload.needsFullCopy {
+        for upload in uploads where upload.needsFullCopy || upload.needsCopyBeforeTiering {
             rewriter.begin(.fullCopy, of: upload.partition, in: store.id)
         }
         for cut in cuts {
