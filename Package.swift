@@ -583,7 +583,8 @@ let package = Package(
 let fuzzed: [Target.Dependency] = [
     "Bytes", "MartletConfiguration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "HTTPClient",
     "KafkaProtocol",
-    "LogStorage", "MessageCodecs", "Metadata", "Records", "SASL", "SimulatedDisk", "TLS", "TextFormats",
+    "LogStorage", "MessageCodecs", "Metadata", "ObjectStorage", "Records", "RemoteStorage", "SASL", "SimulatedDisk",
+    "TLS", "TextFormats",
     "WriteAheadLog",
 ]
 if variant == "fuzz" {

@@ -64,9 +64,9 @@ def messages(seeds):
             seeds.add("contents", bytes([contents.index(name)]) + struct.pack(">h", version) + body)
 
 
-def archives():
-    """The files of each kept data directory, by path."""
-    for path in sorted(FIXTURES.glob("*.tar.gz")):
+def archives(folder):
+    """The files of each archive in a folder, by path."""
+    for path in sorted(folder.glob("*.tar.gz")):
         with tarfile.open(path) as archive:
             yield {member.name: archive.extractfile(member).read() for member in archive if member.isfile()}
 
@@ -200,13 +200,25 @@ def write_ahead_logs(seeds):
         )
 
 
+def bucket_objects(seeds):
+    """The fields of each kept object, behind the byte that chooses its format."""
+    choices = {b"MRTM\1": 0, b"MRTM\0": 1, b"MRTP\0": 2, b"MRTI\0": 3}
+    for files in archives(FIXTURES / "buckets"):
+        for content in files.values():
+            # A pack has several manifests.
+            for piece in re.split(b"(?=MRTM)", content):
+                if piece[:5] in choices:
+                    seeds.add("bucket", bytes([choices[piece[:5]]]) + piece[5:-4])
+
+
 def main():
     seeds = Seeds(sys.argv[1])
     messages(seeds)
     logins(seeds)
     names(seeds)
     write_ahead_logs(seeds)
-    for files in archives():
+    bucket_objects(seeds)
+    for files in archives(FIXTURES):
         logs(seeds, files)
         metadata(seeds, files)
         properties(seeds, files)

@@ -23,6 +23,7 @@ enum FuzzTarget: String, CaseIterable {
     case names
     case properties
     case etcd
+    case bucket
 
     func run(_ bytes: UnsafeRawBufferPointer) {
         var input = FuzzInput(bytes)
@@ -48,6 +49,7 @@ enum FuzzTarget: String, CaseIterable {
         case .names: CertificateNames.run(&input)
         case .properties: Properties.run(&input)
         case .etcd: EtcdResponses.run(&input)
+        case .bucket: BucketObjects.run(&input)
         }
     }
 }
