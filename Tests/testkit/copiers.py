@@ -93,7 +93,11 @@ class Confluent(Copier):
 class Java(Copier):
     # In the consumer protocol, Java's background thread can take a partition away while `poll` collects its records.
     # KAFKA-16227 has closed that race in one place; 4.3.1 still has it in another.
-    excuses = ("IllegalStateException: No current assignment for partition",)
+    # `poll` has also thrown the second error after a change of the leader, which makes that thread validate a position.
+    excuses = (
+        "IllegalStateException: No current assignment for partition",
+        "IllegalStateException: Cannot set a new position without a valid current position",
+    )
 
     def launch(self):
         return self.tools.start_class(self.classes(), "Copier", self.servers.address, self.protocol)
