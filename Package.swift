@@ -189,7 +189,9 @@ let storageTargets: [Target] = [
     tests("Storage/WriteAheadLog", ["Bytes", "Files", "SimulatedDisk"]),
     library(
         "Storage/LogStorage", ["BugInjection", "Bytes", "Files", "MartletCollections", "Records", "WriteAheadLog"]),
-    tests("Storage/LogStorage", ["Bytes", "Files", "Records", "SimulatedDisk", "Simulator", "WriteAheadLog"]),
+    tests(
+        "Storage/LogStorage",
+        ["BugInjection", "Bytes", "Files", "Records", "SimulatedDisk", "Simulator", "WriteAheadLog"]),
     library(
         "Storage/DiskScheduler",
         [

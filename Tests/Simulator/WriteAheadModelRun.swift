@@ -159,7 +159,7 @@ package struct WriteAheadModelRun: ModelRun {
     }
 
     private func flush(_ log: Log) throws {
-        guard let flush = log.takeFlush() else { return }
+        guard let flush = try log.takeFlush() else { return }
         try flush.perform()
         log.flushEnded(isWritten: true)
     }

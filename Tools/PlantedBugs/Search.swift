@@ -100,12 +100,12 @@ extension PlantedBug {
             .leaderEpochsNotStored,
             .producerSnapshotNotSynced, .sequenceNotChecked, .duplicateNotRecognised, .failedWriteKeepsProducers,
             .retentionOvertakesStart, .indexTrustedUnchecked, .producersNotRestored, .recoveredTailNotSynced,
-            .truncationKeepsRecoveryPoint:
+            .truncationKeepsRecoveryPoint, .closedFileNotSynced:
             [.log]
         case .cleanedSegmentNotSynced, .compactionForgetsProducers: [.compaction]
         case .highWatermarkAheadOfSync, .failedRoundForgotten, .manyFilesNotSynced: [.partitions]
         case .frameNotSynced, .writeAheadNamesNotSynced, .refusedWriteConfirmed, .releasedBeforeSync,
-            .checkpointCoversLaterFrames, .replayNotSynced:
+            .checkpointCoversLaterFrames, .replayNotSynced, .recoveredLogsNotSynced:
             [.broker]
         case .confirmedAcrossGap, .truncationBeforeRelease, .compactionBeforeRelease, .tornFrameReplayed,
             .staleFramesReplayed, .releasedWritesReplayed:

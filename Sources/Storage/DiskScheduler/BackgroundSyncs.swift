@@ -11,6 +11,8 @@ struct BackgroundSyncs {
     private static var syncBytes: Int64 { Threshold.backgroundSync.isSmall ? 1_024 : 256 << 10 }
     /// The most logs in one sync round, which ends with the one that brings it to `syncBytes`.
     private static let groupSize = 4
+    /// The most logs in a round that syncs the whole file system, which takes as long for one log as for all.
+    private static let volumeGroupSize = 1_024
     /// A round is so many times larger when the write-ahead log is running out of space.
     private static let urgency = 16
     /// The time from one round to the next, unless it is urgent. Under a heavy load logs have to wait, so their syncs
@@ -53,13 +55,20 @@ struct BackgroundSyncs {
         guard active.isEmpty, isUrgent || !isPaused else { return active }
         let factor = isUrgent ? BackgroundSyncs.urgency : 1
         var bytesLeft = BackgroundSyncs.syncBytes * Int64(factor)
+        var syncsVolume = false
         // A group ends with the checkpoint's last log, so that the checkpoint does not wait for later ones.
-        while active.count < BackgroundSyncs.groupSize * factor, bytesLeft > 0, checkpointCount != 0 {
-            guard let client = queue.popFirst() else { break }
+        while checkpointCount != 0 {
+            let isGroupFull =
+                syncsVolume
+                ? active.count >= BackgroundSyncs.volumeGroupSize
+                : active.count >= BackgroundSyncs.groupSize * factor || bytesLeft <= 0
+            guard !isGroupFull, let client = queue.popFirst() else { break }
             checkpointCount? -= 1
             bytesLeft -= client.log.unsyncedLoggedBytes
             client.log.requestSyncOfLoggedWrites()
-            if client.log.awaitsSync { active.append(client) }
+            guard client.log.awaitsSync else { continue }
+            active.append(client)
+            if client.log.needsVolumeSync { syncsVolume = true }
         }
         if !active.isEmpty, !isPaused {
             isPaused = true

@@ -9,7 +9,7 @@ import WriteAheadLog
 public struct WriteBehindLimits {
     let bufferBytes: Int
     let fewestLogs: Int
-    let openLogs: Int
+    let openFiles: Int
 
     /// Creates the limits for all directories together.
     ///
@@ -17,11 +17,11 @@ public struct WriteBehindLimits {
     ///   - bufferBytes: the memory for batches that are not in their segments yet.
     ///   - fewestLogs: a tick that writes to fewer logs begins no buffer: a write to each costs less than the tick
     ///     itself.
-    ///   - openLogs: how many logs may keep a file open until a later sync.
-    public init(bufferBytes: Int, fewestLogs: Int, openLogs: Int) {
+    ///   - openFiles: how many files the logs may keep open.
+    public init(bufferBytes: Int, fewestLogs: Int, openFiles: Int) {
         self.bufferBytes = bufferBytes
         self.fewestLogs = fewestLogs
-        self.openLogs = openLogs
+        self.openFiles = openFiles
     }
 }
 
@@ -50,6 +50,7 @@ extension DiskScheduler {
                 guard mayBeginBuffers || log.bufferedOffset != nil else { continue }
                 guard client.directory.rawValue == index, log.canBufferStaged(now: now) else { continue }
                 let isReserved = log.reserveSpaceForBuffer()
+                if log.isActiveSegmentOpen { descriptors.touch(log) }
                 guard isReserved else { continue }
                 let route = queue.assignRoute(to: client, log: log, hasBufferSpace: true, now: shard.now)
                 if route == .buffered { chosen.append(client) } else { log.keepDirectRoute() }
@@ -90,7 +91,14 @@ extension DiskScheduler {
     /// - Returns: whether the buffer is empty now. If not, the log's staged batches and its sync are looked at again
     ///   when it is.
     func flush(_ client: any DiskClient) -> Bool {
-        guard let flush = client.log.takeFlush() else { return client.log.bufferedOffset == nil }
+        let flush: BufferFlush?
+        do {
+            flush = try client.log.takeFlush()
+        } catch {
+            return flushEnded(TimedWrite(failure: error), of: client)
+        }
+        guard let flush else { return client.log.bufferedOffset == nil }
+        descriptors.touch(client.log)
         guard directories[client.directory.rawValue].isSlow, !isClosed else {
             let outcome = TimedWrite(flush.perform)
             return flushEnded(outcome, of: client)

@@ -56,6 +56,11 @@ struct TimedWrite: Sendable {
     /// Whether it took too long for a shard.
     let isSlow: Bool
 
+    init(failure: FileError) {
+        error = failure
+        isSlow = false
+    }
+
     init(_ write: () throws(FileError) -> Void) {
         let start = MonotonicTime.current()
         do throws(FileError) {

@@ -1,7 +1,7 @@
 import BugInjection
 public import Bytes
 import Files
-import LogStorage
+public import LogStorage
 import MartletCollections
 public import MartletMetrics
 public import Runtime
@@ -26,6 +26,8 @@ public final class DiskScheduler {
     let shard: EventLoop
     let pool: BlockingPool
     let limits: WriteBehindLimits
+    /// Limits the open files of the shard's logs. Whoever reads a log has to touch it there.
+    public let descriptors: LogDescriptors
     var directories: [DirectoryState] = []
     private var staged: [any DiskClient] = []
     private var spareList = SpareList()
@@ -52,12 +54,11 @@ public final class DiskScheduler {
     /// - Parameter threads: those of each log directory.
     public init(shard: EventLoop, pool: BlockingPool, threads: [DiskThreads], limits: WriteBehindLimits) {
         self.limits = limits
+        descriptors = LogDescriptors(limit: Threshold.openLogFiles.isSmall ? 1 : limits.openFiles)
         self.shard = shard
         self.pool = pool
         for own in threads {
-            let queue = own.writeAhead.map {
-                WriteAheadQueue($0, maximumLogs: limits.openLogs / threads.count, scheduler: self)
-            }
+            let queue = own.writeAhead.map { WriteAheadQueue($0, scheduler: self) }
             let buffers = BufferedLogs(budget: limits.bufferBytes / threads.count)
             directories.append(DirectoryState(syncThread: own.sync.mailbox, writeAhead: queue, buffers: buffers))
         }
@@ -137,6 +138,7 @@ public final class DiskScheduler {
             }
             startRoundIfDue(in: index)
         }
+        if descriptors.isTrimUrgent { descriptors.trim() }
     }
 
     private func writeStaged() {
@@ -224,6 +226,7 @@ public final class DiskScheduler {
         statistics.writes += 1
         statistics.bytesWritten += bytes
         guard !log.isRetired else { return }
+        descriptors.touch(log)
         // The next round skips a log whose sync is not due, as after most deferred writes.
         if !isLogged || log.hasUnloggedWrites { directories[client.directory.rawValue].waiting.append(client) }
         client.diskWritten(offsets, in: buffers)
@@ -374,6 +377,7 @@ public final class DiskScheduler {
         }
         for client in clients {
             client.log.retire()
+            descriptors.remove(client.log)
             directories[client.directory.rawValue].writeAhead?.releaseSoon(client)
             accountForKept(client)
         }

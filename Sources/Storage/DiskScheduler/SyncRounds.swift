@@ -29,11 +29,12 @@ public struct SyncRounds {
         if let failure, !PlantedBug.failedRoundForgotten.isOn { return .failure(failure) }
         do throws(FileError) {
             let segmentCount = syncs.reduce(0) { $0 + $1.segmentCount }
-            let syncsVolume = segmentCount - inBackground > SyncRounds.separateSyncs
+            let hasManySegments = segmentCount - inBackground > SyncRounds.separateSyncs
+            let syncsVolume = hasManySegments || syncs.contains(where: \.needsVolumeSync)
             var remainders: [SyncRemainder] = []
             for sync in syncs { remainders.append(try sync.prepare(forVolumeSync: syncsVolume)) }
             if syncsVolume {
-                if !PlantedBug.manyFilesNotSynced.isOn { try volume.sync() }
+                try syncVolume(for: syncs, leaving: &remainders)
             } else {
                 for (sync, remainder) in zip(syncs, remainders) { try sync.sync(leaving: remainder) }
             }
@@ -43,5 +44,14 @@ public struct SyncRounds {
             failure = error
             return .failure(error)
         }
+    }
+
+    /// Syncs the file system, and once more if files get their names only after that.
+    private func syncVolume(for syncs: [LogSync], leaving remainders: inout [SyncRemainder]) throws(FileError) {
+        let isSynced = !PlantedBug.manyFilesNotSynced.isOn
+        if isSynced { try volume.sync() }
+        guard remainders.contains(where: \.hasTemporaryEpochs) else { return }
+        for index in syncs.indices { try syncs[index].renameLeaderEpochs(leaving: &remainders[index]) }
+        if isSynced { try volume.sync() }
     }
 }

@@ -23,8 +23,7 @@ final class WriteAheadQueue {
 
     private unowned let scheduler: DiskScheduler
     private let thread: WriteAheadThread
-    /// How many logs may have logged writes. Each of them keeps a file open.
-    private let maximumLogs: Int
+
     /// Made at the first request: a shard that has logged nothing takes no part in checkpoints.
     private lazy var events: Mailbox<WriteAheadEvent> = {
         let events = scheduler.shard.makeMailbox(of: WriteAheadEvent.self) { [unowned self] in receive($0) }
@@ -42,9 +41,8 @@ final class WriteAheadQueue {
     private var recentLogs = RecentLogs()
     private var background = BackgroundSyncs()
 
-    init(_ thread: WriteAheadThread, maximumLogs: Int, scheduler: DiskScheduler) {
+    init(_ thread: WriteAheadThread, scheduler: DiskScheduler) {
         self.thread = thread
-        self.maximumLogs = maximumLogs
         self.scheduler = scheduler
     }
 
@@ -70,8 +68,7 @@ final class WriteAheadQueue {
         if case .loggable = write.kind { recentLogs.recordWrite(to: ObjectIdentifier(log), now: now) }
         let conditions = WriteRoute.Conditions(
             hasBufferSpace: hasBufferSpace, areManyLogsWritten: recentLogs.areMany(now: now),
-            bytesInFlight: bytesInFlight, hasSpaceForAnotherLog: clients.count < maximumLogs,
-            hasDirectoryFailed: hasFailed)
+            bytesInFlight: bytesInFlight, hasDirectoryFailed: hasFailed)
         let route = WriteRoute.choose(for: write, under: conditions)
         if route.usesWriteAheadLog, !write.followsLoggedWrite { clients[client.key] = client }
         return route

@@ -50,8 +50,6 @@ enum WriteRoute {
         var areManyLogsWritten: Bool
         /// Bytes of entries that wait for the write-ahead log.
         var bytesInFlight: Int
-        /// Whether one more log may have writes in the write-ahead log. Each keeps a file open until they are synced.
-        var hasSpaceForAnotherLog: Bool
         var hasDirectoryFailed: Bool
     }
 
@@ -71,7 +69,6 @@ enum WriteRoute {
         }
         if write.byteCount >= directBytes(for: write, under: conditions) { return .direct }
         if conditions.hasDirectoryFailed || conditions.bytesInFlight >= maximumBytesInFlight { return .direct }
-        guard write.followsLoggedWrite || conditions.hasSpaceForAnotherLog else { return .direct }
         return conditions.hasBufferSpace ? .buffered : .logged
     }
 

@@ -88,6 +88,9 @@ struct CommitWaiters {
         removeAll()
     }
 
+    var isEmpty: Bool { batches.isEmpty && byLeader.isEmpty && byAll.isEmpty }
+
+    /// Also frees the memory of the queues.
     mutating func removeAll() {
         batches.removeAll()
         byLeader.removeAll()

@@ -10,7 +10,7 @@ public struct FollowerProgress: Sendable, Equatable {
     /// leader epoch without a divergence. Never above the end of the leader's log.
     public private(set) var durableOffset: Int64 = -1
     /// When the follower last had all records that the leader had, in milliseconds of the leader's monotonic clock.
-    public private(set) var caughtUpAt: Int64
+    public internal(set) var caughtUpAt: Int64
     /// Where the follower's log starts, also after a restart.
     private(set) var logStartOffset: Int64 = 0
     private var lastFetchAt: Int64 = -1

@@ -140,6 +140,21 @@ public struct LeaderRole: Sendable {
         !isProposing && followers.contains { canJoin($0, highWatermark: highWatermark) }
     }
 
+    /// Whether all followers are in sync and have all records, and no proposal is open.
+    func isIdle(logEndOffset: Int64) -> Bool {
+        guard !isProposing, joining.isEmpty else { return false }
+        return followers.allSatisfy { inSyncReplicas.contains($0.node) && $0.durableOffset >= logEndOffset }
+    }
+
+    /// The followers have lacked nothing until now, however long ago they last fetched. Without this call:
+    ///
+    /// 1. A partition is idle for an hour, and nobody updates the times of its followers.
+    /// 2. A record arrives, and the check for lag comes before the followers' next fetch.
+    /// 3. They seem to have lagged for an hour, and are removed from the in-sync replicas.
+    mutating func resumeAfterIdle(now: Int64) {
+        for place in followers.indices { followers[place].caughtUpAt = now }
+    }
+
     // MARK: Proposals
 
     /// The in-sync replicas that the metadata should have, if they differ from what it has and no proposal is under

@@ -33,6 +33,7 @@ public final class Partition {
     /// The leader's offsets, from its last responses to this follower.
     private var ofLeader: (highWatermark: Int64, logStartOffset: Int64) = (0, 0)
     private var waiters = CommitWaiters()
+    private var areFollowersWatched = false
     /// Consumers, which read up to the high watermark.
     public let consumers = PartitionFeed()
     /// Followers, which read up to the end of what is written.
@@ -136,6 +137,25 @@ public final class Partition {
         leadership?.fetched(
             node, epoch, from: offset, logStartOffset: logStartOffset, logEndOffset: log.logEndOffset, now: now)
         advance(into: &acknowledgements)
+    }
+
+    /// Notes that followers may lag from now on, since the log or the replicas have changed.
+    ///
+    /// - Parameter now: milliseconds of a monotonic clock.
+    /// - Returns: true if they were not watched before. The caller then asks for a `proposal` regularly, until
+    ///   `stopWatchingFollowersIfIdle` is true.
+    public func beginWatchingFollowers(now: Int64) -> Bool {
+        guard !areFollowersWatched, leadership?.followers.isEmpty == false else { return false }
+        areFollowersWatched = true
+        leadership?.resumeAfterIdle(now: now)
+        return true
+    }
+
+    /// Returns true if no proposal can become due before the log or the replicas change.
+    public func stopWatchingFollowersIfIdle() -> Bool {
+        let isIdle = isClosed || leadership?.isIdle(logEndOffset: log.logEndOffset) ?? true
+        if isIdle { areFollowersWatched = false }
+        return isIdle
     }
 
     /// Whether a follower could join the in-sync replicas.
@@ -242,6 +262,12 @@ public final class Partition {
         fail(.closed, into: &acknowledgements)
         consumers.endAll()
         followers.endAll()
+    }
+
+    /// Frees the memory that is kept for the next append.
+    public func releaseSpareMemory() {
+        log.releaseSpareMemory()
+        if waiters.isEmpty { waiters.removeAll() }
     }
 
     public func logStartMoved() {

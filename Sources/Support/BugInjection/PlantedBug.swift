@@ -19,11 +19,13 @@ public enum PlantedBug: CaseIterable, Sendable {
     case duplicateNotRecognised
     case failedWriteKeepsProducers
     case retentionOvertakesStart
+    case closedFileNotSynced
     // Its recovery
     case tailTrustedUnchecked
     case indexTrustedUnchecked
     case producersNotRestored
     case recoveredTailNotSynced
+    case recoveredLogsNotSynced
     // Its truncation
     case truncationKeepsRecoveryPoint
     // Compaction

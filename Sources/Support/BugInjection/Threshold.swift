@@ -14,6 +14,7 @@ public enum Threshold: CaseIterable, Sendable {
     case fileSystemSync
     case indexFlush
     case producerSnapshot
+    case openLogFiles
     // Reads
     case sendFile
     case recentBytes

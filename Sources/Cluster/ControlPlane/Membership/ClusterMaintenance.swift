@@ -26,6 +26,8 @@ final class ClusterMaintenance {
     /// Brokers whose death has been logged, and that are not fenced yet.
     private var announced: [NodeID: BrokerEpoch] = [:]
     private var lastBalance: Int64
+    /// The last metadata in which there was nothing to do. Looking again would take time for each partition.
+    private var settledPosition: MetadataPosition?
     private var isEnded = false
     private(set) var etcdRespondedAt: Int64?
     /// Whether this broker has a connection to every active one.
@@ -143,8 +145,10 @@ final class ClusterMaintenance {
         // A broker that replicates from others but is unreachable itself must not become a leader.
         let balances = now - lastBalance >= context.configuration.leaderBalanceInterval && reachesAll()
         if balances { lastBalance = now }
+        guard balances || image.position != settledPosition else { return }
         controllerEvents.upkeep(of: image, balancesLeaders: balances) { isUndone in
-            scheduler.isDue(
+            settledPosition = isUndone ? nil : image.position
+            return scheduler.isDue(
                 isUndone: isUndone, active: image.brokers.values.lazy.filter(\.isActive).map(\.id), now: now)
         }
     }

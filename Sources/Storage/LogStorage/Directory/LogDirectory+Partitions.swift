@@ -73,7 +73,8 @@ extension LogDirectory {
     /// - Throws: if the directory or its metadata file cannot be created or synced.
     public func createPartition(_ partition: TopicPartition, topicID: UUID) throws(FileError) -> String {
         let directory = path(of: partition)
-        try writePartition(partition, topicID: topicID, sync: true)
+        try fileSystem.createDirectory(directory)
+        try fileSystem.replace(metadataPath(of: partition), with: PartitionMetadata.encode(topicID), sync: true)
         try fileSystem.syncDirectory(directory)
         try fileSystem.syncDirectory(path)
         return directory
@@ -81,27 +82,30 @@ extension LogDirectory {
 
     /// Makes the directories of those partitions that have none, with one `syncfs` for all; durable on return.
     ///
+    /// - Returns: the partitions whose directories it has made.
     /// - Throws: if one cannot be created, or the sync fails. Those that were made are removed again.
-    public func createMissingPartitions(_ partitions: [(id: TopicPartition, topicID: UUID)]) throws(FileError) {
+    public func createMissingPartitions(_ partitions: [(id: TopicPartition, topicID: UUID)]) throws(FileError) -> Set<
+        TopicPartition
+    > {
         let volume = try fileSystem.volume(of: path)
         var made: [TopicPartition] = []
         do throws(FileError) {
             for (id, topicID) in partitions where try fileSystem.status(path(of: id)) == nil {
                 made.append(id)
-                try writePartition(id, topicID: topicID, sync: false)
+                try fileSystem.createDirectory(path(of: id))
+                // A temporary name would gain nothing: a torn file counts as a missing one.
+                try fileSystem.open(metadataPath(of: id), .replace).writeAll(PartitionMetadata.encode(topicID), at: 0)
             }
             if !made.isEmpty { try volume.sync() }
+            return Set(made)
         } catch {
             for id in made { try? fileSystem.removeDirectory(path(of: id)) }
             throw error
         }
     }
 
-    private func writePartition(_ partition: TopicPartition, topicID: UUID, sync: Bool) throws(FileError) {
-        let directory = path(of: partition)
-        try fileSystem.createDirectory(directory)
-        try fileSystem.replace(
-            "\(directory)/\(LogFiles.partitionMetadata)", with: PartitionMetadata.encode(topicID), sync: sync)
+    private func metadataPath(of partition: TopicPartition) -> String {
+        "\(path(of: partition))/\(LogFiles.partitionMetadata)"
     }
 
     /// Renames a partition's directory, so that a new partition can get its name; durable on return. `removeDeleted`

@@ -1,3 +1,4 @@
+import BugInjection
 import Files
 
 /// Why a segment is deleted.
@@ -220,15 +221,20 @@ extension Log {
     /// The number of files that the log has open.
     public var openFileCount: Int { segments.segments.reduce(0) { $0 + $1.openFiles } }
 
-    /// Closes all files but those with unsynced writes. They are opened again when they are needed.
+    /// Whether the file of the active segment is open.
+    public var isActiveSegmentOpen: Bool { segments.active.log != nil }
+
+    /// Whether the next sync has to be one of the whole file system, since a file with unsynced writes was closed.
+    public var needsVolumeSync: Bool { syncState.dirty.closedFiles }
+
+    /// Closes all files, unless a write or a sync is under way. They are opened again when they are needed.
     public func closeIdleFiles() {
         guard staged.isEmpty, !syncState.isSyncInFlight else { return }
         for index in segments.segments.indices where segments.segments[index].openFiles > 0 {
-            if segments.segments[index].isDirty {
-                segments.segments[index].closeIndexes()
-            } else {
-                segments.segments[index].closeFiles()
+            if segments.segments[index].isDirty, !PlantedBug.closedFileNotSynced.isOn {
+                syncState.dirty.closedFiles = true
             }
+            segments.segments[index].closeFiles()
         }
     }
 }

@@ -51,11 +51,12 @@ extension Log {
         if includingActive, snapshots.isDue, staged.isEmpty { snapshotProducers() }
         let (newSnapshots, obsoleteSnapshots) = snapshots.beginSync(upTo: upTo) { segments.index(of: $0) != nil }
         return LogSync(
-            upTo: upTo, files: files, seals: seals,
+            upTo: upTo, files: files, needsVolumeSync: dirty.closedFiles, seals: seals,
             leaderEpochs: dirty.leaderEpochs && !PlantedBug.leaderEpochsNotStored.isOn ? epochs.encode() : nil,
             transactionChecksums: hasTransactions
                 ? TransactionChecksums(segments.segments.filter { $0.isSealed || $0.needsSealing }).encode() : nil,
-            isDirectoryDirty: dirty.directory, snapshots: newSnapshots, obsoleteSnapshots: obsoleteSnapshots,
+            isDirectoryDirty: dirty.directory || !seals.isEmpty, snapshots: newSnapshots,
+            obsoleteSnapshots: obsoleteSnapshots,
             transactionIndex: newSnapshots.isEmpty || segments.active.storedAbortedTransactions == 0
                 ? nil : place.path(segments.active.baseOffset, .transactionIndex), place: place)
     }
@@ -95,6 +96,11 @@ extension Log {
         }
     }
 
+    /// Whether the log is one small segment, which has reserved no further space.
+    private var isSmall: Bool {
+        segmentCount == 1 && segments.active.isSmall && segments.active.allocatedSize <= Segment.blockSize
+    }
+
     /// The last sync before a clean stop: afterwards everything is durable and all files are complete. The log must not
     /// be used any more. nil if there is nothing to do.
     public func close() -> LogSync? {
@@ -104,6 +110,11 @@ extension Log {
         precondition(staged.isEmpty && !syncState.isSyncInFlight, "a log is closed between two ticks and two syncs")
         guard logEndOffset > segments.segments[0].baseOffset || segments.active.exists else { return nil }
         if PlantedBug.closedBeforeLastSync.isOn { return nil }
+        if isSmall {
+            // The next start reads the batches, which is as fast as reading indexes and a snapshot.
+            let isDurable = syncState.isEverythingSynced && !segments.active.isDirty && !snapshots.hasWaiting
+            return isDurable ? nil : makeSync(includingActive: true)
+        }
         segments.active.addTimeIndexEntry()
         let isSnapshotCurrent =
             snapshots.offsets.last == logEndOffset && syncedOffset == logEndOffset && !snapshots.hasWaiting

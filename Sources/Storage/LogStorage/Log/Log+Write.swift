@@ -196,6 +196,9 @@ extension Log {
         for index in staged.indices { staged[index].keep() }
     }
 
+    /// Frees the memory that is kept for the next append. Most logs of a large broker are idle.
+    public func releaseSpareMemory() { if staged.isEmpty { staged = [] } }
+
     /// The size of the copies that wait to be written.
     public var keptBytes: Int { staged.reduce(0) { $0 + $1.kept.reduce(0) { $0 + $1.count } } }
 }
@@ -226,14 +229,8 @@ extension Log {
 
     /// The segment's file. `createdPath` is set if the file was created for this write and must not remain empty.
     private func openForWriting(_ index: Int) throws(FileError) -> (file: any File, createdPath: String?) {
-        if segments.segments[index].exists, let log = segments.segments[index].log { return (log, nil) }
-        let baseOffset = segments.segments[index].baseOffset
-        let path = place.path(baseOffset, .log)
-        if segments.segments[index].exists {
-            let log = try place.fileSystem.open(path, .readWrite)
-            segments.segments[index].log = log
-            return (log, nil)
-        }
+        if segments.segments[index].exists { return (try segments.segments[index].openFile(place), nil) }
+        let path = place.path(segments.segments[index].baseOffset, .log)
         // After a power loss the name of this segment might exist without those of earlier ones, and the log would seem
         // to begin here.
         if !syncState.areNamesDurable {
@@ -241,13 +238,8 @@ extension Log {
             syncState.areNamesDurable = true
         }
         let log = try place.fileSystem.open(path, .replace)
-        let createdPath = index > 0 ? path : nil
-        try orRemoving(createdPath) { () throws(FileError) in
-            _ = try place.fileSystem.open(place.path(baseOffset, .offsetIndex), .replace)
-            _ = try place.fileSystem.open(place.path(baseOffset, .timeIndex), .replace)
-        }
         segments.segments[index].log = log
-        return (log, createdPath)
+        return (log, index > 0 ? path : nil)
     }
 
     /// Removes the new segment's file if `body` throws: the segment before goes on, with offsets past the new file's
@@ -263,14 +255,16 @@ extension Log {
         }
     }
 
+    /// The part of the segment's file to reserve with a write that ends at `end`; nil if there is none.
     private func allocation(_ index: Int, upTo end: Int64) -> Range<Int64>? {
         let allocated = segments.segments[index].allocatedSize
         guard end > allocated else { return nil }
-        let step = min(max(segments.segments[index].writtenSize, 64 << 10), 32 << 20)
+        let step = segments.segments[index].allocationStep
         let wanted = configuration.preallocate ? configuration.segmentLimit : allocated + step
         let target = max(min(wanted, configuration.segmentLimit), end)
         segments.segments[index].allocatedSize = target
-        return allocated..<target
+        // The write itself takes the first block.
+        return target <= Segment.blockSize ? nil : allocated..<target
     }
 
     /// The index entries to write along with a batch: none until enough of them have been collected.
@@ -298,6 +292,13 @@ extension Log {
 }
 
 extension Segment {
+    /// How much more space to reserve, in bytes. The file takes 4, 16 and 64 KiB, and then doubles, by 32 MiB at most.
+    fileprivate var allocationStep: Int64 {
+        if allocatedSize < Segment.blockSize { return Segment.blockSize - allocatedSize }
+        if allocatedSize < 64 << 10 { return 3 * allocatedSize }
+        return min(max(writtenSize, 64 << 10), 32 << 20)
+    }
+
     var hasIndexEntriesToStore: Bool {
         offsetIndex.pending.count >= IndexFlush.threshold || abortedTransactions.count > storedAbortedTransactions
     }

@@ -73,10 +73,10 @@ extension Log {
     }
 
     /// Reserves disk space in the segment for the staged batches, which will be acknowledged before they are written.
-    /// One `fallocate` covers all that the segment has allocated, so most calls do no I/O.
+    /// One `fallocate` covers all that the segment has allocated, so most calls do no I/O, and need no open file.
     ///
     /// - Returns: false if the space cannot be reserved. The batches must not be buffered then.
-    public func reserveSpaceForBuffer() -> Bool { segments.active.reserveSpace(upTo: staged[0].end) }
+    public func reserveSpaceForBuffer() -> Bool { segments.active.reserveSpace(upTo: staged[0].end, in: place) }
 
     /// Completes the next write without touching the file.
     ///
@@ -90,31 +90,38 @@ extension Log {
         writeCompleted(now: now, isLogged: true)
     }
 
-    /// The write of the buffer to the file; nil if it is empty or being written. `flushEnded` must follow.
-    public func takeFlush() -> BufferFlush? {
+    /// The write of the buffer to the file; nil if it is empty or being written. `flushEnded` must follow, also when this
+    /// call throws.
+    ///
+    /// - Throws: if the segment's file was closed, and cannot be opened.
+    public func takeFlush() throws(FileError) -> BufferFlush? {
         guard !buffer.isEmpty, !buffer.isFlushInFlight, failure == nil else { return nil }
         buffer.beginFlush()
-        return BufferFlush(file: bufferedSegment.file, patches: buffer.patches)
+        return BufferFlush(file: try openBufferedSegment().file, patches: buffer.patches)
     }
 
     /// After a failure the buffer keeps its batches and takes no others, until a later flush succeeds.
     public func flushEnded(isWritten: Bool) { buffer.endFlush(isWritten: isWritten) }
 
-    private var bufferedSegment: (index: Int, file: any File) {
-        guard let index = segments.index(of: buffer.segment), let file = segments.segments[index].log else {
-            preconditionFailure("a segment stays open while it has buffered batches")
+    private func openBufferedSegment() throws(FileError) -> (index: Int, file: any File) {
+        guard let index = segments.index(of: buffer.segment) else {
+            preconditionFailure("a segment is not deleted while it has buffered batches")
         }
-        return (index, file)
+        return (index, try segments.segments[index].openFile(place))
     }
 
     /// Runs a query while reads of the segments include the buffer.
     @inline(__always)
-    func includingBuffer<Value>(_ query: () -> Value) -> Value {
+    func includingBuffer<Value>(_ query: () -> LogQueryResult<Value>) -> LogQueryResult<Value> {
         if buffer.isEmpty { return query() }
-        let (index, file) = bufferedSegment
-        segments.segments[index].log = PatchedFile(file, buffer.patches)
-        defer { segments.segments[index].log = file }
-        return query()
+        do throws(FileError) {
+            let (index, file) = try openBufferedSegment()
+            segments.segments[index].log = PatchedFile(file, buffer.patches)
+            defer { segments.segments[index].log = file }
+            return query()
+        } catch {
+            return .failed(error)
+        }
     }
 
     /// Gives a read that ends before the buffer the segment's own file, from which the kernel can send it.
@@ -123,7 +130,7 @@ extension Log {
             read.position + Int64(read.count) <= start
         else { return read }
         var read = read
-        read.segment = SegmentRef(file: bufferedSegment.file, baseOffset: buffer.segment)
+        read.segment = SegmentRef(file: read.storedFile, baseOffset: buffer.segment)
         return read
     }
 
@@ -135,16 +142,15 @@ extension Log {
 }
 
 extension Segment {
-    /// A flush writes only batches: it does not open the file, allocate more of it, or store index entries.
+    /// A flush writes only batches: it does not create the file, allocate more of it, or store index entries.
     fileprivate func canBuffer(upTo end: Int64) -> Bool {
-        end <= allocatedSize && !hasIndexEntriesToStore && log != nil
+        end <= allocatedSize && !hasIndexEntriesToStore && exists
     }
 
-    fileprivate mutating func reserveSpace(upTo end: Int64) -> Bool {
+    fileprivate mutating func reserveSpace(upTo end: Int64, in place: LogLocation) -> Bool {
         if end <= reservedSize { return true }
-        guard let log else { return false }
         do {
-            try log.allocate(at: writtenSize, count: allocatedSize - writtenSize)
+            try openFile(place).allocate(at: writtenSize, count: allocatedSize - writtenSize)
         } catch {
             return false
         }

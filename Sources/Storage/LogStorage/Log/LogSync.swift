@@ -7,6 +7,8 @@ public struct SyncRemainder: Sendable, Equatable {
     /// The base offsets of segments whose indexes are not complete.
     var seals: Set<Int64> = []
     var hasLeaderEpochs = false
+    /// Whether the leader epochs are in a temporary file, which `LogSync.renameLeaderEpochs` puts in place.
+    public internal(set) var hasTemporaryEpochs = false
     /// The offsets of producer snapshots at the beginning of a segment that have no file.
     var snapshots: Set<Int64> = []
 
@@ -16,14 +18,21 @@ public struct SyncRemainder: Sendable, Equatable {
 
 /// One sync of a log: what has to be made durable, and the small files that go with it. For the sync thread.
 ///
-/// `perform` does everything. A round over many logs calls `prepare` for each, then syncs the whole file system once,
-/// then calls `finish` for each. The batches become durable even on a full disk; only small files may be left out, and
-/// the remainder lists them.
+/// `perform` does everything. A round over many logs calls `prepare` for each, syncs the whole file system, calls
+/// `renameLeaderEpochs` and syncs again if any log needs that, and calls `finish` for each. The batches become durable
+/// even on a full disk; only small files may be left out, and the remainder lists them.
 public struct LogSync: Sendable {
     /// The log's recovery point after this sync.
     public let upTo: Int64
     /// Files with writes that are not durable, the oldest segment first.
     public let files: [any File]
+    /// Whether a file with such writes has been closed, so that only a sync of the whole file system will do. To open the
+    /// file again and sync it would hide an error:
+    ///
+    /// 1. The kernel writes the closed file's pages in the background, and fails.
+    /// 2. It evicts the inode, which held the error. Only the file system as a whole remembers it.
+    /// 3. The file is opened again, and its sync succeeds. The write-ahead log releases the only copy of the batches.
+    public let needsVolumeSync: Bool
     let seals: [SegmentSeal]
     let leaderEpochs: [UInt8]?
     let transactionChecksums: [UInt8]?
@@ -52,11 +61,17 @@ public struct LogSync: Sendable {
         var remainder = SyncRemainder()
         for seal in seals where try !seal.perform(place) { remainder.seals.insert(seal.baseOffset) }
         if let leaderEpochs {
-            let path = "\(place.directory)/\(LogFiles.leaderEpochCheckpoint)"
-            // A torn file counts as a missing one, so only a replacement needs a sync before its rename.
-            let mayBeTorn = forVolumeSync ? try place.fileSystem.status(path) == nil : false
-            remainder.hasLeaderEpochs = try !place.fileSystem.replaceUnlessDiskFull(
-                path, with: leaderEpochs, sync: !mayBeTorn)
+            do throws(FileError) {
+                if forVolumeSync {
+                    remainder.hasTemporaryEpochs = try place.writeLeaderEpochsWithoutSync(leaderEpochs)
+                } else {
+                    remainder.hasLeaderEpochs = try !place.fileSystem.replaceUnlessDiskFull(
+                        place.leaderEpochsPath, with: leaderEpochs, sync: true)
+                }
+            } catch {
+                guard error.isTransient else { throw error }
+                remainder.hasLeaderEpochs = true
+            }
         }
         if let transactionChecksums {
             // The log works without this file; it only helps to notice damage.
@@ -66,10 +81,25 @@ public struct LogSync: Sendable {
         return remainder
     }
 
+    /// Puts the temporary file of the leader epochs in place, once a sync of the file system has made it durable.
+    ///
+    /// - Throws: if the rename fails, except for lack of space.
+    public func renameLeaderEpochs(leaving remainder: inout SyncRemainder) throws(FileError) {
+        guard remainder.hasTemporaryEpochs else { return }
+        remainder.hasTemporaryEpochs = false
+        do {
+            try place.renameLeaderEpochs()
+        } catch {
+            guard error.isTransient else { throw error }
+            remainder.hasLeaderEpochs = true
+        }
+    }
+
     /// Syncs the files and the directory.
     ///
     /// - Throws: if a file cannot be opened or synced. Report it with `Log.syncFailed`.
     public func sync(leaving remainder: SyncRemainder) throws(FileError) {
+        if needsVolumeSync { return try place.fileSystem.volume(of: place.directory).sync() }
         for file in files { try file.sync() }
         for seal in seals where !remainder.seals.contains(seal.baseOffset) { try seal.sync(place) }
         if let transactionIndex { try place.fileSystem.open(transactionIndex, .readWrite).sync() }

@@ -34,4 +34,16 @@ public struct RecoveredLog: Sendable {
     var snapshotOffsets: [Int64]
     /// Whether a follower's log may have gaps behind its recovery point.
     var hasGaps = false
+    var deferredSync = DeferredSync.none
+
+    /// Whether the log must not be used before `LogRecovery.sync`.
+    public var needsSync: Bool { deferredSync != .none }
+
+    /// What recovery has left to a sync of the file system.
+    enum DeferredSync {
+        case none
+        case files
+        /// The leader epochs are in a temporary file as well, which gets its name after that sync.
+        case filesAndLeaderEpochs
+    }
 }

@@ -7,13 +7,15 @@ import BugInjection
 @usableFromInline
 struct SyncState {
     /// What the next sync has to make durable besides batches.
-    struct DirtyFiles {
+    struct DirtyFiles: Equatable {
         var directory = false
         var leaderEpochs = false
         /// Compaction changed transaction indexes since their checksums were written.
         var transactionChecksums = false
         /// The log's start has moved since the leader epochs' file was written. That alone makes a sync due.
         var logStart = false
+        /// A file was closed with writes that were not synced: see `LogSync.needsVolumeSync`.
+        var closedFiles = false
     }
 
     @usableFromInline private(set) var writtenOffset: Int64
@@ -36,6 +38,9 @@ struct SyncState {
         recoveryPoint = recovered.syncedOffset
         checkOffsets()
     }
+
+    /// Whether all written batches are synced in their segments, together with the small files about them.
+    var isEverythingSynced: Bool { recoveryPoint == writtenOffset && dirty == DirtyFiles() }
 
     /// The end of the batches that are as durable as `flush.messages` demands.
     ///

@@ -113,12 +113,13 @@ extension LogRecoverer {
                 || !isClean && segments[index].baseOffset >= replayedFrom
             {
                 try storeTransactions(of: index)
-                try disk { () throws(FileError) in try segments[index].storeIndexes(place) }
+                let staysUnindexed = isLastSegmentUnindexed && segments.count == 1 && segments[index].isSmall
+                if !staysUnindexed { try disk { () throws(FileError) in try segments[index].storeIndexes(place) } }
                 segments[index].hasBadIndexes = false
             }
             // The last process may have cut the last segment at the recovery point, and ended before it synced that.
             if !isClean, segments[index].nextOffset > recoveryPoint || hasChanged || index == segments.count - 1 {
-                try makeDurable(index)
+                try makeDurable(index, defersSync: defersSync)
             }
             segments[index].closeFiles()
         }
@@ -127,37 +128,44 @@ extension LogRecoverer {
         epochs.truncate(from: end)
         // The epochs of a tiered log also cover the records that are only in the bucket.
         if !configuration.isTiered { epochs.truncate(before: logStart) }
-        if !isClean, segments[0].exists {
-            try disk { () throws(FileError) in
-                try storeEpochs()
-                try place.fileSystem.syncDirectory(place.directory)
-            }
+        guard !isClean, segments[0].exists else { return }
+        let hasTemporaryEpochs = try disk { () throws(FileError) in try storeEpochs() }
+        if defersSync {
+            deferredSync = hasTemporaryEpochs ? .filesAndLeaderEpochs : .files
+        } else {
+            try disk { () throws(FileError) in try place.fileSystem.syncDirectory(place.directory) }
         }
     }
 
-    /// A file that is right already keeps its inode and its block, which makes its sync far cheaper. It is written all
-    /// the same, for the reason that `makeDurable` gives.
-    private func storeEpochs() throws(FileError) {
-        let path = "\(place.directory)/\(LogFiles.leaderEpochCheckpoint)"
+    /// Returns whether the epochs are in a temporary file, which gets its name after the deferred sync.
+    private func storeEpochs() throws(FileError) -> Bool {
+        let path = place.leaderEpochsPath
         let bytes = epochs.encode()
         guard try place.fileSystem.readAll(path) == bytes else {
-            return try place.fileSystem.replace(path, with: bytes, sync: true)
+            if defersSync { return try place.writeLeaderEpochsWithoutSync(bytes) }
+            try place.fileSystem.replace(path, with: bytes, sync: true)
+            return false
         }
+        // A replacement is synced before it gets its name. A log's first file is not, so until the recovery point has moved
+        // it is written again, for the reason that `makeDurable` gives.
+        guard recoveryPoint <= segments[0].baseOffset else { return false }
         let file = try place.fileSystem.open(path, .readWrite)
         try file.writeAll(bytes, at: 0)
-        try file.sync()
+        if !defersSync { try file.sync() }
+        return false
     }
 
     /// Syncs a segment, after writing the bytes again that may not be on the disk. After a failed sync the kernel
     /// counts their pages as clean: they can be read from memory, but another sync would not write them.
-    mutating func makeDurable(_ index: Int) throws(ReadFailure) {
+    mutating func makeDurable(_ index: Int, defersSync: Bool = false) throws(ReadFailure) {
         let file = try segments[index].openLog(place)
         let start = segments[index].verified.end
         let end = segments[index].writtenSize
         try disk { () throws(FileError) in
-            try file.truncate(to: end)
+            // This releases the space that is reserved behind the end.
+            if end > Segment.blockSize || configuration.preallocate || hasChanged { try file.truncate(to: end) }
             if start < end { _ = try file.copy(start..<end, to: file) }
-            if !PlantedBug.recoveredTailNotSynced.isOn { try file.sync() }
+            if !defersSync, !PlantedBug.recoveredTailNotSynced.isOn { try file.sync() }
         }
     }
 }

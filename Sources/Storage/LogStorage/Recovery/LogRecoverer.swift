@@ -57,10 +57,17 @@ struct LogRecoverer {
 
     /// Whether the last stop was a clean one, so that the recovery point is the log's end.
     let wasCleanShutdown: Bool
+    /// Whether the caller syncs the file system afterwards: see `LogRecovery.sync`.
+    let defersSync: Bool
+    var deferredSync = RecoveredLog.DeferredSync.none
+    /// Whether the last segment is one that has had no reason for index files yet.
+    var isLastSegmentUnindexed = false
 
     init(
-        place: LogLocation, configuration: LogConfiguration, now: Int64, wasCleanShutdown: Bool, events: [LogEvent] = []
+        place: LogLocation, configuration: LogConfiguration, now: Int64, wasCleanShutdown: Bool, defersSync: Bool,
+        events: [LogEvent] = []
     ) {
+        self.defersSync = defersSync
         self.place = place
         self.configuration = configuration
         self.now = now
@@ -94,7 +101,7 @@ struct LogRecoverer {
             configuration: configuration, logStartOffset: logStart, logEndOffset: end, syncedOffset: end,
             events: events,
             segments: SegmentSet(place: place, segments: segments), producers: producers, epochs: epochs,
-            snapshotOffsets: snapshotOffsets, hasGaps: hasGaps)
+            snapshotOffsets: snapshotOffsets, hasGaps: hasGaps, deferredSync: deferredSync)
     }
 
     /// Returns false if it removed segments that were leftovers: everything has to be read again without them.
@@ -119,6 +126,7 @@ struct LogRecoverer {
     private mutating func beginAgain() {
         var next = LogRecoverer(
             place: place, configuration: configuration, now: now, wasCleanShutdown: wasCleanShutdown,
+            defersSync: defersSync,
             events: events.filter { if case .damaged = $0 { false } else { true } })
         next.isClean = isClean
         next.hasChanged = true
@@ -226,11 +234,21 @@ extension LogRecoverer {
             } catch .badIndex {
                 segment.hasBadIndexes = true
             }
+        } else if base == inventory.segments.last, mayLackIndexFiles(segment, inventory) {
+            isLastSegmentUnindexed = true
         } else {
             segment.hasBadIndexes = !segment.isEmpty
         }
         try openTransactionIndex(of: &segment, isThere: inventory.transactionIndexes.contains(base))
         return segment
+    }
+
+    /// The index files of the active segment are created with their first entries, which wait in memory for a while. A
+    /// clean stop writes them, unless the segment is small.
+    private func mayLackIndexFiles(_ segment: Segment, _ inventory: LogInventory) -> Bool {
+        let base = segment.baseOffset
+        if inventory.offsetIndexes.contains(base) || inventory.timeIndexes.contains(base) { return false }
+        return !isClean || segment.isSmall
     }
 
     private func openIndexes(of segment: inout Segment) throws(ReadFailure) {
@@ -311,8 +329,7 @@ extension LogRecoverer {
 
     /// Reads the leader epochs' file, for the epochs that began before the batches to be read again.
     private mutating func loadEpochs() throws(ReadFailure) {
-        let path = "\(place.directory)/\(LogFiles.leaderEpochCheckpoint)"
-        let bytes = try disk { () throws(FileError) in try place.fileSystem.readAll(path) }
+        let bytes = try disk { () throws(FileError) in try place.fileSystem.readAll(place.leaderEpochsPath) }
         if let bytes, let known = LeaderEpochCache.decode(bytes) {
             epochs = known
             storedEpochs = known

@@ -1,3 +1,4 @@
+import BugInjection
 import Files
 
 /// Opens the log of a partition, putting in order whatever the last process or a power loss left. For the blocking
@@ -11,15 +12,17 @@ public enum LogRecovery {
     ///   - isStartKnown: false if there is no log start checkpoint that can be read; then the leader epochs, which
     ///     begin at the log's start when they are written, have to provide it.
     ///   - now: milliseconds since 1970.
+    ///   - defersSync: whether the caller gives the result to `sync` before it uses the log.
     /// - Throws: if a file cannot be read, written or synced. Damaged batches are reported in the events of the result.
     public static func recover(
         directory: String, fileSystem: any FileSystem, configuration: LogConfiguration, wasCleanShutdown: Bool,
-        recoveryPoint: Int64?, logStartOffset: Int64?, isStartKnown: Bool = true, now: Int64
+        recoveryPoint: Int64?, logStartOffset: Int64?, isStartKnown: Bool = true, now: Int64, defersSync: Bool = false
     ) throws(FileError) -> RecoveredLog {
         let place = LogLocation(directory: directory, fileSystem: fileSystem)
         let start = CheckpointedStart(offset: logStartOffset, isKnown: isStartKnown)
         var recoverer = LogRecoverer(
-            place: place, configuration: configuration, now: now, wasCleanShutdown: wasCleanShutdown)
+            place: place, configuration: configuration, now: now, wasCleanShutdown: wasCleanShutdown,
+            defersSync: defersSync)
         if wasCleanShutdown {
             do {
                 return try recoverer.run(isClean: true, recoveryPoint: recoveryPoint, start: start)
@@ -28,7 +31,7 @@ public enum LogRecovery {
             } catch {
                 recoverer = LogRecoverer(
                     place: place, configuration: configuration, now: now, wasCleanShutdown: true,
-                    events: recoverer.events)
+                    defersSync: defersSync, events: recoverer.events)
             }
         }
         do {
@@ -39,5 +42,32 @@ public enum LogRecovery {
             // Recovery handles every other failure itself.
             throw place.unreadable
         }
+    }
+
+    /// The log of a directory that was made a moment ago. It touches no file.
+    ///
+    /// - Parameter now: milliseconds since 1970.
+    public static func emptyLog(
+        in directory: String, fileSystem: any FileSystem, configuration: LogConfiguration, now: Int64
+    ) -> RecoveredLog {
+        let place = LogLocation(directory: directory, fileSystem: fileSystem)
+        return RecoveredLog(
+            configuration: configuration, logStartOffset: 0, logEndOffset: 0, syncedOffset: 0, events: [],
+            segments: SegmentSet(place: place, segments: [Segment(baseOffset: 0, createdAt: now)]),
+            producers: ProducerState(),
+            epochs: LeaderEpochCache(), snapshotOffsets: [])
+    }
+
+    /// Makes logs durable that were recovered with `defersSync`. One or two syncs of the file system take the place of three
+    /// syncs for each log.
+    ///
+    /// - Parameter volume: the file system of all these logs. It must have been opened before their recovery.
+    /// - Throws: if a sync or a rename fails. No log that `needsSync` may be used then.
+    public static func sync(_ logs: [RecoveredLog], on volume: any Volume) throws(FileError) {
+        guard logs.contains(where: \.needsSync), !PlantedBug.recoveredLogsNotSynced.isOn else { return }
+        try volume.sync()
+        let unnamed = logs.filter { $0.deferredSync == .filesAndLeaderEpochs }
+        for log in unnamed { try log.segments.place.renameLeaderEpochs() }
+        if !unnamed.isEmpty { try volume.sync() }
     }
 }

@@ -1,4 +1,5 @@
 import Bytes
+import Files
 
 /// Which leader epoch began at which offset, lowest first: both rise from entry to entry.
 struct LeaderEpochCache: Sendable, Equatable {
@@ -78,5 +79,32 @@ extension LeaderEpochCache {
             entries.append(Entry(epoch: LeaderEpoch(epoch), startOffset: start))
         }
         return LeaderEpochCache(entries)
+    }
+}
+
+/// The leader epochs' file, for those who sync the files of many logs together.
+extension LogLocation {
+    var leaderEpochsPath: String { "\(directory)/\(LogFiles.leaderEpochCheckpoint)" }
+
+    /// Writes the content for the leader epochs' file. A failure leaves nothing of it behind.
+    ///
+    /// A power loss may tear a file that is not synced, and recovery takes a torn file for a missing one. So a first file is
+    /// written in place, and a replacement under a temporary name.
+    ///
+    /// - Returns: whether `renameLeaderEpochs` has to follow the sync.
+    func writeLeaderEpochsWithoutSync(_ bytes: [UInt8]) throws(FileError) -> Bool {
+        let isReplacement = try fileSystem.status(leaderEpochsPath) != nil
+        let path = isReplacement ? leaderEpochsPath + LogFiles.temporarySuffix : leaderEpochsPath
+        do {
+            try fileSystem.open(path, .replace).writeAll(bytes, at: 0)
+        } catch {
+            try fileSystem.removeIfPresent(path)
+            throw error
+        }
+        return isReplacement
+    }
+
+    func renameLeaderEpochs() throws(FileError) {
+        try fileSystem.rename(leaderEpochsPath + LogFiles.temporarySuffix, to: leaderEpochsPath)
     }
 }

@@ -3,6 +3,9 @@ import Records
 
 /// A log file and its indexes, as far as they are kept in memory. The last segment of a log is its active one.
 struct Segment: Sendable {
+    /// The least space that a file takes on common file systems, in bytes.
+    static let blockSize: Int64 = 4 << 10
+
     let baseOffset: Int64
     /// The offset after the last batch, staged ones included.
     var nextOffset: Int64
@@ -61,6 +64,11 @@ struct Segment: Sendable {
     }
 
     var isEmpty: Bool { size == 0 }
+
+    /// Whether one read gets all batches, and there is nothing to put into an index file.
+    var isSmall: Bool {
+        size <= Segment.blockSize && offsetIndex.count == 0 && timeIndex.count == 0 && abortedTransactions.isEmpty
+    }
 
     /// The offset at which the segment's last batch ends at the latest. Until recovery has read the last segment, only
     /// the size of offsets in an index limits it.
@@ -164,11 +172,21 @@ extension Segment {
         timeIndexFile = nil
     }
 
-    mutating func openLog(_ place: LogLocation) throws(ReadFailure) -> any File {
+    /// The segment's file, which is opened if it is closed.
+    mutating func openFile(_ place: LogLocation) throws(FileError) -> any File {
         if let log { return log }
-        let file = try place.open(baseOffset, .log, .readWrite)
+        let file = try place.fileSystem.open(place.path(baseOffset, .log), .readWrite)
         log = file
         return file
+    }
+
+    /// As `openFile`, for a read.
+    mutating func openLog(_ place: LogLocation) throws(ReadFailure) -> any File {
+        do {
+            return try openFile(place)
+        } catch {
+            throw .file(error)
+        }
     }
 
     mutating func openOffsetIndex(_ place: LogLocation) throws(ReadFailure) -> any File {

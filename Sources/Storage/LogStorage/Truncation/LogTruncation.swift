@@ -63,7 +63,7 @@ public struct LogTruncation: Sendable {
     /// Removes the later segments, the newest first, so that a crash leaves no hole, and then the end of the last one.
     private func perform(_ cut: LogCut) throws(ReadFailure) {
         var recoverer = LogRecoverer(
-            place: place, configuration: configuration, now: now, wasCleanShutdown: false)
+            place: place, configuration: configuration, now: now, wasCleanShutdown: false, defersSync: false)
         let inventory = try recoverer.recoverReplacements()
         for snapshot in inventory.snapshots where snapshot > cut.end { try recoverer.remove(snapshot: snapshot) }
         for base in inventory.segments.reversed() where base > cut.segment {

@@ -1,4 +1,5 @@
 import Bytes
+import DiskScheduler
 import Files
 import LogStorage
 import MartletConfiguration
@@ -33,7 +34,7 @@ public struct PartitionBackup {
     public func read(
         _ offsets: Range<Int64>, maximumBytes: Int, completion: @escaping (Result<[UInt8], ReadFailure>) -> Void
     ) {
-        resources.descriptors.touch(log)
+        resources.disk.descriptors.touch(log)
         hosted.consult(log.readForBackup(offsets, maximumBytes: maximumBytes)) { result in
             switch result {
             case .success(.batches(let reads)):

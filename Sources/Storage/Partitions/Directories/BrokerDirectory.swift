@@ -112,10 +112,12 @@ public struct BrokerDirectory: Sendable {
     /// Opens the log of a partition, whose directory is made if it is new. One that does not say whose it is belongs to
     /// the topic of its name, and one that another topic of this name has left is put aside. For the blocking pool.
     ///
-    /// - Parameter isNew: whether the partition has nothing to do with what was in the directory at the start.
+    /// - Parameters:
+    ///   - isNew: whether the partition has nothing to do with what was in the directory at the start.
+    ///   - defersSync: whether `LogRecovery.sync` follows.
     func recover(
         _ id: TopicPartition, topicID: UUID, isNew: Bool, configuration: LogConfiguration,
-        _ fileSystem: any FileSystem, now: Int64
+        _ fileSystem: any FileSystem, now: Int64, defersSync: Bool
     ) throws(FileError) -> RecoveredLog {
         var isKnown = !isNew && partitions[id] == .some(topicID)
         if !isNew, !isKnown { isKnown = try adopt(id, topicID: topicID, fileSystem) }
@@ -125,7 +127,7 @@ public struct BrokerDirectory: Sendable {
             wasCleanShutdown: isKnown && directory.wasCleanShutdown || PlantedBug.startTakenForClean.isOn,
             recoveryPoint: isKnown ? recoveryPoints[id] : nil,
             logStartOffset: isKnown ? logStartOffsets[id] : nil,
-            isStartKnown: isKnown && areLogStartsKnown, now: now)
+            isStartKnown: isKnown && areLogStartsKnown, now: now, defersSync: defersSync)
         if isKnown {
             recovered.cleanedOffset = cleanedOffsets[id] ?? 0
             recovered.highWatermark = highWatermarks[id] ?? 0

@@ -32,6 +32,9 @@ struct CheckpointFiles {
         self.fileSystem = fileSystem
     }
 
+    /// The number of logs that have a recovery point.
+    var count: Int { recoveryPoints.count }
+
     /// The partitions that the files speak of.
     var partitions: Set<TopicPartition> {
         Set([recoveryPoints, logStartOffsets, highWatermarks, cleanedOffsets, deletedOffsets].flatMap(\.keys))

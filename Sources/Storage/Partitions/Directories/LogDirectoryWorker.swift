@@ -6,8 +6,10 @@ import Runtime
 
 /// The part of a log directory's manager that runs on its thread.
 final class LogDirectoryWorker {
-    /// While something moves the checkpoint files are written so often.
-    private static let writeInterval = Interval.seconds(1)
+    /// One changed offset has a whole checkpoint file written. So that takes place once a second, or less often if it would
+    /// exceed this number of lines in a second.
+    private static let linesPerSecond = 1_000
+    private static let longestWriteIntervalSeconds = 60
     /// Checkpoint files that could not be written are tried again so often while a name waits for them.
     private static let retryInterval = Interval.seconds(1)
 
@@ -87,7 +89,9 @@ final class LogDirectoryWorker {
     private func writeSoon() {
         guard !isWriteScheduled else { return }
         isWriteScheduled = true
-        loop.schedule(after: LogDirectoryWorker.writeInterval) { [unowned self] in
+        let seconds = min(
+            checkpoints.count / LogDirectoryWorker.linesPerSecond, LogDirectoryWorker.longestWriteIntervalSeconds)
+        loop.schedule(after: .seconds(Int64(max(seconds, 1)))) { [unowned self] in
             isWriteScheduled = false
             checkpoints.write()
             // A failed write is retried.

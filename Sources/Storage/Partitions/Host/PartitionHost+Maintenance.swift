@@ -3,6 +3,7 @@ import DiskScheduler
 import KafkaProtocol
 import LogStorage
 import MartletConfiguration
+import Replication
 import Runtime
 
 /// Background maintenance, and shutdown.
@@ -24,8 +25,14 @@ extension PartitionHost {
             for hosted in topics.hosted { hosted.log.expireProducers(now: now, after: limit) }
         }
         resources.loop.repeat(every: PartitionHost.checkpointInterval) { [unowned self] in
-            resources.descriptors.trim()
-            resources.reportCheckpoints()
+            resources.disk.descriptors.trim()
+            let moved = resources.outcomes.takeMoved()
+            resources.reportCheckpoints(of: moved)
+            for hosted in moved {
+                roles.watchFollowers(of: hosted)
+                hosted.replica.releaseSpareMemory()
+                hosted.following.releaseSpareMemory()
+            }
         }
         // A broker runs for months: what it has written, or compared before, comes from the disk again some day.
         resources.loop.repeat(every: .seconds(60)) { [unowned self] in
@@ -83,8 +90,7 @@ extension PartitionHost {
         let isWhole =
             hosted.allSatisfy { $0.log.failure == nil } && roster.all.values.allSatisfy { $0.state != .offline }
         resources.disk.close(hosted) { [self] areSynced in
-            for partition in hosted { resources.outcomes.markMoved(partition) }
-            resources.reportCheckpoints()
+            resources.reportCheckpoints(of: hosted.filter { !$0.replica.isClosed })
             done(areSynced && isWhole)
         }
     }

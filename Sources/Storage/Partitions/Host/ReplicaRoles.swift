@@ -22,6 +22,8 @@ public final class ReplicaRoles {
     var late: Set<DirectoryIndex> = []
     /// The elected leaders that recover from the bucket.
     private var recovering: [PartitionKey: HostedPartition] = [:]
+    /// The leaders whose followers may lag. No timer looks at the others, until their logs or their replicas change.
+    private var watched: [HostedPartition] = []
 
     init(_ resources: PartitionResources, _ topics: TopicTable) {
         self.resources = resources
@@ -38,7 +40,9 @@ public final class ReplicaRoles {
         hosted.status.isRecovering = assignment.role == .leader && !isServing && hosted.recovery.isDue
         if hosted.status.isRecovering { assignment.role = .none }
         recovering[hosted.key] = hosted.status.isRecovering ? hosted : nil
-        switch hosted.apply(assignment) {
+        let change = hosted.apply(assignment)
+        watchFollowers(of: hosted)
+        switch change {
         case .none: break
         case .role where assignment.role == .leader: events?.becameLeader(hosted)
         case .epoch where assignment.role == .leader: break
@@ -106,9 +110,15 @@ public final class ReplicaRoles {
     func start() {
         resources.loop.repeat(every: ReplicaRoles.lookInterval) { [unowned self] in
             lookAtDisks()
-            resources.outcomes.changing = topics.hosted.filter { $0.replica.leadership?.followers.isEmpty == false }
+            watched.removeAll { $0.replica.stopWatchingFollowersIfIdle() }
+            resources.outcomes.changing = watched
             if !resources.outcomes.changing.isEmpty { proposeInSyncReplicas() }
         }
+    }
+
+    /// Has the followers of a leader checked for lag from now on, until they have all its records again.
+    func watchFollowers(of hosted: HostedPartition) {
+        if hosted.replica.beginWatchingFollowers(now: resources.nowMs) { watched.append(hosted) }
     }
 
     func proposeInSyncReplicas() {

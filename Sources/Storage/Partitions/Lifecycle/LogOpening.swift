@@ -21,51 +21,80 @@ struct LogOpening: Sendable {
     let configuration: LogConfiguration
     let knowledge: Knowledge
 
-    /// Up to so many new partitions are synced one by one, which does not wait for other programs' writes.
+    /// Up to so many logs of a job are synced one by one, which does not wait for other programs' writes.
     /// It is not `SyncRounds.separateSyncs`, which counts the segments that produce requests wait for.
-    private static var separateCreations: Int { Threshold.partitionsInJob.isSmall ? 1 : 8 }
+    private static var separateSyncs: Int { Threshold.partitionsInJob.isSmall ? 1 : 8 }
 
     static func run(_ openings: [LogOpening], _ environment: PartitionEnvironment, now: Int64) -> [OpenedLog] {
-        let new = openings.filter { if case .nothing = $0.knowledge { true } else { false } }
-        for (index, brokerDirectory) in environment.directories.enumerated() {
-            let own = new.filter { $0.directory.rawValue == index }
-            guard own.count > separateCreations else { continue }
-            // After an error each opening tries for itself, and reports its own.
-            try? brokerDirectory.directory.createMissingPartitions(own.map { ($0.id, $0.key.topicID) })
+        environment.directories.indices.flatMap { index in
+            let own = openings.filter { $0.directory.rawValue == index }
+            return run(own, in: environment.directories[index].directory, environment, now: now)
         }
-        return openings.map { $0.run(environment, now: now) }
     }
 
-    func run(_ environment: PartitionEnvironment, now: Int64) -> OpenedLog {
+    /// Opens the logs of one log directory. Many of them share the syncs. Where that fails, each opening tries for itself, and
+    /// reports its own error.
+    private static func run(
+        _ openings: [LogOpening], in directory: LogDirectory, _ environment: PartitionEnvironment, now: Int64
+    ) -> [OpenedLog] {
+        guard openings.count > separateSyncs, let volume = try? environment.fileSystem.volume(of: directory.path) else {
+            return openings.map { $0.run(environment, now: now) }
+        }
+        let new = openings.filter(\.isNew).map { (id: $0.id, topicID: $0.key.topicID) }
+        let created = new.count > separateSyncs ? (try? directory.createMissingPartitions(new)) ?? [] : []
+        let logs = openings.map { opening in
+            guard created.contains(opening.id) else { return opening.run(environment, now: now, defersSync: true) }
+            let log = LogRecovery.emptyLog(
+                in: directory.path(of: opening.id), fileSystem: environment.fileSystem,
+                configuration: opening.configuration, now: now)
+            return OpenedLog(key: opening.key, outcome: .success(log))
+        }
+        return sync(logs, on: volume)
+    }
+
+    /// Makes recovered logs durable together. If that fails, those that needed it have failed to open.
+    private static func sync(_ logs: [OpenedLog], on volume: any Volume) -> [OpenedLog] {
         do throws(FileError) {
-            return OpenedLog(key: key, outcome: .success(try recover(environment, now: now)))
+            try LogRecovery.sync(logs.compactMap { try? $0.outcome.get() }, on: volume)
+            return logs
+        } catch {
+            return logs.map { log in
+                guard case .success(let recovered) = log.outcome, recovered.needsSync else { return log }
+                return OpenedLog(key: log.key, outcome: .failure(error))
+            }
+        }
+    }
+
+    private var isNew: Bool { if case .nothing = knowledge { true } else { false } }
+
+    func run(_ environment: PartitionEnvironment, now: Int64, defersSync: Bool = false) -> OpenedLog {
+        do throws(FileError) {
+            return OpenedLog(key: key, outcome: .success(try recover(environment, now: now, defersSync: defersSync)))
         } catch {
             return OpenedLog(key: key, outcome: .failure(error))
         }
     }
 
-    private func recover(_ environment: PartitionEnvironment, now: Int64) throws(FileError) -> RecoveredLog {
+    private func recover(_ environment: PartitionEnvironment, now: Int64, defersSync: Bool) throws(FileError)
+        -> RecoveredLog
+    {
         let brokerDirectory = environment.directories[directory.rawValue]
         switch knowledge {
-        case .nothing: return try recover(from: brokerDirectory, isNew: true, environment, now: now)
-        case .fromStart: return try recover(from: brokerDirectory, isNew: false, environment, now: now)
+        case .nothing, .fromStart:
+            return try brokerDirectory.recover(
+                id, topicID: key.topicID, isNew: isNew, configuration: configuration, environment.fileSystem, now: now,
+                defersSync: defersSync)
         case .fromMove(let isClean, let recoveryPoint, let logStartOffset, let highWatermark, let deletedOffset):
             var recovered = try LogRecovery.recover(
                 directory: brokerDirectory.directory.path(of: id), fileSystem: environment.fileSystem,
                 configuration: configuration, wasCleanShutdown: isClean, recoveryPoint: recoveryPoint,
-                logStartOffset: logStartOffset, now: now)
+                logStartOffset: logStartOffset, now: now, defersSync: defersSync)
             recovered.highWatermark = highWatermark
             recovered.deletedOffset = deletedOffset
             return recovered
         }
     }
 
-    private func recover(
-        from brokerDirectory: BrokerDirectory, isNew: Bool, _ environment: PartitionEnvironment, now: Int64
-    ) throws(FileError) -> RecoveredLog {
-        try brokerDirectory.recover(
-            id, topicID: key.topicID, isNew: isNew, configuration: configuration, environment.fileSystem, now: now)
-    }
 }
 
 /// The result of a `LogOpening`.

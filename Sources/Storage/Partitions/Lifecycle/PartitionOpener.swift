@@ -10,9 +10,10 @@ import Runtime
 
 /// Opens the logs of the partitions that are assigned to this shard: some at a time, on the blocking pool.
 final class PartitionOpener {
-    /// Jobs on the pool at a time, and partitions in a job.
+    /// Jobs on the pool at a time.
     private static let concurrentJobs = 4
-    private static var jobSize: Int { Threshold.partitionsInJob.isSmall ? 2 : 32 }
+    /// Partitions in a job. Each job syncs the file system once, so a long queue gets larger jobs.
+    private static var jobSizes: ClosedRange<Int> { Threshold.partitionsInJob.isSmall ? 2...2 : 32...512 }
     /// After this time a log that could not be opened for lack of disk space or descriptors is tried again.
     private static let retryInterval = Interval.seconds(5)
     private static let releaseInterval = Interval.milliseconds(20)
@@ -109,7 +110,9 @@ final class PartitionOpener {
 
     private func openMore() {
         while jobs < PartitionOpener.concurrentJobs, position < queue.count, !isStopped {
-            let end = min(position + PartitionOpener.jobSize, queue.count)
+            let sizes = PartitionOpener.jobSizes
+            let size = min(max(queue.count / PartitionOpener.concurrentJobs, sizes.lowerBound), sizes.upperBound)
+            let end = min(position + size, queue.count)
             let group = queue[position..<end].filter { $0.state == .queued && !$0.isDeleted }
             position = end
             open(group.compactMap(beginOpening))

@@ -20,6 +20,8 @@ final class FollowedBatches {
         while !waiting.isEmpty, waiting[0].endOffset <= offset { waiting.popFirst()?.completion(true) }
     }
 
+    func releaseSpareMemory() { if waiting.isEmpty { waiting.removeAll() } }
+
     func failAll() { while let first = waiting.popFirst() { first.completion(false) } }
 }
 

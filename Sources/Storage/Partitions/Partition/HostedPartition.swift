@@ -97,7 +97,7 @@ public final class HostedPartition {
         replica.close(into: &resources.outcomes.acknowledgements)
         following.failAll()
         tail.clear()
-        resources.descriptors.remove(log)
+        resources.disk.descriptors.remove(log)
     }
 
     /// KIP-320: nil where the epoch that a client knows is the current one, or the client knows none.
@@ -143,7 +143,6 @@ extension HostedPartition: DiskClient {
 
     public func diskWritten(_ offsets: Range<Int64>, in buffers: [Buffer]?) {
         tail.written(offsets, in: buffers)
-        resources.descriptors.touch(log)
         resources.directoryWritten(directory)
         advance()
         scheduleFlush()

@@ -1,5 +1,6 @@
 import BugInjection
 public import Bytes
+import DiskScheduler
 import Files
 public import KafkaProtocol
 import LogStorage
@@ -147,7 +148,7 @@ public struct PartitionReader {
             accountForRecords(in: &fetched, upTo: bound)
             return nil
         }
-        hosted.resources.descriptors.touch(log)
+        hosted.resources.disk.descriptors.touch(log)
         switch log.read(
             from: wanted.fetchOffset, maximumBytes: byteLimit, upTo: bound, atLeastOneBatch: atLeastOneBatch)
         {

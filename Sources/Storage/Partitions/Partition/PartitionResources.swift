@@ -19,8 +19,6 @@ final class PartitionResources {
     let disk: DiskScheduler
     let codecs = CodecScratch()
     let tails = TailCache(capacity: 16 << 20)
-    /// Limits how many log files are open at once.
-    let descriptors: LogDescriptors
     let refusedBatches: RefusedBatches
     var health: DirectoryHealth
     var members: ClusterMembers
@@ -44,11 +42,10 @@ final class PartitionResources {
         self.environment = environment
         self.configuration = configuration
         self.directoryManagers = directoryManagers
-        descriptors = LogDescriptors(limit: max(environment.openFileLimit / environment.shardCount, 16))
         let logs = configuration.atStart.logs
         let limits = WriteBehindLimits(
             bufferBytes: logs.writeBufferBytes / environment.shardCount, fewestLogs: logs.fewestBufferedPartitions,
-            openLogs: descriptors.limit / 2)
+            openFiles: max(environment.openFileLimit / environment.shardCount, 16))
         disk = DiskScheduler(shard: loop, pool: environment.pool, threads: environment.diskThreads, limits: limits)
         refusedBatches = RefusedBatches(loop: loop)
         health = DirectoryHealth(count: environment.directories.count)
@@ -68,9 +65,9 @@ final class PartitionResources {
 
     func directoryManager(of directory: DirectoryIndex) -> LogDirectoryManager { directoryManagers[directory.rawValue] }
 
-    /// Sends the directory managers the offsets of every log that has changed since the last report.
-    func reportCheckpoints() {
-        for (directory, partitions) in Dictionary(grouping: outcomes.takeMoved(), by: \.directory) {
+    /// Sends the directory managers the offsets of logs that have changed since the last report.
+    func reportCheckpoints(of moved: [HostedPartition]) {
+        for (directory, partitions) in Dictionary(grouping: moved, by: \.directory) {
             directoryManager(of: directory).mailbox.post(.updateCheckpoints(partitions.map(\.checkpoint)))
         }
     }

@@ -22,7 +22,7 @@ struct WriteRouteTests {
         "with the first gap in a follower's offsets": { $0.leavesGap = true },
         "in a directory that has failed": { $0.conditions.hasDirectoryFailed = true },
         "while 16 MiB wait for the write-ahead log": { $0.conditions.bytesInFlight = 16 << 20 },
-        "of one more log, when too many have logged writes": { $0.conditions.hasSpaceForAnotherLog = false },
+
         "with buffer space, while more than two logs are written": {
             $0.conditions.hasBufferSpace = true
             $0.conditions.areManyLogsWritten = true
@@ -54,13 +54,6 @@ struct WriteRouteTests {
                 #expect("\(route)" == name, "a write \(row.write), of \(bytes) bytes")
             }
         }
-    }
-
-    @Test func aLogWithLoggedWritesIsNotCountedAgain() throws {
-        let situation = try Situation()
-        try situation.write(isLogged: true)
-        situation.conditions.hasSpaceForAnotherLog = false
-        #expect(try situation.route(bytes: 100) == .logged)
     }
 
     @Test func aWriteIsNotLoggedIfItsLogWasRetiredMeanwhile() throws {
@@ -108,7 +101,7 @@ private final class Situation {
     var leavesGap = false
     var keepsDirectRoute = false
     var conditions = WriteRoute.Conditions(
-        hasBufferSpace: false, areManyLogsWritten: false, bytesInFlight: 0, hasSpaceForAnotherLog: true,
+        hasBufferSpace: false, areManyLogsWritten: false, bytesInFlight: 0,
         hasDirectoryFailed: false)
 
     init() throws {

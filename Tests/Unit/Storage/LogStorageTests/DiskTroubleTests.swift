@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import Files
 import LogStorage
@@ -104,7 +105,10 @@ struct DiskTroubleTests {
         while harness.log.size < 3500 { try harness.append(Batch(valueSize: 10)) }
         let end = harness.log.logEndOffset
         disk.withFaults { $0.script(.open, on: file, .error(24)) }
-        #expect(throws: FileError.self) { try harness.append(Batch(valueSize: 1000)) }
+        // A write stores the indexes when a producer snapshot is due.
+        Threshold.withSmall([.producerSnapshot]) {
+            _ = #expect(throws: FileError.self) { try harness.append(Batch(valueSize: 1000)) }
+        }
         #expect(harness.log.failure == nil && harness.log.segmentCount == 1)
         #expect(try harness.append(Batch(count: 3)).baseOffset == end)
         let kept = try harness.offsets()

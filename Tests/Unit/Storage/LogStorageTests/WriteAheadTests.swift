@@ -48,7 +48,8 @@ private final class LoggedHarness {
     }
 
     func flush() throws {
-        try log.takeFlush()?.perform()
+        guard let flush = try log.takeFlush() else { return }
+        try flush.perform()
         log.flushEnded(isWritten: true)
     }
 
@@ -94,6 +95,28 @@ private final class LoggedHarness {
         #expect(logged.log.acknowledgeableOffset == 1 && !logged.log.isSyncDue(now: logged.harness.now))
         logged.log.writeConfirmed(offsets)
         #expect(logged.log.acknowledgeableOffset == 4 && logged.log.recoveryPoint == 1)
+    }
+
+    @Test func aLogWithoutAnOpenFileIsBufferedReadAndFlushed() throws {
+        let logged = try LoggedHarness()
+        try logged.buffer()
+        logged.log.closeIdleFiles()
+        try logged.buffer()
+        #expect(logged.log.openFileCount == 0)
+        #expect(try logged.harness.offsets() == [0...0, 1...1, 2...2])
+        logged.log.closeIdleFiles()
+        try logged.flush()
+        #expect(try logged.harness.content(LoggedHarness.segment).count == 3 * Batch().bytes.count)
+    }
+
+    @Test func aFileThatWasClosedWithUnsyncedWritesIsSyncedWithItsFileSystem() throws {
+        let logged = try LoggedHarness()
+        try logged.buffer()
+        try logged.flush()
+        logged.log.closeIdleFiles()
+        logged.disk.withFaults { $0.script(.syncFileSystem, on: "", .error(5)) }
+        #expect(throws: FileError.self) { try logged.sync() }
+        #expect(logged.log.syncedOffset == 1 && logged.log.failure != nil)
     }
 
     @Test func aConfirmationBehindARefusedWriteWaitsForTheSync() throws {

@@ -27,6 +27,20 @@ import Testing
         #expect(proposal(&role, registered: 7) == [1, 2])
     }
 
+    @Test func followersDoNotLagByTheTimeThatTheirPartitionWasIdle() {
+        let both = ReplicaAssignment(role: .leader, leaderEpoch: 1, replicas: [1, 2], inSyncReplicas: [1, 2])
+        var role = LeaderRole(both, node: 1, logEndOffset: 10, now: 0)
+        #expect(!role.isIdle(logEndOffset: 10))
+        role.fetched(2, BrokerEpoch(7), from: 10, logStartOffset: 0, logEndOffset: 10, now: 0)
+        #expect(role.isIdle(logEndOffset: 10) && !role.isIdle(logEndOffset: 11))
+        role.resumeAfterIdle(now: 5_000)
+        func proposal(now: Int64) -> [NodeID]? {
+            role.proposal(highWatermark: 10, logEndOffset: 11, now: now, maximumLag: 100) { _, _ in true }?.map(\.node)
+        }
+        #expect(proposal(now: 5_100) == nil)
+        #expect(proposal(now: 5_101) == [1])
+    }
+
     @Test func aFollowerJoinsWhenItHasDeletedWhatTheLeaderHas() {
         var role = leader()
         role.logStartOffset = 3
