@@ -33,7 +33,8 @@ let unoptimized: Set = [
 ]
 /// Targets that are not on the path of a plain produce or fetch. A release optimizes them for size, which saves memory.
 let optimizedForSize: Set = [
-    "Admin", "AvroSchemas", "ConsoleService", "EmbeddedStore", "GroupCoordinator", "HTTPServer", "JSONSchemas",
+    "Admin", "AvroSchemas", "BalancerService", "Balancing", "ConsoleService", "EmbeddedStore", "GroupCoordinator",
+    "HTTPServer", "JSONSchemas",
     "KafkaMessages", "Metadata", "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryProtocol", "RegistryService",
     "RemoteStorage",
     "SchemaRegistry", "ServerAdmin",
@@ -272,7 +273,8 @@ let serverTargets: [Target] = [
     library(
         "Server/Broker",
         [
-            "BrokerCore", "Bytes", "ConsoleService", "ControlPlane", "DiskScheduler", "EmbeddedStore", "EtcdGateway",
+            "BalancerService", "BrokerCore", "Bytes", "ConsoleService", "ControlPlane", "DiskScheduler",
+            "EmbeddedStore", "EtcdGateway",
             "EtcdStore",
             "Files", "GroupService", "HTTPServer", "LogStorage", "MartletConfiguration", "MartletLogging",
             "MartletMetrics", "Metadata", "MirrorService", "Partitions", "RegistryService", "RemoteService",
@@ -380,6 +382,15 @@ let featuresTargets: [Target] = [
             "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
             "ObjectStorage", "ObjectStoreGateway", "Partitions", "PlainText", "RemoteStorage", "Replication", "Runtime",
         ]),
+    library("Features/Balancer/Balancing", ["Bytes", "PlainText"]),
+    tests("Features/Balancer/Balancing", ["Bytes"]),
+    library(
+        "Features/Balancer/BalancerService",
+        [
+            "Authorization", "Balancing", "BrokerCore", "Bytes", "Controller", "KafkaConnections", "KafkaMessages",
+            "KafkaProtocol", "LogStorage",
+            "MartletConfiguration", "MartletLogging", "Metadata", "Partitions", "Runtime",
+        ]),
     library("Features/Registry/SchemaCore", ["TextFormats"]),
     library("Features/Registry/AvroSchemas", ["SchemaCore", "TextFormats"]),
     tests("Features/Registry/AvroSchemas", ["Bytes", "SchemaCore", "TextFormats"], exclude: ["Tables"]),
@@ -431,7 +442,8 @@ let clientTargets: [Target] = [
     library(
         "Client/ServerAdmin",
         [
-            "Admin", "Authorization", "Bytes", "Cryptography", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
+            "Admin", "Authorization", "Balancing", "Bytes", "Cryptography", "KafkaClientCore", "KafkaConnections",
+            "KafkaMessages",
             "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Runtime", "SASL",
             "TextFormats",
         ]),

@@ -70,11 +70,11 @@ class Etcd:
 class Cluster:
     """Stands for a broker where a client is given one: its address has those of all brokers."""
 
-    def __init__(self, directory, settings=None, network=None):
+    def __init__(self, directory, settings=None, network=None, size=3):
         """With a network, each broker has a machine of its own there, and this one has etcd."""
         self.directory = directory
         self.etcd = Etcd(directory, network.address if network else "127.0.0.1")
-        self.machines = [network.machine() for _ in range(3)] if network else []
+        self.machines = [network.machine() for _ in range(size)] if network else []
         self.brokers = [
             brokers.Martlet(
                 directory / f"broker-{node}",
@@ -86,7 +86,7 @@ class Cluster:
                     **(settings or {}),
                 },
             )
-            for node in (1, 2, 3)
+            for node in range(1, size + 1)
         ]
         for broker in self.brokers:
             broker.port = reserve_port()

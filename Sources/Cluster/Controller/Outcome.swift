@@ -35,6 +35,8 @@ extension DeleteAclsResponse.DeleteAclsFilterResult: Outcome {}
 extension DeleteShareGroupOffsetsResponse: Outcome {}
 extension DeleteTopicsResponse.DeletableTopicResult: Outcome {}
 extension DescribeAclsResponse: Outcome {}
+extension DescribeBalancerResponse: Outcome {}
+extension DescribeLoadResponse: Outcome {}
 extension DescribeQuorumResponse: Outcome {}
 extension DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult: Outcome {}
 extension DescribeUserScramCredentialsResponse: Outcome {}

@@ -15,6 +15,8 @@ public enum AllowedValues: Sendable, Equatable {
     case someElements([String])
     /// `*`, or `partition:broker` pairs.
     case throttledReplicas
+    /// A list of values of `node.id`.
+    case brokerIDs
     /// The position at which a new reader begins: `earliest`, `latest`, or `by_duration:` and an ISO 8601 duration.
     case offsetReset
 }
@@ -49,6 +51,11 @@ extension AllowedValues {
             return AllowedValues.check(elements, among: names, mayBeEmpty: true)
         case (.someElements(let names), .list(let elements)):
             return AllowedValues.check(elements, among: names, mayBeEmpty: false)
+        case (.brokerIDs, .list(let elements)):
+            guard elements.allSatisfy({ Int32($0) ?? -1 >= 0 }) else {
+                return .failure("\(key) must be a list of ids of brokers, such as 2,3")
+            }
+            return .success(value)
         case (.throttledReplicas, .list(let elements)):
             guard elements == ["*"] || elements.allSatisfy(AllowedValues.isPartitionAndBroker) else {
                 return .failure(
@@ -108,6 +115,7 @@ extension AllowedValues {
         case .elements(let names): "any of " + names.joined(", ")
         case .someElements(let names): "one or more of " + names.joined(", ")
         case .throttledReplicas: "* or partition:broker pairs"
+        case .brokerIDs: "ids of brokers"
         case .offsetReset: "earliest, latest, or by_duration:PnDTnHnMn.nS"
         }
     }

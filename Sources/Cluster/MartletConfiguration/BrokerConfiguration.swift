@@ -32,6 +32,7 @@ public struct BrokerConfiguration: Sendable {
     public private(set) var compaction: Compaction
     public private(set) var network: Network
     public private(set) var quotas: Quotas
+    public private(set) var balancer: Balancer
     public let sasl: SaslSettings
     public let replication: Replication
     public let observability: Observability
@@ -150,6 +151,7 @@ public struct BrokerConfiguration: Sendable {
         network = Network(settings, overrides)
         replication = Replication(settings)
         quotas = Quotas(settings)
+        balancer = Balancer(settings)
         self.observability = observability
         self.metadataStore = metadataStore
         self.interBrokerListener = interBrokerListener
@@ -166,6 +168,7 @@ public struct BrokerConfiguration: Sendable {
         altered.compaction = Compaction(now)
         altered.network = Network(now, BrokerConfiguration.connectionOverrides(now, &problems))
         altered.quotas = Quotas(now)
+        altered.balancer = Balancer(now)
         return altered
     }
 

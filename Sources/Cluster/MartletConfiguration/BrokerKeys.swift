@@ -10,7 +10,7 @@ public enum BrokerKeys {
         let tables = [
             identity, log, network, replication, cleaner, groups, shareAndStreamsGroups, coordinators, quorum, tiered,
             quotas, operations, security, tls, javaTLS, sasl, access, observability, cluster, followers, registry,
-            transactions, remote, topicDefaults,
+            transactions, remote, balancer, topicDefaults,
         ]
         return Dictionary(uniqueKeysWithValues: tables.joined().map { ($0.name, $0) })
     }()

@@ -1,3 +1,4 @@
+import BalancerService
 import BrokerCore
 import ConsoleService
 import ControlPlane
@@ -19,5 +20,6 @@ let brokerServices: [any ShardService.Type] = [
     MirroringService.self,
     RemoteStorageService.self,
     UsageService.self,
+    BalancerService.self,
     ConsoleAPIService.self,
 ]

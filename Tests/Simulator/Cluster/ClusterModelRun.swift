@@ -36,7 +36,9 @@ package struct ClusterModelRun: ModelRun {
     package var steps: Int { simulation.steps }
     package var duration: Interval { simulation.duration }
 
-    package init(seed: UInt64) throws { try self.init(seed: seed, size: nil, []) }
+    package init(seed: UInt64) throws {
+        try self.init(seed: seed, size: nil, BalancerSettings.settings(withSeed: seed).sorted(by: <).map { ($0, $1) })
+    }
 
     /// A run whose producers use transactions.
     static func withTransactions(seed: UInt64) throws -> ClusterModelRun {

@@ -71,6 +71,7 @@ package final class CombinedModelRun: ModelRun {
         hasRedrives = hasWorkloads && (seed % 4 >= 2 || hasEverything)
         var settings = QueueWorkload.shortLocks
         if hasQuietPeriods { settings.merge(Self.shortExpiry) { $1 } }
+        if hasWorkloads { settings.merge(BalancerSettings.settings(withSeed: seed)) { $1 } }
         var backup: (workload: BackupWorkload, site: Int)?
         if hasWorkloads, [4, 5, 6].contains(seed % 8) || hasEverything {
             backup = (BackupWorkload(isLeisurely: hasQuietPeriods, driver, seed: ~seed), site: Int(seed / 8 % 2))

@@ -10,23 +10,24 @@ package struct ClusterLayout {
         package var leader: Int32?
         /// The preferred leader comes first. If the partition is moving, these are the replicas that it will have.
         package var replicas: [Int32]
-        var inSync: [Int32]
+        package var inSync: [Int32]
         /// Bytes of the leader's log, or of the largest one if the leader's size is unknown.
         package var size: Int64
         package var isMoving = false
         /// Replicas that are removed as soon as the new ones are in sync.
-        var leaving: [Int32] = []
+        package var leaving: [Int32] = []
+        /// Replicas that the move under way adds.
+        package var arriving: [Int32] = []
     }
 
     /// Ordered by ID.
     package let brokers: [RegisteredBroker]
     package var partitions: [TopicPartition: Partition]
-    private let racks: [Int32: String]
 
     init(brokers: [RegisteredBroker], partitions: [TopicPartition: Partition]) {
         self.brokers = brokers
         self.partitions = partitions
-        racks = Dictionary(uniqueKeysWithValues: brokers.map { ($0.id, $0.rack ?? "") })
+
     }
 
     /// The brokers that can take replicas.
@@ -37,10 +38,6 @@ package struct ClusterLayout {
         partitions.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 
-    /// The number of different racks of these brokers. Brokers without a rack count as one rack.
-    func rackCount(_ replicas: [Int32]) -> Int {
-        Set(replicas.map { racks[$0] ?? "" }).count
-    }
 }
 
 extension ClusterLayout {
@@ -109,7 +106,7 @@ extension ClusterLayout {
                 partitions[id] = Partition(
                     leader: partition.leader, replicas: moving[id]?.target ?? partition.replicas,
                     inSync: partition.inSyncReplicas, size: size, isMoving: moving[id] != nil,
-                    leaving: moving[id]?.removing ?? [])
+                    leaving: moving[id]?.removing ?? [], arriving: moving[id]?.adding ?? [])
             }
         }
         self.init(brokers: brokers, partitions: partitions)

@@ -121,8 +121,35 @@ public struct SettingsAdmin {
         alter(.broker(broker), [change], isTrial: isTrial, doing: "asking broker \(broker)", completion: completion)
     }
 
+    /// Adds a value to a setting that is a list, or removes it. The broker does that in one step, so two such changes at the same
+    /// time both take effect.
+    package func setMembership(
+        of value: String, in setting: String, of resource: SettingsOwner, isMember: Bool,
+        completion: @escaping (Result<Void, ClientError>) -> Void
+    ) {
+        let operation = isMember ? SettingOperation.append : SettingOperation.subtract
+        let change = IncrementalAlterConfigsRequest.AlterableConfig(
+            name: setting, configOperation: operation, value: value)
+        alter(
+            resource, configs: [change], isTrial: false, doing: "changing the settings of \(resource)",
+            completion: completion)
+    }
+
     private func alter(
         _ resource: SettingsOwner, _ changes: [SettingOverride], isTrial: Bool, doing what: String,
+        completion: @escaping (Result<Void, ClientError>) -> Void
+    ) {
+        let configs = changes.map { change in
+            let operation = change.value == nil ? SettingOperation.delete : SettingOperation.set
+            return IncrementalAlterConfigsRequest.AlterableConfig(
+                name: change.name, configOperation: operation, value: change.value)
+        }
+        alter(resource, configs: configs, isTrial: isTrial, doing: what, completion: completion)
+    }
+
+    private func alter(
+        _ resource: SettingsOwner, configs: [IncrementalAlterConfigsRequest.AlterableConfig], isTrial: Bool,
+        doing what: String,
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         var request = IncrementalAlterConfigsRequest()
@@ -130,13 +157,7 @@ public struct SettingsAdmin {
         var entry = IncrementalAlterConfigsRequest.AlterConfigsResource()
         entry.resourceType = resource.type
         entry.resourceName = resource.name
-        entry.configs = changes.map { change in
-            var config = IncrementalAlterConfigsRequest.AlterableConfig()
-            config.name = change.name
-            config.configOperation = change.value == nil ? SettingOperation.delete : SettingOperation.set
-            config.value = change.value
-            return config
-        }
+        entry.configs = configs
         request.resources = [entry]
         client.change(
             request, to: resource.destination == .any ? .controller : resource.destination, subject: "\(resource)",
@@ -149,6 +170,8 @@ public struct SettingsAdmin {
 private enum SettingOperation {
     static let set: Int8 = 0
     static let delete: Int8 = 1
+    static let append: Int8 = 2
+    static let subtract: Int8 = 3
 }
 
 extension SettingsOwner: CustomStringConvertible {

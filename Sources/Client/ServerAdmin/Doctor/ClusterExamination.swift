@@ -90,6 +90,13 @@ package final class ClusterExamination {
     private func queryBackup() {
         client.admin.backup.send(.describe) { result in
             self.facts.backup = try? result.get()
+            self.queryBalancer()
+        }
+    }
+
+    private func queryBalancer() {
+        BalancerAdmin(client: client).describe { result in
+            self.facts.balancer = try? result.get()
             self.queryTime()
         }
     }

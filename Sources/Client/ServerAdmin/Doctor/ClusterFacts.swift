@@ -81,6 +81,8 @@ package struct ClusterFacts: Sendable {
     var blockedQueues: [BlockedQueue] = []
     /// nil for brokers that are not Martlet's, or a user who may not describe the cluster.
     var backup: ManageBackupResponse?
+    /// nil in the same cases.
+    var balancer: DescribeBalancerResponse?
     var skew: Skew?
 }
 

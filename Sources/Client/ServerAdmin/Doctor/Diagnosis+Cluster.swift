@@ -30,6 +30,7 @@ extension Diagnosis {
             """)
         examineEtcd(cluster.nodes)
         if let backup = cluster.backup { examineBackup(backup) }
+        if let balancer = cluster.balancer { examineBalancer(balancer) }
         if cluster.nodes.contains(where: \.hidesDirectories) {
             find(
                 .warning, "broker.directories", "the brokers' disks were not checked",

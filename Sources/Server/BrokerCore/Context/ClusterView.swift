@@ -9,7 +9,7 @@ import Runtime
 package final class ClusterView {
     package let context: BrokerContext
     package private(set) var image = ClusterImage.empty
-    let configuration: LiveConfiguration
+    package let configuration: LiveConfiguration
     /// Read for the first time by a request, when the id is known.
     package private(set) lazy var clusterID = context.identity.id
 

@@ -44,7 +44,7 @@ final class DirectorySpaces {
 
 extension BrokerContext {
     /// Reads the space of each log directory's file system; nil where that fails. Blocks, so it belongs on the pool.
-    func readDirectorySpaces() -> [DirectorySpaces.Space?] {
+    package func readDirectorySpaces() -> [(total: Int64, usable: Int64)?] {
         directoryPaths.map { try? partitions.fileSystem.space($0) }
     }
 }

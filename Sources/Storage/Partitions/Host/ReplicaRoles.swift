@@ -35,6 +35,8 @@ public final class ReplicaRoles {
         guard let route = topics[hosted.topicID]?.route(hosted.id.partition) else { return }
         // The start of the log is a part of a role.
         hosted.tiering.applyMetadata()
+        let isBeingAdded = route.state.addingReplicas.contains(resources.environment.nodeID)
+        hosted.status.reassignmentCopyEnd = isBeingAdded ? hosted.status.reassignmentCopyEnd ?? .max : nil
         var assignment = resources.members.assignment(route.state)
         let isServing = hosted.replica.isLeader && hosted.replica.leaderEpoch == assignment.leaderEpoch
         hosted.status.isRecovering = assignment.role == .leader && !isServing && hosted.recovery.isDue

@@ -28,6 +28,8 @@ public final class HostedPartition {
     /// The deleted prefix of the log.
     var beginning: LogBeginning
     var status = PartitionStatus()
+    /// The batches of producers and consumers, since this broker began to lead.
+    var traffic: TrafficMeter
 
     init(
         _ replica: Partition, directory: DirectoryIndex, rules: PartitionRules, metrics: TopicMetrics,
@@ -41,12 +43,16 @@ public final class HostedPartition {
         self.resources = resources
         tail = resources.tails.makeTail()
         beginning = LogBeginning(of: replica.log)
+        traffic = TrafficMeter(now: resources.nowMs)
         replica.minimumInSyncReplicas = rules.minimumInSyncReplicas
         replica.isHighWatermarkFrozen = resources.areHighWatermarksFrozen
     }
 
     public var id: TopicPartition { replica.id }
     public var topicID: UUID { replica.topicID }
+
+    /// The bytes per second that clients have exchanged with this leader lately; 0 for a follower.
+    public var trafficRate: Int64 { replica.isLeader ? traffic.rate(now: resources.nowMs) : 0 }
 
     func reconfigure(_ configuration: TopicConfiguration) {
         let before = rules.log
@@ -87,6 +93,7 @@ public final class HostedPartition {
     /// Applies the replica's role and epochs from the metadata.
     func apply(_ assignment: ReplicaAssignment) -> RoleChange {
         let change = replica.apply(assignment, now: resources.nowMs, into: &resources.outcomes.acknowledgements)
+        if change == .role { traffic = TrafficMeter(now: resources.nowMs) }
         resources.loop.requestTick()
         return change
     }

@@ -73,6 +73,7 @@ public struct MirrorAppender {
             guard batch.header.lastOffset < MirrorEnd.offsetLimit else { throw .corrupt }
             try stage(batch, &bytes)
             timestamp = batch.header.maxTimestamp
+            hosted.traffic.add(bytes: batch.bytes.count, now: hosted.resources.nowMs)
             hosted.metrics.appended(messages: Int64(max(batch.header.recordCount, 0)), bytes: batch.bytes.count)
         }
     }

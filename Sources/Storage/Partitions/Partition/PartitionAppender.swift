@@ -189,6 +189,7 @@ public struct PartitionAppender {
     ) {
         hosted.replica.appended(endOffset: appended.lastOffset + 1, bytes: bytes, token: token, level: level)
         hosted.metrics.appended(messages: appended.lastOffset - appended.baseOffset + 1, bytes: bytes)
+        hosted.traffic.add(bytes: bytes, now: resources.nowMs)
         resources.disk.stage(hosted, bytes: bytes)
     }
 

@@ -293,9 +293,13 @@ public struct PartitionReader {
         accountForRecords(in: &fetched, upTo: read.nextOffset)
     }
 
-    /// Counts the records for a throttle, and lists the aborted transactions among them.
+    /// Counts the records as traffic or for a throttle, and lists the aborted transactions among them.
     private func accountForRecords(in fetched: inout FetchedPartition, upTo end: Int64) {
-        if follower != nil { ReplicationThrottle(hosted: hosted).sent(fetched.byteCount) }
+        if follower == nil {
+            hosted.traffic.add(bytes: fetched.byteCount, now: hosted.resources.nowMs)
+        } else {
+            ReplicationThrottle(hosted: hosted).sent(fetched.byteCount)
+        }
         guard options.readsCommitted else { return }
         fetched.header.abortedTransactions = Self.rows(of: log.abortedTransactions(from: wanted.fetchOffset, to: end))
     }

@@ -18,6 +18,9 @@ struct PartitionStatus {
     var isCompactionPaused = false
     /// When the last full copy to the bucket has ended, in milliseconds since 1970.
     var fullCopyEndTime = Int64.min
+    /// While a reassignment is adding this replica: the leader's high watermark when the replica first heard of it, or
+    /// `Int64.max` until then.
+    var reassignmentCopyEnd: Int64?
     /// How many truncations of the log have begun.
     var truncations = 0
     /// Queries of the log that wait for the end of its truncation.

@@ -1,4 +1,5 @@
 import Bytes
+import LogStorage
 import MartletConfiguration
 import Replication
 import Runtime
@@ -43,9 +44,20 @@ struct ReplicationThrottle {
 
     /// Bytes per second; nil if nothing limits this replica as a follower.
     private var followerLimit: Int64? {
-        guard hosted.rules.hasThrottles else { return nil }
+        guard hosted.rules.hasThrottles else { return balancerLimit }
         return limit(
             hosted.rules.followerThrottle, hosted.resources.configuration.current.quotas.followerBytesPerSecond)
+            ?? balancerLimit
+    }
+
+    /// The balancer's throttle needs no settings of topics, which would be left behind if its broker died.
+    ///
+    /// It applies to the records that the partition had when its move began. If it applied to later ones too, a partition that is
+    /// written faster than the limit would never finish its move.
+    private var balancerLimit: Int64? {
+        guard let copyEnd = hosted.status.reassignmentCopyEnd, hosted.log.logEndOffset <= copyEnd else { return nil }
+        let balancer = hosted.resources.configuration.current.balancer
+        return balancer.isEnabled ? balancer.bytesPerSecond : nil
     }
 
     private func limit(_ throttled: ThrottledReplicas, _ bytesPerSecond: Int64?) -> Int64? {

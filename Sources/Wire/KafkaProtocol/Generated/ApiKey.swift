@@ -99,6 +99,8 @@ public enum ApiKey: Int16, CaseIterable, Sendable {
     case shareState = 1004
     case manageBackup = 1005
     case backupRound = 1006
+    case describeLoad = 1007
+    case describeBalancer = 1008
 }
 
 extension ApiVersionTable {
@@ -199,5 +201,7 @@ extension ApiVersionTable {
         Row(.shareState, "ShareState", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.manageBackup, "ManageBackup", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.backupRound, "BackupRound", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.describeLoad, "DescribeLoad", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.describeBalancer, "DescribeBalancer", 0...0, flexibleFrom: 0, on: [.broker]),
     ]
 }

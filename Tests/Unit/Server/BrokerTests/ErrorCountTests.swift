@@ -216,6 +216,8 @@ import Testing
         try asker.call(ManageMirrorsRequest.self)
         try asker.call(ManageBackupRequest.self)
         try asker.call(BackupRoundRequest.self)
+        try asker.call(DescribeLoadRequest.self)
+        try asker.call(DescribeBalancerRequest.self)
         try asker.call(ForwardSchemaRequest.self) {
             $0.requestData = RegistryRequest(method: "DELETE", segments: ["config"], query: [], body: []).encoded
         }

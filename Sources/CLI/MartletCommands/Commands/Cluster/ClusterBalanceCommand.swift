@@ -1,14 +1,17 @@
 import Admin
 import ArgumentParsing
 import CommandSession
+import ServerAdmin
 
 struct ClusterBalanceCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "balance", abstract: "Give all running brokers as many partitions, and let them lead as many",
+            commandName: "balance",
+            abstract: "Replace lost replicas, relieve full disks, and even out partitions and traffic",
             discussion: """
-                Use it when a broker has joined the cluster, because existing partitions stay where they are. Each broker \
-                gets its share of every topic. Small partitions move first, and none is left on fewer racks than before.
+                The command shows the plan of the cluster's balancer, with a reason for each move, and carries it out. Use it \
+                when a broker has joined the cluster, because existing partitions stay where they are. No partition is left on \
+                fewer racks than before. With martlet.balancer.enable=true the cluster does all this by itself.
                 """,
             examples: [
                 Example("show what would move", "martlet cluster balance --dry-run"),
@@ -22,7 +25,9 @@ struct ClusterBalanceCommand: ParsableCommand {
     func run() throws {
         try ReassignmentRun.run(
             connection, options: plan, conclusion: "the brokers are balanced", electsAll: true,
-            follows: { _ in true }
-        ) { plan in plan.balance() }
+            follows: { _ in true }, usesBalancer: true
+        ) { plan, balancer in
+            if let balancer { try plan.balance(as: balancer) } else { plan.balance() }
+        }
     }
 }

@@ -19,7 +19,8 @@ struct ClusterCommand: ParsableCommand {
             subcommands: [
                 ClusterShowCommand.self, ClusterBrokersCommand.self, ClusterClientsCommand.self,
                 ClusterMoveCommand.self, ClusterDrainCommand.self,
-                ClusterBalanceCommand.self, ClusterCancelCommand.self, ClusterRemoveCommand.self,
+                ClusterBalanceCommand.self, ClusterMaintenanceCommand.self, ClusterCancelCommand.self,
+                ClusterRemoveCommand.self,
                 ClusterGrowCommand.self, ClusterShrinkCommand.self, ClusterExportCommand.self,
                 ClusterRecoverCommand.self,
             ], defaultSubcommand: ClusterShowCommand.self, seeAlso: ["martlet topic describe", "martlet doctor"])

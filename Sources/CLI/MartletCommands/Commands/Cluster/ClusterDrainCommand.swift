@@ -1,6 +1,8 @@
 import Admin
 import ArgumentParsing
 import CommandSession
+import KafkaMessages
+import ServerAdmin
 
 struct ClusterDrainCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -23,7 +25,8 @@ struct ClusterDrainCommand: ParsableCommand {
 
     func run() throws {
         try ReassignmentRun.run(
-            connection, options: plan, conclusion: "broker \(node) has no partitions", follows: { _ in true }
-        ) { plan in try plan.drain(node) }
+            connection, options: plan, conclusion: "broker \(node) has no partitions", follows: { _ in true },
+            usesBalancer: true
+        ) { plan, balancer in try plan.drain(node, inMaintenance: balancer?.brokersInMaintenance ?? []) }
     }
 }

@@ -33,7 +33,7 @@ struct ClusterMoveCommand: ParsableCommand {
         try ReassignmentRun.run(
             connection, options: plan, conclusion: "\(names) \(verb) on \(to.argumentText)",
             follows: { partition in topics.contains { !$0.chosen(from: [partition]).isEmpty } }
-        ) { plan in try plan.move(topics, to: to.ids) }
+        ) { plan, _ in try plan.move(topics, to: to.ids) }
     }
 }
 

@@ -10,12 +10,15 @@ extension ReassignmentPlan {
     /// The moves, and what each broker has before and after them.
     var text: String {
         let moves = moves
-        var table = TextTable(["topic", "partition", "from", "to", "replicates"], overflow: .wrap)
+        let hasReasons = moves.contains { $0.reason != nil }
+        let headings = ["topic", "partition", "from", "to", "replicates"] + (hasReasons ? ["reason"] : [])
+        var table = TextTable(headings, overflow: .wrap)
         for move in moves.prefix(ReassignmentPlan.shownMoves) {
-            table.append([
+            let cells = [
                 move.partition.topic, "\(move.partition.partition)", list(move.from), list(move.to),
                 move.added.isEmpty ? "nothing" : byteCountText(move.bytes),
-            ])
+            ]
+            table.append(cells + (hasReasons ? [move.reason ?? ""] : []))
         }
         var text = table.fitted
         if moves.count > ReassignmentPlan.shownMoves {

@@ -2,7 +2,9 @@ import Admin
 import ArgumentParsing
 import Bytes
 import CommandSession
+import KafkaMessages
 import PlainText
+import ServerAdmin
 import TextFormats
 
 /// Shows a plan, and the progress of its `Reassignment`.
@@ -25,16 +27,18 @@ struct ReassignmentRun {
     ///   - conclusion: printed when everything is done, or if there is nothing to do.
     ///   - electsAll: whether all partitions get their preferred leaders, and not only those that move.
     ///   - follows: whether a partition that is moving already belongs to this command.
+    ///   - usesBalancer: whether `makePlan` is given the plan of the cluster's balancer, if it has one.
     static func run(
         _ connection: ClusterOptions, options: PlanOptions, conclusion: String, electsAll: Bool = false,
         follows: @escaping (TopicPartition) -> Bool,
-        makePlan: @escaping (inout ReassignmentPlan) throws -> Void
+        usesBalancer: Bool = false,
+        makePlan: @escaping (inout ReassignmentPlan, DescribeBalancerResponse?) throws -> Void
     ) throws {
         try ClusterSession.run(connection) { session in
-            session.call(session.admin.cluster.layout) { layout in
+            read(session, withBalancer: usesBalancer) { layout, balancer in
                 var plan = ReassignmentPlan(layout)
                 do {
-                    try makePlan(&plan)
+                    try makePlan(&plan, balancer)
                 } catch let error as ReassignmentPlan.Impossible {
                     return session.refuse(error.reason, error.advice)
                 } catch {
@@ -44,6 +48,16 @@ struct ReassignmentRun {
                     run(plan, session, options: options, conclusion: conclusion, electsAll: electsAll, follows: follows)
                 }
             }
+        }
+    }
+
+    private static func read(
+        _ session: ClusterSession, withBalancer: Bool,
+        completion: @escaping (ClusterLayout, DescribeBalancerResponse?) -> Void
+    ) {
+        session.call(session.admin.cluster.layout) { layout in
+            guard withBalancer else { return completion(layout, nil) }
+            session.call(BalancerAdmin(client: session.client).describe) { completion(layout, $0) }
         }
     }
 
@@ -79,8 +93,14 @@ struct ReassignmentRun {
         session.write(
             output.choose(
                 text, result: "planned", ["moves": .array(moves.map(\.json)), "elections": .integer(elections.count)]))
+        for obstacle in plan.obstacles {
+            session.terminal.writeError("\(session.terminal.errorStyle.yellow("warning")): \(obstacle)\n")
+        }
+        // An obstacle means that the cluster will not be balanced after these moves.
+        let conclusion = plan.obstacles.isEmpty ? conclusion : "nothing more can move at present"
         if moves.isEmpty, followed.isEmpty, elections.isEmpty {
-            session.write(output.choose("nothing has to move: \(conclusion)\n", result: "unchanged"))
+            let summary = plan.obstacles.isEmpty ? "nothing has to move: \(conclusion)" : "nothing can move at present"
+            session.write(output.choose("\(summary)\n", result: "unchanged"))
             return session.finish()
         }
         if options.dryRun {

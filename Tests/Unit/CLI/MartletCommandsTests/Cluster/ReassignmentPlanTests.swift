@@ -1,6 +1,7 @@
 import Bytes
 import KafkaClientCore
 import KafkaConnections
+import ServerAdmin
 import Testing
 
 @testable import Admin

@@ -1,0 +1,37 @@
+import Admin
+import KafkaClientCore
+import KafkaMessages
+import KafkaProtocol
+import MartletConfiguration
+
+/// Reads the plan of Martlet's balancer, and marks brokers as in maintenance.
+package struct BalancerAdmin {
+    package let client: Client
+
+    package init(client: Client) { self.client = client }
+
+    /// Has the controller make a plan for the cluster as it is now.
+    ///
+    /// - Parameter completion: gets nil if the brokers have no balancer.
+    package func describe(completion: @escaping AdminCompletion<DescribeBalancerResponse?>) {
+        client.send(DescribeBalancerRequest(), to: .controller, refusal: \.errorCode.retriedByAdministration) {
+            result in
+            switch result {
+            case .failure(let error) where error.code == .unsupportedVersion: completion(.success(nil))
+            case .failure(let error): completion(.failure(error))
+            case .success(let response) where response.errorCode == .none: completion(.success(response))
+            case .success(let response):
+                completion(
+                    .failure(
+                        ClientError(response.errorCode, response.errorMessage, doing: "reading the balancer's plan")))
+            }
+        }
+    }
+
+    /// The broker need not be running.
+    package func setMaintenance(of broker: Int32, isInMaintenance: Bool, completion: @escaping AdminCompletion<Void>) {
+        client.admin.settings.setMembership(
+            of: "\(broker)", in: BrokerSetting.balancerMaintenanceBrokers.name, of: .brokerDefaults,
+            isMember: isInMaintenance, completion: completion)
+    }
+}

@@ -1,0 +1,56 @@
+import Bytes
+import Metadata
+
+/// New replicas for a partition, as the balancer has planned them.
+public struct PlannedReassignment: Sendable, Equatable {
+    public let partition: TopicPartition
+    /// The preferred leader comes first. The present replicas ask only for its election.
+    public let replicas: [NodeID]
+
+    public init(partition: TopicPartition, replicas: [NodeID]) {
+        self.partition = partition
+        self.replicas = replicas
+    }
+}
+
+extension Controller {
+    /// Begins the balancer's moves, and lets the preferred replicas lead where they are in sync.
+    ///
+    /// A plan takes a while, so it is dropped if brokers or their settings have changed since, and a single move is dropped if
+    /// its partition has. Otherwise:
+    ///
+    /// 1. Broker 3 is lost, and the plan gives its replica to broker 4.
+    /// 2. The partition's last in-sync replica dies, or an operator puts broker 3 into maintenance.
+    /// 3. The move begins all the same, and will delete a replica that was to stay.
+    ///
+    /// - Parameter planned: the metadata from which the plan was made.
+    /// - Returns: the reassignments that have changed their partitions.
+    public func reassign(_ reassignments: [PlannedReassignment], plannedFrom planned: ClusterImage) -> ControllerResult<
+        [PlannedReassignment]
+    > {
+        var result = ControllerResult(reply: [PlannedReassignment]())
+        let settings = [ConfigurationResource.allBrokers, .broker(nodeId)]
+        guard image.controllerID == nodeId, image.brokers == planned.brokers,
+            settings.allSatisfy({ image.configuration(of: $0) == planned.configuration(of: $0) })
+        else { return result }
+        for reassignment in reassignments {
+            let records = records(for: reassignment, plannedFrom: planned)
+            result.records += records
+            if !records.isEmpty { result.reply.append(reassignment) }
+        }
+        return result
+    }
+
+    private func records(for reassignment: PlannedReassignment, plannedFrom planned: ClusterImage) -> [MetadataRecord] {
+        let index = Int(reassignment.partition.partition)
+        guard let plannedTopic = planned.topics[reassignment.partition.topic],
+            let topic = image.topics[plannedTopic.id],
+            topic.partitions[index] == plannedTopic.partitions[index]
+        else { return [] }
+        var change = PartitionChange(topic.partitions[index])
+        change.move(to: reassignment.replicas, directory: image.directory)
+        guard let next = change.conclude(electionRules(of: topic.name), .preferred) else { return [] }
+        let key = PartitionKey(topicID: topic.id, partition: reassignment.partition.partition)
+        return records(changing: key, from: change.before, to: next)
+    }
+}

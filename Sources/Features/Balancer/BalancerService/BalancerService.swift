@@ -1,0 +1,76 @@
+import BrokerCore
+import Bytes
+import KafkaMessages
+import KafkaProtocol
+import LogStorage
+import Metadata
+import Partitions
+import Runtime
+
+/// A shard's part in the balancer: it reports the sizes and the traffic of the shard's partitions. Shard 0 also has the
+/// `Balancer`.
+package final class BalancerService: ShardService {
+    let peers: Peers<BalancerService>
+    private let view: ClusterView
+    private let topics: TopicTable
+    private let loop: EventLoop
+    /// Only on shard 0.
+    private var balancer: Balancer?
+
+    package init(shard: ShardContext, shared _: Void, peers: Peers<BalancerService>) {
+        self.peers = peers
+        view = shard.view
+        topics = shard.topics
+        loop = shard.loop
+        if peers.index == 0 { balancer = Balancer(service: self, shard: shard) }
+    }
+
+    package var apis: [ServedApi] {
+        [
+            ServedApi(.describeLoad, self, DescribeLoadHandler.handle),
+            ServedApi(.describeBalancer, self, DescribeBalancerHandler.handle),
+        ]
+    }
+
+    package func metadataChanged(_ delta: ClusterDelta) { balancer?.metadataChanged(delta) }
+
+    package func stop() { balancer?.stop() }
+
+    /// Has shard 0 make a plan. `completion` runs on this shard.
+    func evaluate(completion: @escaping (Balancer.Evaluation) -> Void) {
+        peers.call(0, { service, reply in service.balancer?.evaluate(completion: reply) }, completion: completion)
+    }
+
+    /// Reports the load of this broker.
+    ///
+    /// - Parameter completion: gets nil if a disk hangs.
+    func describeLoad(completion: @escaping (DescribeLoadResponse?) -> Void) {
+        var pending: ((DescribeLoadResponse?) -> Void)? = completion
+        let timeout = loop.schedule(after: LoadCollector.timeout) { pending.take()?(nil) }
+        loop.run(patientlyOn: view.context.pool, job: view.context.readDirectorySpaces) { [self] spaces in
+            peers.callAll {
+                $0.topicLoads
+            } completion: { [self] shards in
+                guard let completion = pending.take() else { return }
+                loop.cancel(timeout)
+                var response = DescribeLoadResponse()
+                response.disks = spaces.map { .init(totalBytes: $0?.total ?? -1, usableBytes: $0?.usable ?? -1) }
+                response.topics = shards.flatMap(\.self)
+                completion(response)
+            }
+        }
+    }
+
+    private var topicLoads: [DescribeLoadResponse.TopicLoad] {
+        var loads: [DescribeLoadResponse.TopicLoad] = []
+        topics.forEachHosted { hosted in
+            let row = DescribeLoadResponse.PartitionLoad(
+                partitionIndex: hosted.id.partition, directory: Int32(hosted.directory.rawValue), size: hosted.log.size,
+                traffic: hosted.trafficRate)
+            guard row.size > 0 || row.traffic > 0 else { return }
+            if loads.last?.topicId != hosted.topicID { loads.append(.init(topicId: hosted.topicID)) }
+            loads[loads.count - 1].partitions.append(row)
+        }
+        return loads
+    }
+}

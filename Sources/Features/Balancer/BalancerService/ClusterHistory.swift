@@ -1,0 +1,33 @@
+import Bytes
+import Metadata
+
+/// What the metadata does not say: since when brokers are fenced, and when partitions have moved.
+///
+/// Times are milliseconds of this broker's monotonic clock.
+struct ClusterHistory: Sendable {
+    private var fencedSince: [NodeID: Int64] = [:]
+    private var movedAt: [PartitionKey: Int64] = [:]
+
+    mutating func observeBrokers(of image: ClusterImage, now: Int64) {
+        let fenced = image.brokers.values.filter(\.isFenced)
+        fencedSince = Dictionary(uniqueKeysWithValues: fenced.map { ($0.id, fencedSince[$0.id] ?? now) })
+    }
+
+    /// Notes the partitions whose replicas have changed, whoever has changed them.
+    mutating func observeMoves(in delta: ClusterDelta, now: Int64) {
+        for id in delta.changedTopics {
+            guard let before = delta.base.topics[id], let after = delta.image.topics[id] else { continue }
+            for (index, states) in zip(before.partitions, after.partitions).enumerated()
+            where states.0.replicas != states.1.replicas {
+                movedAt[PartitionKey(topicID: id, partition: Int32(index))] = now
+            }
+        }
+    }
+
+    mutating func forgetMoves(before time: Int64) { movedAt = movedAt.filter { $0.value >= time } }
+
+    /// Milliseconds; nil if the broker is not fenced.
+    func timeFenced(_ broker: NodeID, now: Int64) -> Int64? { fencedSince[broker].map { now - $0 } }
+
+    func hasMoved(_ partition: PartitionKey) -> Bool { movedAt[partition] != nil }
+}

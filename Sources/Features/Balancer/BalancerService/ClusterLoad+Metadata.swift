@@ -1,0 +1,75 @@
+import Balancing
+import Bytes
+import KafkaMessages
+import MartletConfiguration
+import Metadata
+
+extension ClusterLoad {
+    /// Combines the metadata with what the brokers have reported.
+    ///
+    /// - Parameters:
+    ///   - reports: of the brokers that have responded.
+    ///   - now: the time by the clock of `history`.
+    init(
+        _ image: ClusterImage, reports: [NodeID: DescribeLoadResponse], history: ClusterHistory,
+        settings: BrokerConfiguration.Balancer, now: Int64
+    ) {
+        let brokers = image.brokers.values.map { registered in
+            let isLost = history.timeFenced(registered.id, now: now).map { $0 >= settings.brokerTimeout } ?? false
+            var broker = Broker(registered, report: reports[registered.id], isLost: isLost)
+            broker.isInMaintenance = settings.brokersInMaintenance.contains(registered.id.rawValue)
+            return broker
+        }
+        var partitions: [Partition] = []
+        var firstIndex: [UUID: Int] = [:]
+        for topic in image.topics.all {
+            firstIndex[topic.id] = partitions.count
+            for (number, state) in topic.partitions.enumerated() {
+                var partition = Partition(TopicPartition(topic: topic.name, partition: Int32(number)), state: state)
+                partition.wasMovedRecently = history.hasMoved(PartitionKey(topicID: topic.id, partition: Int32(number)))
+                partitions.append(partition)
+            }
+        }
+        for (broker, report) in reports {
+            for topic in report.topics {
+                guard let first = firstIndex[topic.topicId], let known = image.topics[topic.topicId]?.partitions.indices
+                else { continue }
+                for row in topic.partitions where known.contains(Int(row.partitionIndex)) {
+                    partitions[first + Int(row.partitionIndex)].add(row, of: broker)
+                }
+            }
+        }
+        self.init(brokers: brokers, partitions: partitions)
+    }
+}
+
+extension ClusterLoad.Broker {
+    fileprivate init(_ broker: BrokerImage, report: DescribeLoadResponse?, isLost: Bool) {
+        let state: ClusterLoad.BrokerState =
+            if broker.isActive {
+                report == nil ? .unmeasured : .running
+            } else {
+                isLost ? .lost : .down
+            }
+        self.init(id: broker.id, rack: broker.registration.rack, state: state)
+        for (index, disk) in (report?.disks ?? []).enumerated() {
+            disks[index] = ClusterLoad.Disk(totalBytes: disk.totalBytes, usableBytes: disk.usableBytes)
+        }
+    }
+}
+
+extension ClusterLoad.Partition {
+    fileprivate init(_ id: TopicPartition, state: PartitionState) {
+        let replicas =
+            state.isReassigning ? state.replicas.filter { !state.removingReplicas.contains($0) } : state.replicas
+        self.init(id: id, replicas: replicas, inSyncReplicas: state.inSyncReplicas, leader: state.leader)
+        addingReplicas = state.addingReplicas
+        removingReplicas = state.removingReplicas
+    }
+
+    /// The size is that of the largest replica. The traffic counts only from the broker that the metadata has as the leader.
+    fileprivate mutating func add(_ row: DescribeLoadResponse.PartitionLoad, of broker: NodeID) {
+        measure(size: max(size, row.size), traffic: broker == leader ? row.traffic : traffic)
+        if row.directory != 0 { directories[broker] = Int(row.directory) }
+    }
+}

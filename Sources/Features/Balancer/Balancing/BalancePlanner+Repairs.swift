@@ -1,0 +1,83 @@
+import Bytes
+
+/// Replaces all replicas of a broker.
+extension BalancePlanner {
+    /// A missing replica is worse than a disk above the limit, so a repair may fill a disk this far.
+    private static let repairDiskLimit = 0.95
+
+    mutating func replaceLostBrokers() {
+        let affected = placement.partitions.indices.filter { placement.replicas[$0].contains(where: isLost) }
+        var leaderless: [NodeID: Int] = [:]
+        var stuck: [NodeID: Int] = [:]
+        for index in mostEndangeredFirst(affected) {
+            for broker in placement.replicas[index].filter(isLost) {
+                // The lost broker may have the only complete copy, which a move would delete when it comes back.
+                guard placement.partitions[index].leader != .none else {
+                    leaderless[broker, default: 0] += 1
+                    continue
+                }
+                let candidates = placement.available.filter { canRepair(index, replacing: broker, by: $0) }
+                let isReplaced = replace(broker, in: index, byOneOf: candidates, because: .lostBroker)
+                if !isReplaced { stuck[broker, default: 0] += 1 }
+            }
+        }
+        obstacles += leaderless.sorted { $0.key < $1.key }.map { .noLeader(lostBroker: $0.key, partitions: $0.value) }
+        obstacles += stuck.sorted { $0.key < $1.key }.map { .noSubstitute(broker: $0.key, partitions: $0.value) }
+    }
+
+    mutating func drain(_ broker: NodeID) {
+        let affected = placement.partitions.indices.filter { placement.replicas[$0].contains(broker) }
+        var stuck = 0
+        for index in affected {
+            let candidates = placement.available.filter { !placement.replicas[index].contains($0) }
+            let isReplaced = replace(broker, in: index, byOneOf: candidates, because: .drainedBroker)
+            if !isReplaced { stuck += 1 }
+        }
+        if stuck > 0 { obstacles.append(.noSubstitute(broker: broker, partitions: stuck)) }
+    }
+
+    /// A broker that was removed from the cluster is lost too.
+    private func isLost(_ id: NodeID) -> Bool {
+        guard let broker = placement.brokers[id]?.load else { return true }
+        return broker.state == .lost && !broker.isInMaintenance
+    }
+
+    private func mostEndangeredFirst(_ partitions: [Int]) -> [Int] {
+        partitions.sorted { first, second in
+            (placement.partitions[first].inSyncReplicas.count, first) < (
+                placement.partitions[second].inSyncReplicas.count, second
+            )
+        }
+    }
+
+    private func canRepair(_ index: Int, replacing source: NodeID, by target: NodeID) -> Bool {
+        guard placement.keepsRacks(index, replacing: source, by: target) else { return false }
+        return placement[target].diskUsage(adding: placement.partitions[index].size) <= BalancePlanner.repairDiskLimit
+    }
+
+    /// Returns false if there is no candidate.
+    private mutating func replace(
+        _ source: NodeID, in index: Int, byOneOf candidates: [NodeID], because kind: BalancePlan.Reason.Kind
+    ) -> Bool {
+        let ranked = candidates.map { (id: $0, rank: rank(of: $0, replacing: source, in: index)) }
+        guard let target = ranked.min(by: { $0.rank < $1.rank })?.id else { return false }
+        let reason = BalancePlan.Reason(kind: kind, broker: source)
+        placement.move(index, from: source, to: target, because: reason)
+        // The replica that has taken over from a dead leader goes on leading.
+        let leader = placement.partitions[index].leader
+        if placement.replicas[index].first == target, placement.replicas[index].contains(leader) {
+            placement.prefer(leader, for: index, because: reason)
+        }
+        return true
+    }
+
+    /// Lower is better: more racks first, then a replica that has the records already, then a disk below the limit, and then
+    /// few replicas.
+    private func rank(of target: NodeID, replacing source: NodeID, in index: Int) -> (Int, Int, Int, Int) {
+        let partition = placement.partitions[index]
+        let rackCount = placement.rackCount(of: index, replacing: source, by: target)
+        let hasRecords = partition.inSyncReplicas.contains(target)
+        let hasSpace = placement[target].diskUsage(adding: partition.size) <= diskGoal
+        return (-rackCount, hasRecords ? 0 : 1, hasSpace ? 0 : 1, placement[target].replicaCount)
+    }
+}
