@@ -30,7 +30,7 @@ final class Balancer {
     private lazy var collector = LoadCollector(context: view.context, loop: loop)
     private let log = Logger(label: "balancer")
 
-    private var history = ClusterHistory()
+    private var history: ClusterHistory
     private var scheduler = MoveScheduler()
     /// The timer of the next plan, with the interval that it was set for.
     private var timer: (token: DeadlineToken, interval: Int64)?
@@ -47,6 +47,7 @@ final class Balancer {
         view = shard.view
         loop = shard.loop
         controllerChannel = shard.controllerChannel
+        history = ClusterHistory(now: shard.loop.nowMs)
 
     }
 

@@ -16,6 +16,8 @@ package final class BalancerService: ShardService {
     private let loop: EventLoop
     /// Only on shard 0.
     private var balancer: Balancer?
+    /// Readings of the disks' space that have timed out and still block a thread of the pool. No further one begins meanwhile.
+    private var hangingReadings = 0
 
     package init(shard: ShardContext, shared _: Void, peers: Peers<BalancerService>) {
         self.peers = peers
@@ -45,14 +47,22 @@ package final class BalancerService: ShardService {
     ///
     /// - Parameter completion: gets nil if a disk hangs.
     func describeLoad(completion: @escaping (DescribeLoadResponse?) -> Void) {
-        var pending: ((DescribeLoadResponse?) -> Void)? = completion
-        let timeout = loop.schedule(after: LoadCollector.timeout) { pending.take()?(nil) }
+        guard hangingReadings == 0 else { return completion(nil) }
+        var hasTimedOut = false
+        let timeout = loop.schedule(after: LoadCollector.timeout) { [self] in
+            hasTimedOut = true
+            hangingReadings += 1
+            completion(nil)
+        }
         loop.run(patientlyOn: view.context.pool, job: view.context.readDirectorySpaces) { [self] spaces in
+            guard !hasTimedOut else {
+                hangingReadings -= 1
+                return
+            }
+            loop.cancel(timeout)
             peers.callAll {
                 $0.topicLoads
-            } completion: { [self] shards in
-                guard let completion = pending.take() else { return }
-                loop.cancel(timeout)
+            } completion: { shards in
                 var response = DescribeLoadResponse()
                 response.disks = spaces.map { .init(totalBytes: $0?.total ?? -1, usableBytes: $0?.usable ?? -1) }
                 response.topics = shards.flatMap(\.self)

@@ -5,8 +5,12 @@ import Metadata
 ///
 /// Times are milliseconds of this broker's monotonic clock.
 struct ClusterHistory: Sendable {
+    /// When this broker began to watch.
+    let startTime: Int64
     private var fencedSince: [NodeID: Int64] = [:]
     private var movedAt: [PartitionKey: Int64] = [:]
+
+    init(now: Int64) { startTime = now }
 
     mutating func observeBrokers(of image: ClusterImage, now: Int64) {
         let fenced = image.brokers.values.filter(\.isFenced)

@@ -14,7 +14,7 @@ extension ClusterLoad {
         _ image: ClusterImage, reports: [NodeID: DescribeLoadResponse], history: ClusterHistory,
         settings: BrokerConfiguration.Balancer, now: Int64
     ) {
-        let brokers = image.brokers.values.map { registered in
+        var brokers = image.brokers.values.map { registered in
             let isLost = history.timeFenced(registered.id, now: now).map { $0 >= settings.brokerTimeout } ?? false
             var broker = Broker(registered, report: reports[registered.id], isLost: isLost)
             broker.isInMaintenance = settings.brokersInMaintenance.contains(registered.id.rawValue)
@@ -38,6 +38,12 @@ extension ClusterLoad {
                     partitions[first + Int(row.partitionIndex)].add(row, of: broker)
                 }
             }
+        }
+        // The planner takes a broker that it does not know for lost. After a restore, such a broker may only be late to start.
+        let mayBeLate = now - history.startTime < settings.brokerTimeout
+        for id in Set(partitions.lazy.flatMap(\.replicas)) where image.brokers[id] == nil {
+            guard mayBeLate || settings.brokersInMaintenance.contains(id.rawValue) else { continue }
+            brokers.append(Broker(id: id, rack: nil, state: .down))
         }
         self.init(brokers: brokers, partitions: partitions)
     }

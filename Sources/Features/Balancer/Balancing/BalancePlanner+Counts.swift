@@ -48,9 +48,14 @@ extension BalancePlanner {
                 let sourceCount = count(counted, on: source)
                 if let mean, Double(sourceCount) <= mean { continue }
                 let targets = fewestFirst.prefix { sourceCount - $0.count >= 2 && Double($0.count) < mean ?? .infinity }
+                if targets.isEmpty { continue }
+                // Racks of different sizes leave many targets that never qualify, so the cheapest test comes first.
+                let forbiddenRacks = counted == .replicas ? placement.forbiddenRacks(for: index, leaving: source) : []
                 let target = targets.first { target in
-                    topicCounts[topic, source] - topicCounts[topic, target.id] >= topicGap
-                        && canHandOver(counted, of: index, from: source, to: target.id, trafficGoal: trafficGoal)
+                    guard !forbiddenRacks.contains(target.rack) else { return false }
+                    guard placement.replicas[index].contains(target.id) == (counted == .leaders) else { return false }
+                    guard topicCounts[topic, source] - topicCounts[topic, target.id] >= topicGap else { return false }
+                    return canHandOver(counted, of: index, from: source, to: target.id, trafficGoal: trafficGoal)
                 }
                 guard let target = target?.id else { continue }
                 handOver(counted, of: index, from: source, to: target)
@@ -63,18 +68,14 @@ extension BalancePlanner {
         return hasChanged
     }
 
+    /// Whether the target can take the partition's traffic and bytes.
     private func canHandOver(
         _ counted: Counted, of index: Int, from source: NodeID, to target: NodeID, trafficGoal: Int64
     ) -> Bool {
         let traffic = placement.partitions[index].traffic
         let movesTraffic = traffic > 0 && placement.replicas[index].first == source
         if movesTraffic, placement[target].traffic + traffic > trafficGoal { return false }
-        switch counted {
-        case .leaders: return placement.replicas[index].contains(target)
-        case .replicas:
-            return placement.keepsRacks(index, replacing: source, by: target)
-                && hasSpace(for: index, on: target, comingFrom: source)
-        }
+        return counted == .leaders || hasSpace(for: index, on: target, comingFrom: source)
     }
 
     private mutating func handOver(_ counted: Counted, of index: Int, from source: NodeID, to target: NodeID) {
@@ -93,8 +94,8 @@ extension BalancePlanner {
         counted == .leaders ? placement[broker].leaderCount : placement[broker].replicaCount
     }
 
-    private func brokersByCount(_ counted: Counted) -> [(count: Int, id: NodeID)] {
-        placement.available.map { (count: count(counted, on: $0), id: $0) }.sorted(by: <)
+    private func brokersByCount(_ counted: Counted) -> [(count: Int, id: NodeID, rack: Int)] {
+        placement.available.map { (count: count(counted, on: $0), id: $0, rack: placement[$0].rack) }.sorted(by: <)
     }
 }
 

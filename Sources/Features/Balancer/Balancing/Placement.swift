@@ -84,15 +84,19 @@ struct Placement {
         return racks.indices.count { racks.firstIndex(of: racks[$0]) == $0 }
     }
 
-    /// A broker that is no longer registered has no known rack, so no rack is lost with it.
+    /// A broker that is not registered has no known rack.
     private func rack(of id: NodeID) -> Int { brokers[id]?.rack ?? -1 }
+
+    /// The racks that must not get the replica of `source`, because the partition would be on fewer racks then.
+    func forbiddenRacks(for index: Int, leaving source: NodeID) -> [Int] {
+        guard let sourceRack = brokers[source]?.rack else { return [] }
+        let otherRacks = replicas[index].filter { $0 != source }.map(rack)
+        return otherRacks.contains(sourceRack) ? [] : otherRacks
+    }
 
     /// Whether `target` has no replica of a partition, and leaves it on as many racks as `source` does.
     func keepsRacks(_ index: Int, replacing source: NodeID, by target: NodeID) -> Bool {
-        guard !replicas[index].contains(target) else { return false }
-        if brokers[source] == nil || rack(of: source) == rack(of: target) { return true }
-        return rackCount(of: index, replacing: source, by: target)
-            >= rackCount(of: index, replacing: source, by: source)
+        !replicas[index].contains(target) && !forbiddenRacks(for: index, leaving: source).contains(rack(of: target))
     }
 
     // MARK: Changes

@@ -98,7 +98,7 @@ import Testing
         cluster.partitions[0].inSyncReplicas = [2]
         cluster.measureDisks(totalBytes: 100 * gigabyte)
         cluster[broker: 1].disks[0]?.usedBytes = 100 * gigabyte
-        #expect(cluster.plan.moves.map(\.to) == [[2, 3]] && cluster.plan.moves[0].reason.isRepair)
+        #expect(cluster.plan.moves.map(\.to) == [[2, 3]] && cluster.plan.moves.allSatisfy(\.reason.isRepair))
     }
 
     @Test func figuresThatCannotBeTrueAreNotBelieved() {
@@ -122,7 +122,7 @@ import Testing
     @Test func trafficIsEvenedByLeadersBeforeAnythingIsCopied() {
         var cluster = cluster(brokerCount: 2, [([1, 2], 10), ([1, 2], 10), ([2, 1], 1), ([2, 1], 1)])
         let moves = cluster.plan.moves
-        #expect(moves.allSatisfy(\.added.isEmpty) && moves[0].reason.kind == .traffic)
+        #expect(moves.allSatisfy(\.added.isEmpty) && moves.first?.reason.kind == .traffic)
         cluster.complete(moves)
         #expect(cluster.traffic(of: 1) == cluster.traffic(of: 2))
     }
