@@ -162,6 +162,8 @@ extension DiskScheduler {
             let isBufferEmpty = flushUnlessDiskFull(client)
             guard isBufferEmpty else { return }
         }
+        // More buffers may be due. The next tick serves the clients first, and then goes on with them.
+        if bytesLeft <= 0 { shard.requestTick() }
         guard !directories[index].hasFlushTimer, let deadline = directories[index].buffers.deadline else { return }
         directories[index].hasFlushTimer = true
         // The timer only has to cause a tick, at whose end this function runs again.

@@ -30,6 +30,8 @@ public final class DiskScheduler {
     public let descriptors: LogDescriptors
     var directories: [DirectoryState] = []
     private var staged: [any DiskClient] = []
+    /// Clients whose staged batches a tick had no time to write. The batches are copies. A client may be listed twice.
+    private var postponed = Deque<any DiskClient>()
     private var spareList = SpareList()
     private var stagedBytes = 0
     private var outcomes: Mailbox<SyncOutcome>?
@@ -75,7 +77,7 @@ public final class DiskScheduler {
     }
 
     /// Whether nothing is staged, no write or sync is waiting or under way, and no client is held.
-    public var isIdle: Bool { staged.isEmpty && held.isEmpty && directories.allSatisfy(\.isIdle) }
+    public var isIdle: Bool { staged.isEmpty && postponed.isEmpty && held.isEmpty && directories.allSatisfy(\.isIdle) }
 
     // MARK: Writing
 
@@ -87,15 +89,12 @@ public final class DiskScheduler {
     ///
     /// - Parameter bytes: the size of the newly staged batches.
     public func stage(_ client: any DiskClient, bytes: Int) {
-        addToStaged(client)
+        if !client.isStaged {
+            client.isStaged = true
+            staged.append(client)
+        }
         stagedBytes += bytes
         if stagedBytes >= DiskScheduler.earlyWriteBytes { writeStaged() } else { shard.requestTick() }
-    }
-
-    private func addToStaged(_ client: any DiskClient) {
-        guard !client.isStaged else { return }
-        client.isStaged = true
-        staged.append(client)
     }
 
     /// Checks again whether a sync of the client's log is due.
@@ -130,6 +129,7 @@ public final class DiskScheduler {
     /// Writes what was staged and starts the sync rounds. To be run once per tick, before the sockets are flushed.
     public func endOfTick() {
         writeStaged()
+        writePostponed()
         for index in directories.indices {
             if let queue = directories[index].writeAhead, !isClosed {
                 queue.submit()
@@ -162,7 +162,7 @@ public final class DiskScheduler {
         for client in clients where client.log.nextWriteBytes > 0 {
             guard !isLate else {
                 keepStaged(client)
-                addToStaged(client)
+                postponed.append(client)
                 continue
             }
             write(client)
@@ -172,6 +172,20 @@ public final class DiskScheduler {
             }
         }
         if isLate { shard.requestTick() }
+    }
+
+    /// Goes on with the writes that earlier ticks have left, for one slice of time.
+    ///
+    /// They have a queue of their own. If they were staged again, each tick would look at all of them before its first write. With
+    /// 30,000 logs that uses up the tick's time, and hardly anything gets written.
+    private func writePostponed() {
+        guard !postponed.isEmpty else { return }
+        let sliceEnd = MonotonicTime.current() + EventLoop.timeSlice
+        while let client = postponed.popFirst() {
+            if client.log.hasStagedWrites { write(client) }
+            if MonotonicTime.current() > sliceEnd { break }
+        }
+        if !postponed.isEmpty { shard.requestTick() }
     }
 
     /// Writes the client's staged batches on this thread, or has the pool write them if the directory is slow.
@@ -186,6 +200,8 @@ public final class DiskScheduler {
                     return
                 }
                 try writeHere(client)
+                // The batches may have been copies, which count against the shard's memory until now.
+                if !keptBytes.isEmpty { accountForKept(client) }
             }
             // Batches may have been staged while the pool is still writing earlier ones.
             keepStaged(client)

@@ -3,11 +3,14 @@
 import os
 import re
 import subprocess
+import urllib.request
 
 import pytest
 from confluent_kafka import Producer
 
-from testkit import cli, raw
+from testkit import cli, raw, wire
+from testkit.record_batches import build_batch
+from testkit.reserved_ports import reserve_port
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
@@ -67,6 +70,25 @@ def test_logs_without_an_open_file_use_the_write_ahead_log(make_broker):
     assert "no damage" in cli.martlet("log", "verify", broker.data).stdout
     broker.start()
     expect_rounds(broker, rounds + 1)
+
+
+def test_writes_that_a_tick_had_no_time_for_give_their_memory_back(make_broker):
+    """The first segments of so many partitions take several ticks, and their batches wait as copies."""
+    http = f"127.0.0.1:{reserve_port()}"
+    broker = make_broker(settings={"martlet.http.listeners": http, "martlet.shards": 1}).start()
+    cli.call(broker, "topic", "create", "t", "--partitions", "2000")
+    connection = raw.Raw(broker)
+    response = connection.call(
+        "Produce", 8, **wire.produce_values("t", dict.fromkeys(range(2_000), build_batch([(None, b"v")])))
+    )
+    assert not any(row["errorCode"] for row in response["responses"][0]["partitionResponses"])
+    connection.close()
+
+    def used_bytes():
+        with urllib.request.urlopen(f"http://{http}/metrics") as metrics:
+            return float(re.search(r"^martlet_memory_used_bytes (\S+)$", metrics.read().decode(), re.MULTILINE)[1])
+
+    wait_until(lambda: used_bytes() == 0, 20, what="the memory to be free")
 
 
 @pytest.mark.nightly
