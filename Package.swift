@@ -27,16 +27,15 @@ let optimizedInDevelopment: Set = [
 ]
 /// Targets that do nothing for each record or request. Even a release compiles them without optimization.
 let unoptimized: Set = [
-    "ArgumentParsing", "Broker", "CommandSession", "ControlPlane", "Controller", "Diagnostics", "EtcdGateway",
-    "EtcdStore", "HTTPClient", "MartletCommands", "MartletConfiguration", "MirrorService", "ObjectStorage",
+    "ArgumentParsing", "Broker", "CommandSession", "Diagnostics", "EtcdGateway",
+    "HTTPClient", "MartletCommands", "MartletConfiguration", "MirrorService", "ObjectStorage",
     "ObjectStoreGateway", "OfflineTools", "RemoteService", "SASL", "SchemaClient", "ServerEnvironment",
 ]
 /// Targets that are not on the path of a plain produce or fetch. A release optimizes them for size, which saves memory.
 let optimizedForSize: Set = [
-    "Admin", "AvroSchemas", "BalancerService", "Balancing", "ConsoleService", "EmbeddedStore", "GroupCoordinator",
-    "HTTPServer", "JSONSchemas",
-    "KafkaMessages", "Metadata", "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryProtocol", "RegistryService",
-    "RemoteStorage",
+    "Admin", "AvroSchemas", "BalancerService", "Balancing", "ConsoleService", "ControlPlane", "Controller",
+    "EmbeddedStore", "EtcdStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages", "Metadata",
+    "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryProtocol", "RegistryService", "RemoteStorage",
     "SchemaRegistry", "ServerAdmin",
 ]
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
@@ -382,7 +381,7 @@ let featuresTargets: [Target] = [
             "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
             "ObjectStorage", "ObjectStoreGateway", "Partitions", "PlainText", "RemoteStorage", "Replication", "Runtime",
         ]),
-    library("Features/Balancer/Balancing", ["Bytes", "PlainText"]),
+    library("Features/Balancer/Balancing", ["BugInjection", "Bytes", "PlainText"]),
     tests("Features/Balancer/Balancing", ["Bytes"]),
     library(
         "Features/Balancer/BalancerService",
@@ -568,8 +567,9 @@ let testTargets: [Target] = [
     testSupport(
         "Simulator",
         [
-            "Admin", "Broker", "BrokerCore", "BugInjection", "Bytes", "Coordination", "DiskScheduler", "EmbeddedStore",
-            "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
+            "Admin", "Broker", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "DiskScheduler",
+            "EmbeddedStore", "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
+            "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "ObjectStorage", "Records",
             "RemoteService", "RemoteStorage",
             "Replication", "Runtime", "SchemaRegistry", "ServerAdmin", "SimulatedDisk", "TopicRecords",

@@ -105,7 +105,7 @@ extension PlantedBug {
         case .cleanedSegmentNotSynced, .compactionForgetsProducers: [.compaction]
         case .highWatermarkAheadOfSync, .failedRoundForgotten, .manyFilesNotSynced: [.partitions]
         case .frameNotSynced, .writeAheadNamesNotSynced, .refusedWriteConfirmed, .releasedBeforeSync,
-            .checkpointCoversLaterFrames, .replayNotSynced, .recoveredLogsNotSynced:
+            .checkpointCoversLaterFrames, .replayNotSynced, .recoveredLogsNotSynced, .flushToClosedFileNotSynced:
             [.broker]
         case .confirmedAcrossGap, .truncationBeforeRelease, .compactionBeforeRelease, .tornFrameReplayed,
             .staleFramesReplayed, .releasedWritesReplayed:
@@ -121,7 +121,7 @@ extension PlantedBug {
             [.broker]
         case .acknowledgedBeforeReplication, .followerAheadOfSync, .truncatedToHighWatermark, .joinedAtHighWatermark,
             .joiningReplicasCounted, .recordsTakenBackInEpoch, .epochAdoptedFromFetch, .offsetCountedBeforeComparison,
-            .emptiedDirectoryKept, .uncleanElection:
+            .emptiedDirectoryKept, .uncleanElection, .moveEndsBeforeReplicasAreInSync, .leaderlessPartitionMoved:
             [.cluster]
         case .markerWrittenTwice, .lastStableOffsetPastOpenTransaction, .offsetsAppliedBeforeMarker, .epochNotRaised,
             .staleEndTxnAccepted, .abortForgottenAfterRestart:

@@ -67,6 +67,7 @@ extension Controller {
     public func alterPartitions(_ changes: [InSyncChange]) -> ControllerResult<[InSyncOutcome]> {
         var result = ControllerResult(reply: [InSyncOutcome]())
         var changed: [PartitionID: PartitionState] = [:]
+        var rulesByTopic: [UUID: ElectionRules] = [:]
         for change in changes {
             let id = PartitionID(topic: change.topicID, partition: change.partition)
             guard let topic = image.topics[change.topicID] else {
@@ -82,10 +83,12 @@ extension Controller {
                 result.reply.append(.refused(error))
                 continue
             }
+            let rules = rulesByTopic[topic.id] ?? electionRules(of: topic.name)
+            rulesByTopic[topic.id] = rules
             var partition = PartitionChange(state)
             partition.state.inSyncReplicas = change.inSyncReplicas.map(\.id)
             // The epoch rises even if nothing else changes: so the leader knows that no earlier proposal can be stored any more.
-            var next = partition.conclude(electionRules(of: topic.name)) ?? state
+            var next = partition.conclude(rules) ?? state
             next.partitionEpoch = state.partitionEpoch &+ 1
             result.reply.append(.accepted(next))
             changed[id] = next

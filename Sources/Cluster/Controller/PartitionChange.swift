@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 import Metadata
 
@@ -69,7 +70,8 @@ struct PartitionChange {
         let replicas = state.replicas.filter { !state.removingReplicas.contains($0) }
         let inSync = state.inSyncReplicas.filter { !state.removingReplicas.contains($0) }
         let awaited = state.addingReplicas.count < state.removingReplicas.count ? replicas : state.addingReplicas
-        guard !inSync.isEmpty, awaited.allSatisfy(inSync.contains) else { return }
+        let areInSync = awaited.allSatisfy(inSync.contains) || PlantedBug.moveEndsBeforeReplicasAreInSync.isOn
+        guard !inSync.isEmpty, areInSync else { return }
         setReplicas(replicas) { _ in .zero }
         state.inSyncReplicas = inSync
         (state.addingReplicas, state.removingReplicas) = ([], [])

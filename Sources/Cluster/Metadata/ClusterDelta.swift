@@ -51,6 +51,7 @@ public struct ClusterDelta: Sendable {
     /// A copy of the topic to which the last partition records belong. Changing the topic within the image would copy
     /// it for each record.
     private var openTopic: TopicImage?
+    private var replicaLists = ReplicaLists()
 
     public init(base: ClusterImage) {
         self.base = base
@@ -174,9 +175,10 @@ public struct ClusterDelta: Sendable {
         guard let count = openTopic?.partitions.count, let name = openTopic?.name else {
             throw .unknownTopic(record.topicId)
         }
+        let state = replicaLists.sharing(record.state)
         switch Int(record.partition) {
-        case 0..<count: openTopic?.partitions[Int(record.partition)] = record.state
-        case count: openTopic?.partitions.append(record.state)
+        case 0..<count: openTopic?.partitions[Int(record.partition)] = state
+        case count: openTopic?.partitions.append(state)
         default: throw .partitionOutOfOrder(topic: name, partition: record.partition)
         }
     }

@@ -11,8 +11,9 @@ struct BackgroundSyncs {
     private static var syncBytes: Int64 { Threshold.backgroundSync.isSmall ? 1_024 : 256 << 10 }
     /// The most logs in one sync round, which ends with the one that brings it to `syncBytes`.
     private static let groupSize = 4
-    /// The most logs in a round that syncs the whole file system, which takes as long for one log as for all.
-    private static let volumeGroupSize = 1_024
+    /// The most logs in a round that syncs the whole file system. That takes as long for one log as for all, but the shard needs
+    /// time for each.
+    private static let volumeGroupSize = 128
     /// A round is so many times larger when the write-ahead log is running out of space.
     private static let urgency = 16
     /// The time from one round to the next, unless it is urgent. Under a heavy load logs have to wait, so their syncs
@@ -58,11 +59,9 @@ struct BackgroundSyncs {
         var syncsVolume = false
         // A group ends with the checkpoint's last log, so that the checkpoint does not wait for later ones.
         while checkpointCount != 0 {
-            let isGroupFull =
-                syncsVolume
-                ? active.count >= BackgroundSyncs.volumeGroupSize
-                : active.count >= BackgroundSyncs.groupSize * factor || bytesLeft <= 0
-            guard !isGroupFull, let client = queue.popFirst() else { break }
+            let groupSize = syncsVolume ? BackgroundSyncs.volumeGroupSize : BackgroundSyncs.groupSize
+            guard active.count < groupSize * factor, bytesLeft > 0 || syncsVolume else { break }
+            guard let client = queue.popFirst() else { break }
             checkpointCount? -= 1
             bytesLeft -= client.log.unsyncedLoggedBytes
             client.log.requestSyncOfLoggedWrites()

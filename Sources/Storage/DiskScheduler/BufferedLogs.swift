@@ -15,6 +15,8 @@ struct BufferedLogs {
         let byteCount: Int
         /// The logs whose buffers began in this piece, and at which offset.
         var logs: [(client: any DiskClient, offset: Int64)]
+
+        var deadline: MonotonicTime { time + BufferedLogs.longestAge }
     }
 
     /// Bytes.
@@ -28,7 +30,7 @@ struct BufferedLogs {
     var hasSpace: Bool { byteCount < budget }
     private var isNearlyFull: Bool { byteCount > budget / 8 * 7 }
     /// When `next` has something to do, if nothing is added.
-    var deadline: MonotonicTime? { pieces.first.map { $0.time + BufferedLogs.longestAge } }
+    var deadline: MonotonicTime? { pieces.first?.deadline }
 
     mutating func add(byteCount: Int, beginning logs: [(client: any DiskClient, offset: Int64)], now: MonotonicTime) {
         pieces.append(Piece(time: now, byteCount: byteCount, logs: logs))
@@ -43,12 +45,29 @@ struct BufferedLogs {
     mutating func next(now: MonotonicTime) -> (any DiskClient)? {
         while let deadline, deadline <= now || isNearlyFull {
             while let (client, offset) = pieces[0].logs.last {
-                // A buffer that begins at another offset was flushed meanwhile.
-                if client.log.bufferedOffset == offset, client.log.failure == nil { return client }
+                if client.log.hasBuffer(from: offset) { return client }
                 pieces[0].logs.removeLast()
             }
             if let freed = pieces.popFirst() { byteCount -= freed.byteCount }
         }
         return nil
     }
+
+    /// The logs that `next` would return one after the other.
+    func due(now: MonotonicTime, limit: Int) -> [any DiskClient] {
+        var clients: [any DiskClient] = []
+        for piece in pieces {
+            guard piece.deadline <= now || isNearlyFull else { break }
+            for (client, offset) in piece.logs.reversed() where client.log.hasBuffer(from: offset) {
+                clients.append(client)
+                if clients.count == limit { return clients }
+            }
+        }
+        return clients
+    }
+}
+
+extension Log {
+    /// False if the buffer that began at this offset was flushed, or never will be.
+    fileprivate func hasBuffer(from offset: Int64) -> Bool { bufferedOffset == offset && failure == nil }
 }

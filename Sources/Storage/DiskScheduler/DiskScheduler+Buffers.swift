@@ -47,7 +47,8 @@ extension DiskScheduler {
             var chosen: [any DiskClient] = []
             for client in clients {
                 let log = client.log
-                guard mayBeginBuffers || log.bufferedOffset != nil else { continue }
+                let lacksDescriptor = descriptors.isFull && !log.isActiveSegmentOpen
+                guard mayBeginBuffers || log.bufferedOffset != nil || lacksDescriptor else { continue }
                 guard client.directory.rawValue == index, log.canBufferStaged(now: now) else { continue }
                 let isReserved = log.reserveSpaceForBuffer()
                 if log.isActiveSegmentOpen { descriptors.touch(log) }
@@ -114,7 +115,7 @@ extension DiskScheduler {
     }
 
     /// Reports the outcome of a flush to the log. Returns whether the buffer was written.
-    private func flushEnded(_ outcome: TimedWrite, of client: any DiskClient) -> Bool {
+    func flushEnded(_ outcome: TimedWrite, of client: any DiskClient) -> Bool {
         client.log.flushEnded(isWritten: outcome.error == nil)
         if outcome.isSlow { directories[client.directory.rawValue].isSlow = true }
         guard let error = outcome.error else {
@@ -140,17 +141,20 @@ extension DiskScheduler {
     }
 
     /// Resumes the write and the sync that have waited for a flush.
-    private func resume(_ client: any DiskClient) {
+    func resume(_ client: any DiskClient) {
         guard !client.log.isRetired else { return }
         write(client)
         requestSync(client)
     }
 
-    /// As `flush`, but leaves a buffer that has found no space to `retryFlushLater`.
-    func flushUnlessDiskFull(_ client: any DiskClient) -> Bool {
+    /// As `flush`, for a buffer that no write waits for. One that has found no space is left to `retryFlushLater`, and that of a
+    /// cold log to the pool.
+    func flushInBackground(_ client: any DiskClient) -> Bool {
         if client.log.bufferedOffset == nil { return true }
         if unflushed.contains(ObjectIdentifier(client)) { return false }
-        return flush(client)
+        guard isCold(client) else { return flush(client) }
+        addColdFlush(of: client)
+        return false
     }
 
     /// Flushes the oldest buffers of a directory, if they are too old or take too much memory.
@@ -159,8 +163,8 @@ extension DiskScheduler {
         var bytesLeft = DiskScheduler.flushBytesInTick + 2 * addedBytes
         while bytesLeft > 0, let client = directories[index].buffers.next(now: shard.now) {
             bytesLeft -= max(client.log.bufferedBytes, DiskScheduler.flushCost)
-            let isBufferEmpty = flushUnlessDiskFull(client)
-            guard isBufferEmpty else { return }
+            let isBufferEmpty = flushInBackground(client)
+            guard isBufferEmpty else { return addDueColdFlushes(in: index) }
         }
         // More buffers may be due. The next tick serves the clients first, and then goes on with them.
         if bytesLeft <= 0 { shard.requestTick() }

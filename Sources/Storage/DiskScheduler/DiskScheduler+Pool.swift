@@ -56,7 +56,8 @@ struct TimedWrite: Sendable {
     /// Whether it took too long for a shard.
     let isSlow: Bool
 
-    init(failure: FileError) {
+    /// The outcome of a write whose time does not count.
+    init(failure: FileError?) {
         error = failure
         isSlow = false
     }

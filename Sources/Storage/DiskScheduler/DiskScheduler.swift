@@ -137,6 +137,7 @@ public final class DiskScheduler {
                 flushOldest(in: index)
             }
             startRoundIfDue(in: index)
+            startColdFlushes(in: index)
         }
         if descriptors.isTrimUrgent { descriptors.trim() }
     }
@@ -295,7 +296,7 @@ public final class DiskScheduler {
         let now = shard.wallClockMs
         var syncs: [ClientSync] = []
         for client in clients where client.log.isSyncDue(now: now) {
-            let isBufferEmpty = flushUnlessDiskFull(client)
+            let isBufferEmpty = flushInBackground(client)
             guard isBufferEmpty, let sync = client.log.takeSync(now: now) else { continue }
             syncs.append(ClientSync(client: client, sync: sync))
         }
@@ -429,6 +430,8 @@ struct DirectoryState {
     var isSlow = false
     /// The clients with a write on the pool, and since when.
     var poolWrites: [ObjectIdentifier: MonotonicTime] = [:]
+    /// The flushes that the pool gets at the end of this tick.
+    var coldFlushes: [ColdFlush] = []
 
     var isIdle: Bool {
         if let writeAhead, !writeAhead.isIdle { return false }

@@ -20,6 +20,7 @@ public enum PlantedBug: CaseIterable, Sendable {
     case failedWriteKeepsProducers
     case retentionOvertakesStart
     case closedFileNotSynced
+    case flushToClosedFileNotSynced
     // Its recovery
     case tailTrustedUnchecked
     case indexTrustedUnchecked
@@ -79,6 +80,9 @@ public enum PlantedBug: CaseIterable, Sendable {
     case uncleanElection
     case returningReplicaKeepsLog
     case followerAppendsAfterRevert
+    // Moves, and the balancer
+    case moveEndsBeforeReplicasAreInSync
+    case leaderlessPartitionMoved
     // Mirrors
     case mirrorKeepsEligibleReplicas
     case slowMirrorDoesNotProbe

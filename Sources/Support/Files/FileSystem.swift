@@ -21,6 +21,8 @@ public protocol FileSystem: Sendable {
     func lock(_ path: String) throws(FileError) -> (any FileLock)?
     /// Total and usable bytes of the file system that holds the path.
     func space(_ path: String) throws(FileError) -> (total: Int64, usable: Int64)
+    /// How many threads `mapConcurrently` may use. It is 1 by default, so that a model of a disk is deterministic.
+    var concurrency: Int { get }
 }
 
 /// An open file. Closed when the last reference goes, so that a reader keeps a deleted file's bytes.

@@ -5,6 +5,8 @@ import Glibc
 public struct RealFileSystem: FileSystem {
     public init() {}
 
+    public var concurrency: Int { 8 }
+
     public func open(_ path: String, _ mode: OpenMode) throws(FileError) -> any File {
         let flags: Int32 =
             switch mode {

@@ -18,7 +18,7 @@ public struct Deque<Element> {
 
     @inlinable
     mutating func grow() {
-        var larger = ContiguousArray<Element?>(repeating: nil, count: ring.isEmpty ? 8 : ring.count * 2)
+        var larger = ContiguousArray<Element?>(repeating: nil, count: ring.isEmpty ? 2 : ring.count * 2)
         for index in 0..<length { larger[index] = ring[place(index)].take() }
         ring = larger
         head = 0

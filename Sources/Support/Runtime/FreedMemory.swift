@@ -7,21 +7,40 @@ public enum FreedMemory {
     /// The bytes that were resident, and those that the allocator had handed out, after the last release.
     private static let lastResident = Atomic<Int>(0)
     private static let lastAllocated = Atomic<Int>(0)
+    /// The allocated bytes are not counted again before this time, in nanoseconds of the monotonic clock.
+    private static let nextCount = Atomic<Int64>(0)
 
     /// Gives it back to the kernel if what is resident or what is allocated has changed by more than `slack` bytes since
-    /// the last time. It may hold the allocator's locks for some milliseconds, and reads `/proc/self`: not for a thread
-    /// that must not wait.
+    /// the last time, and by more than a sixteenth. It may hold the allocator's locks for some milliseconds, and reads
+    /// `/proc/self`: not for a thread that must not wait.
     public static func release(above slack: Int) {
         guard Simulation.onThisThread == nil else { return }
+        let residentBefore = lastResident.load(ordering: .relaxed)
+        let smallestChange = max(slack, residentBefore / 16)
         // The difference of the two would mislead: buffers that were never touched are allocated, but not resident.
-        let allocated = martlet_allocated_bytes()
-        guard
-            abs(residentAnonymousBytes - lastResident.load(ordering: .relaxed)) > slack
-                || abs(allocated - lastAllocated.load(ordering: .relaxed)) > slack
-        else { return }
+        let hasResidentChanged = abs(residentAnonymousBytes - residentBefore) > smallestChange
+        guard hasResidentChanged || hasAllocatedChanged(by: smallestChange) else { return }
         martlet_trim_allocator()
         lastResident.store(residentAnonymousBytes, ordering: .relaxed)
-        lastAllocated.store(allocated, ordering: .relaxed)
+        lastAllocated.store(martlet_allocated_bytes(), ordering: .relaxed)
+    }
+
+    /// To count the allocated bytes, the allocator goes through all free blocks while it holds its locks. With 30,000 partitions
+    /// that stops a shard for 20 ms. So a count is followed by a pause that is 2,000 times as long.
+    private static func hasAllocatedChanged(by bytes: Int) -> Bool {
+        let now = MonotonicTime.current().nanoseconds
+        guard now >= nextCount.load(ordering: .relaxed) else { return false }
+        let start = threadNanoseconds
+        let allocated = martlet_allocated_bytes()
+        nextCount.store(now + 2_000 * (threadNanoseconds - start), ordering: .relaxed)
+        return abs(allocated - lastAllocated.load(ordering: .relaxed)) > bytes
+    }
+
+    /// The processor time of the calling thread.
+    private static var threadNanoseconds: Int64 {
+        var time = timespec()
+        clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
+        return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
     }
 
     /// Whether more than `slack` bytes have become resident since the last release. It reads `/proc/self`, but takes no lock of the

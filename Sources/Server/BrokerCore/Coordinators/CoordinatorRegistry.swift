@@ -84,7 +84,8 @@ import Runtime
     /// What was loaded since the last call; nil while a partition is being opened or a coordinator is loading, or if
     /// none has loaded.
     package func takeFinishedLoad() -> CoordinatorLoad? {
-        guard host.isSettled else { return nil }
+        // The second test looks at every partition.
+        guard load.isFinished, host.isSettled else { return nil }
         return load.takeFinished()
     }
 
@@ -125,8 +126,10 @@ package struct CoordinatorLoad: Sendable {
         }
     }
 
+    var isFinished: Bool { underWay == 0 && partitions > 0 }
+
     mutating func takeFinished() -> CoordinatorLoad? {
-        guard underWay == 0, partitions > 0 else { return nil }
+        guard isFinished else { return nil }
         return exchange(&self, with: CoordinatorLoad())
     }
 }

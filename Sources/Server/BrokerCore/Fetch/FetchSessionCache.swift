@@ -6,10 +6,15 @@ import Partitions
 /// new session replaces one that has been idle for two minutes, and a follower's also replaces a consumer's. If there
 /// is none to replace, the client is served without a session.
 struct FetchSessionCache {
-    /// Approximate limit of the memory of all sessions. Without it a client could fill the memory, as it may name
-    /// partitions that do not exist.
+    /// Approximate limit of the memory of all sessions in a cluster without partitions. Without it a client could fill the
+    /// memory, as it may name partitions that do not exist.
     static let maximumMemoryBytes = 24 << 20
+    /// Each partition of the cluster raises that limit by what its two followers need. A follower without a session would name
+    /// all its partitions in every request.
+    private static let memoryBytesPerPartition = 640
 
+    /// The number of partitions that the cluster has.
+    var clusterPartitionCount = 0
     private var sessions: [Int32: FetchContext] = [:]
     /// How many sessions were evicted for new ones.
     private(set) var evictions = 0
@@ -29,6 +34,10 @@ struct FetchSessionCache {
     }
 
     var count: Int { sessions.count }
+
+    private var memoryLimit: Int {
+        FetchSessionCache.maximumMemoryBytes + clusterPartitionCount * FetchSessionCache.memoryBytesPerPartition
+    }
 
     /// The number of partitions in all sessions.
     var partitionCount: Int { sessions.values.reduce(0) { $0 + $1.partitions.all.count } }
@@ -75,7 +84,7 @@ struct FetchSessionCache {
         context.update(targets, forgotten: forgotten)
         guard context.isSession else { return true }
         memoryBytes += context.memoryBytes - before
-        guard memoryBytes > FetchSessionCache.maximumMemoryBytes, context.memoryBytes > before else { return true }
+        guard memoryBytes > memoryLimit, context.memoryBytes > before else { return true }
         remove(context.id)
         return false
     }
@@ -87,7 +96,7 @@ struct FetchSessionCache {
     ) -> FetchContext? {
         guard capacity > 0 else { return nil }
         let wanted = targets.reduce(0) { $0 + $1.memoryBytes }
-        while sessions.count >= capacity || memoryBytes + wanted > FetchSessionCache.maximumMemoryBytes {
+        while sessions.count >= capacity || memoryBytes + wanted > memoryLimit {
             guard let victim = sessionToEvict(forFollower: isPrivileged, now: now) else { return nil }
             remove(victim.id)
             evictions += 1

@@ -57,6 +57,7 @@ enum FetchHandler {
         var isFull = true
         let resolution = manager.sessions.resolve(
             sessionID: parameters.sessionId, epoch: parameters.sessionEpoch, usesTopicIDs: usesTopicIDs, now: now)
+        manager.sessions.clusterPartitionCount = manager.host.topics.partitionCount
         switch resolution {
         case .rejected(let error):
             refuse(context, with: error)

@@ -37,22 +37,32 @@ extension LogDirectory {
 
     static func partitions(in path: String, _ fileSystem: any FileSystem) throws(FileError) -> FoundPartitions {
         var found = FoundPartitions()
+        var named: [TopicPartition] = []
         for name in try fileSystem.list(path) {
-            let inner = "\(path)/\(name)"
-            let isLeftover =
-                name.hasSuffix(LogFiles.deletedDirectorySuffix) || name.hasSuffix(LogFiles.futureDirectorySuffix)
-            if isLeftover, TopicPartition(directoryName: name) == nil {
-                found.deleted.append(inner)
+            if let partition = TopicPartition(directoryName: name) {
+                named.append(partition)
+            } else if name.hasSuffix(LogFiles.deletedDirectorySuffix) || name.hasSuffix(LogFiles.futureDirectorySuffix)
+            {
+                found.deleted.append("\(path)/\(name)")
                 if let partition = arriving(name) { found.arriving.insert(partition) }
-            } else if let partition = TopicPartition(directoryName: name) {
-                let topicID = try PartitionMetadata.read(in: inner, fileSystem)
-                // A path with a topic id inside is a directory for sure, and needs no second look.
-                if topicID == nil, try fileSystem.status(inner)?.isDirectory != true { continue }
-                found.partitions.append(PartitionDirectory(partition: partition, path: inner, topicID: topicID))
             }
         }
-        found.partitions.sort { $0.partition < $1.partition }
+        let directories = try fileSystem.mapConcurrently(named) { (partition) throws(FileError) in
+            try directory(of: partition, in: path, fileSystem)
+        }
+        found.partitions = directories.compactMap(\.self).sorted { $0.partition < $1.partition }
         return found
+    }
+
+    /// nil if what has the partition's name is no directory.
+    private static func directory(of partition: TopicPartition, in path: String, _ fileSystem: any FileSystem)
+        throws(FileError) -> PartitionDirectory?
+    {
+        let inner = "\(path)/\(partition)"
+        let topicID = try PartitionMetadata.read(in: inner, fileSystem)
+        // A path with a topic id inside is a directory for sure, and needs no second look.
+        if topicID == nil, try fileSystem.status(inner)?.isDirectory != true { return nil }
+        return PartitionDirectory(partition: partition, path: inner, topicID: topicID)
     }
 
     /// The partition that was being copied into a directory of this name; nil for other names.

@@ -53,6 +53,7 @@ extension Log {
         return LogSync(
             upTo: upTo, files: files, needsVolumeSync: dirty.closedFiles, seals: seals,
             leaderEpochs: dirty.leaderEpochs && !PlantedBug.leaderEpochsNotStored.isOn ? epochs.encode() : nil,
+            canRebuildLeaderEpochs: canRebuildLeaderEpochs,
             transactionChecksums: hasTransactions
                 ? TransactionChecksums(segments.segments.filter { $0.isSealed || $0.needsSealing }).encode() : nil,
             isDirectoryDirty: dirty.directory || !seals.isEmpty, snapshots: newSnapshots,

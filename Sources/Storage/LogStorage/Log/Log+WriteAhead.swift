@@ -95,18 +95,39 @@ extension Log {
     ///
     /// - Throws: if the segment's file was closed, and cannot be opened.
     public func takeFlush() throws(FileError) -> BufferFlush? {
-        guard !buffer.isEmpty, !buffer.isFlushInFlight, failure == nil else { return nil }
+        guard isFlushPossible else { return nil }
         buffer.beginFlush()
-        return BufferFlush(file: try openBufferedSegment().file, patches: buffer.patches)
+        return BufferFlush(target: .file(try openBufferedSegment().file), patches: buffer.patches)
     }
+
+    /// As `takeFlush`, but a closed file is not opened here. The next sync is then one of the whole file system.
+    public func takeFlushWithoutOpening() -> BufferFlush? {
+        guard isFlushPossible else { return nil }
+        buffer.beginFlush()
+        if let file = segments.segments[bufferedSegmentIndex].log {
+            return BufferFlush(target: .file(file), patches: buffer.patches)
+        }
+        if !PlantedBug.flushToClosedFileNotSynced.isOn { syncState.dirty.closedFiles = true }
+        return BufferFlush(target: .closedFile(place, segment: buffer.segment), patches: buffer.patches)
+    }
+
+    private var isFlushPossible: Bool { !buffer.isEmpty && !buffer.isFlushInFlight && failure == nil }
+
+    /// Whether the buffer has so few writes that another one is unlikely to come while it is flushed.
+    public var isSeldomWritten: Bool { buffer.patches.count <= 2 }
 
     /// After a failure the buffer keeps its batches and takes no others, until a later flush succeeds.
     public func flushEnded(isWritten: Bool) { buffer.endFlush(isWritten: isWritten) }
 
-    private func openBufferedSegment() throws(FileError) -> (index: Int, file: any File) {
+    private var bufferedSegmentIndex: Int {
         guard let index = segments.index(of: buffer.segment) else {
             preconditionFailure("a segment is not deleted while it has buffered batches")
         }
+        return index
+    }
+
+    private func openBufferedSegment() throws(FileError) -> (index: Int, file: any File) {
+        let index = bufferedSegmentIndex
         return (index, try segments.segments[index].openFile(place))
     }
 
@@ -144,11 +165,14 @@ extension Log {
 extension Segment {
     /// A flush writes only batches: it does not create the file, allocate more of it, or store index entries.
     fileprivate func canBuffer(upTo end: Int64) -> Bool {
-        end <= allocatedSize && !hasIndexEntriesToStore && exists
+        end <= max(allocatedSize, endOfLastBlock) && !hasIndexEntriesToStore && exists
     }
 
+    /// The file has disk space up to this position without any reservation.
+    private var endOfLastBlock: Int64 { (writtenSize + Segment.blockSize - 1) / Segment.blockSize * Segment.blockSize }
+
     fileprivate mutating func reserveSpace(upTo end: Int64, in place: LogLocation) -> Bool {
-        if end <= reservedSize { return true }
+        if end <= max(reservedSize, endOfLastBlock) { return true }
         do {
             try openFile(place).allocate(at: writtenSize, count: allocatedSize - writtenSize)
         } catch {

@@ -57,8 +57,7 @@ public final class Log {
     public internal(set) var isTruncating = false
     /// Whether a follower's log may have gaps that no compaction of its own has made, and its directory says so.
     var hasGaps: Bool
-    /// When the log's files were used last, by the clock of its `LogDescriptors`; 0 while they hold none of its files.
-    var lastUse: UInt64 = 0
+    var fileUsage = LogDescriptors.Usage()
     /// Everything below this offset was compacted, as the directory's checkpoint says.
     public internal(set) var cleanedOffset: Int64
 

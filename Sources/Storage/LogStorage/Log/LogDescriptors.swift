@@ -1,54 +1,95 @@
-/// Keeps the open files of a shard's logs below a limit: those used longest ago are closed first.
+/// Keeps the open files of a shard's logs below a limit, by closing those of logs that were not used lately.
+///
+/// It uses the clock algorithm of page caches: a hand goes round the logs, and passes once over a log that was used since its last
+/// visit. So the work depends on how many logs are used, and not on how many have open files.
 public final class LogDescriptors {
+    /// What is known of one log. The log stores it, so that a use needs no look-up.
+    struct Usage {
+        /// The log's index in `logs`; nil if it is not in there.
+        fileprivate var index: Int32?
+        /// Its part of `openFiles`.
+        fileprivate var countedFiles: Int32 = 0
+        /// Whether it is in `uncounted`.
+        fileprivate var isUncounted = false
+        /// Whether it was used since the hand has last passed it.
+        fileprivate var isReferenced = false
+    }
+
     /// Files that may be open.
     public let limit: Int
-    private var used: [ObjectIdentifier: Log] = [:]
-    private var clock: UInt64 = 0
-    /// The clock, and the number of logs in `used`, at the end of the last `trim`.
-    private var trimmed: (clock: UInt64, count: Int) = (0, 0)
-    private var isOverLimit = false
+    /// The logs that may have open files.
+    private var logs: [Log] = []
+    private var hand = 0
+    /// The logs that were used since the last `trim`, and may have opened files.
+    private var uncounted: [Log] = []
+    /// How many of them were not in `logs` before.
+    private var addedCount = 0
+    private var openFiles = 0
 
     public init(limit: Int) {
         precondition(limit > 0, "some files have to be open")
         self.limit = limit
     }
 
-    /// Logs that may hold open files.
-    public var count: Int { used.count }
+    /// Whether a file that is opened now will soon cause another one to be closed.
+    public var isFull: Bool { openFiles >= limit - limit / 8 }
+
+    /// Whether so many logs have opened files since the last `trim` that the next one should not wait. It then has few to close.
+    public var isTrimUrgent: Bool { addedCount > min(limit / 8, 128) }
 
     /// Marks a log as used in this tick. It may open files then.
     public func touch(_ log: Log) {
-        clock += 1
-        if log.lastUse == 0 { used[ObjectIdentifier(log)] = log }
-        log.lastUse = clock
+        guard !log.fileUsage.isUncounted else { return }
+        log.fileUsage.isUncounted = true
+        uncounted.append(log)
+        guard log.fileUsage.index == nil else { return }
+        log.fileUsage.index = Int32(logs.count)
+        logs.append(log)
+        addedCount += 1
     }
 
     /// Removes a log that is closed or moves to another shard.
     public func remove(_ log: Log) {
-        used[ObjectIdentifier(log)] = nil
-        log.lastUse = 0
+        guard let index = log.fileUsage.index else { return }
+        logs.swapAt(Int(index), logs.count - 1)
+        logs[Int(index)].fileUsage.index = index
+        logs.removeLast()
+        openFiles -= Int(log.fileUsage.countedFiles)
+        log.fileUsage = Usage()
     }
 
-    /// Whether so many logs have opened files since the last `trim` that the next one should not wait.
-    public var isTrimUrgent: Bool { used.count - trimmed.count > limit / 8 }
-
-    /// Closes files of idle logs, down to three quarters of the limit if it is exceeded. For the end of a tick.
+    /// Closes files of idle logs until the limit is kept. For the end of a tick.
     public func trim() {
-        guard clock != trimmed.clock || isOverLimit else { return }
-        isOverLimit = false
-        defer { trimmed = (clock, used.count) }
-        // A log has up to three files for its active segment.
-        guard used.count > limit / 3 else { return }
-        var open = used.values.reduce(0) { $0 + $1.openFileCount }
-        guard open > limit else { return }
-        let oldestFirst = used.values.map { (lastUse: $0.lastUse, log: $0) }.sorted { $0.lastUse < $1.lastUse }
-        for (_, log) in oldestFirst where open > limit * 3 / 4 {
-            open -= log.openFileCount
-            log.closeIdleFiles()
-            open += log.openFileCount
-            if log.openFileCount == 0 { remove(log) }
+        for log in uncounted where log.fileUsage.isUncounted {
+            log.fileUsage.isUncounted = false
+            log.fileUsage.isReferenced = true
+            countFiles(of: log)
         }
-        // Logs that are busy have kept their files, so the next call has to look again.
-        if open > limit { isOverLimit = true }
+        uncounted.removeAll()
+        addedCount = 0
+        // A log with a write or a sync under way keeps its files, so two rounds may not be enough. The next call goes on.
+        var stepsLeft = 2 * logs.count
+        while openFiles > limit, stepsLeft > 0 {
+            stepsLeft -= 1
+            advanceHand()
+        }
+    }
+
+    private func advanceHand() {
+        hand = (hand + 1) % logs.count
+        let log = logs[hand]
+        if log.fileUsage.isReferenced {
+            log.fileUsage.isReferenced = false
+        } else {
+            log.closeIdleFiles()
+            countFiles(of: log)
+        }
+    }
+
+    private func countFiles(of log: Log) {
+        let count = log.openFileCount
+        openFiles += count - Int(log.fileUsage.countedFiles)
+        log.fileUsage.countedFiles = Int32(count)
+        if count == 0 { remove(log) }
     }
 }

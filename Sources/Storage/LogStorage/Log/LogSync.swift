@@ -35,6 +35,7 @@ public struct LogSync: Sendable {
     public let needsVolumeSync: Bool
     let seals: [SegmentSeal]
     let leaderEpochs: [UInt8]?
+    let canRebuildLeaderEpochs: Bool
     let transactionChecksums: [UInt8]?
     let isDirectoryDirty: Bool
     let snapshots: [WaitingSnapshot]
@@ -63,7 +64,8 @@ public struct LogSync: Sendable {
         if let leaderEpochs {
             do throws(FileError) {
                 if forVolumeSync {
-                    remainder.hasTemporaryEpochs = try place.writeLeaderEpochsWithoutSync(leaderEpochs)
+                    remainder.hasTemporaryEpochs = try place.writeLeaderEpochsWithoutSync(
+                        leaderEpochs, canBeRebuilt: canRebuildLeaderEpochs)
                 } else {
                     remainder.hasLeaderEpochs = try !place.fileSystem.replaceUnlessDiskFull(
                         place.leaderEpochsPath, with: leaderEpochs, sync: true)

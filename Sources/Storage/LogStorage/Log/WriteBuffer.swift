@@ -58,9 +58,21 @@ struct WriteBuffer {
 
 /// The write of a log's buffer to its segment, for the shard or the blocking pool. It can be repeated.
 public struct BufferFlush: Sendable {
-    let file: any File
+    enum Target: Sendable {
+        case file(any File)
+        /// The flush opens the segment's file, and closes it again.
+        case closedFile(LogLocation, segment: Int64)
+    }
+
+    let target: Target
     let patches: [PatchedFile.Patch]
 
-    /// - Throws: if the write fails.
-    public func perform() throws(FileError) { try file.writeAll(patches) }
+    /// - Throws: if the file cannot be opened, or the write fails.
+    public func perform() throws(FileError) {
+        switch target {
+        case .file(let file): try file.writeAll(patches)
+        case .closedFile(let place, let segment):
+            try place.fileSystem.open(place.path(segment, .log), .readWrite).writeAll(patches)
+        }
+    }
 }

@@ -146,9 +146,10 @@ extension LogRecoverer {
             try place.fileSystem.replace(path, with: bytes, sync: true)
             return false
         }
-        // A replacement is synced before it gets its name. A log's first file is not, so until the recovery point has moved
+        // A file that was written in place may not be synced. Until the recovery point has passed the start of its last epoch,
         // it is written again, for the reason that `makeDurable` gives.
-        guard recoveryPoint <= segments[0].baseOffset else { return false }
+        let lastEpochStart = epochs.latest?.startOffset ?? segments[0].baseOffset
+        guard recoveryPoint <= lastEpochStart else { return false }
         let file = try place.fileSystem.open(path, .readWrite)
         try file.writeAll(bytes, at: 0)
         if !defersSync { try file.sync() }

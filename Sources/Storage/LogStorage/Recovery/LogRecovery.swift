@@ -64,10 +64,11 @@ public enum LogRecovery {
     /// - Parameter volume: the file system of all these logs. It must have been opened before their recovery.
     /// - Throws: if a sync or a rename fails. No log that `needsSync` may be used then.
     public static func sync(_ logs: [RecoveredLog], on volume: any Volume) throws(FileError) {
-        guard logs.contains(where: \.needsSync), !PlantedBug.recoveredLogsNotSynced.isOn else { return }
-        try volume.sync()
+        guard logs.contains(where: \.needsSync) else { return }
+        let isSynced = !PlantedBug.recoveredLogsNotSynced.isOn
+        if isSynced { try volume.sync() }
         let unnamed = logs.filter { $0.deferredSync == .filesAndLeaderEpochs }
         for log in unnamed { try log.segments.place.renameLeaderEpochs() }
-        if !unnamed.isEmpty { try volume.sync() }
+        if isSynced, !unnamed.isEmpty { try volume.sync() }
     }
 }

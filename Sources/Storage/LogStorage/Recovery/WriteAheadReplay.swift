@@ -37,23 +37,32 @@ public struct WriteAheadReplay {
         self.directory = directory
         self.fileSystem = fileSystem
         self.contents = contents
+        var segments: [(path: String, writes: [SegmentWrite], recoveryPoint: Int64)] = []
         for found in partitions {
             guard let topicID = found.topicID,
                 let writes = contents.writes[PartitionKey(topicID: topicID, partition: found.partition.partition)]
             else { continue }
             for (segment, writes) in Dictionary(grouping: writes, by: \.segment) {
-                let path = LogFiles.path(found.path, segment, .log)
-                // Retention has deleted it, or its name was not durable, so that nothing in it was acknowledged.
-                guard try fileSystem.status(path) != nil else { continue }
-                patches[path] = try trusted(writes, to: path, recoveryPoint: recoveryPoints[found.partition] ?? 0)
-                    .map { PatchedFile.Patch(position: $0.position, bytes: $0.batches) }
+                segments.append(
+                    (LogFiles.path(found.path, segment, .log), writes, recoveryPoints[found.partition] ?? 0))
             }
+        }
+        let trustedWrites = try fileSystem.mapConcurrently(segments) { (segment) throws(FileError) -> [SegmentWrite]? in
+            // Retention has deleted it, or its name was not durable, so that nothing in it was acknowledged.
+            guard try fileSystem.status(segment.path) != nil else { return nil }
+            return try WriteAheadReplay.trusted(
+                segment.writes, to: segment.path, recoveryPoint: segment.recoveryPoint, fileSystem)
+        }
+        for (segment, writes) in zip(segments, trustedWrites) {
+            patches[segment.path] = writes?.map { PatchedFile.Patch(position: $0.position, bytes: $0.batches) }
         }
     }
 
     /// A damaged frame may have released earlier writes, and the log may have been truncated or compacted since. Such
     /// writes count only if they lie behind the recovery point, and only if none of them would overwrite other batches.
-    private func trusted(_ writes: [SegmentWrite], to path: String, recoveryPoint: Int64) throws(FileError)
+    private static func trusted(
+        _ writes: [SegmentWrite], to path: String, recoveryPoint: Int64, _ fileSystem: any FileSystem
+    ) throws(FileError)
         -> [SegmentWrite]
     {
         let candidates = writes.filter { !$0.mayBeReleased || $0.endOffset > recoveryPoint }
@@ -78,10 +87,11 @@ public struct WriteAheadReplay {
         for path in contents.unneededFiles where damagedFrames.isEmpty { try fileSystem.removeFile(path) }
         let volume = patches.count > 4 ? try fileSystem.volume(of: directory) : nil
         let isSynced = !PlantedBug.replayNotSynced.isOn
-        for path in patches.keys.sorted() {
+        let syncsEachFile = volume == nil && isSynced
+        _ = try fileSystem.mapConcurrently(patches.keys.sorted()) { [fileSystem, patches] (path) throws(FileError) in
             let file = try fileSystem.open(path, .readWrite)
             try file.writeAll(patches[path] ?? [])
-            if volume == nil, isSynced { try file.sync() }
+            if syncsEachFile { try file.sync() }
         }
         if isSynced { try volume?.sync() }
     }

@@ -89,22 +89,42 @@ extension LogLocation {
     /// Writes the content for the leader epochs' file. A failure leaves nothing of it behind.
     ///
     /// A power loss may tear a file that is not synced, and recovery takes a torn file for a missing one. So a first file is
-    /// written in place, and a replacement under a temporary name.
+    /// written in place, and a replacement usually under a temporary name. That costs an inode, a block and a second sync, for
+    /// every log after a change of leaders. A file that can be rebuilt is therefore overwritten when it gets a further epoch.
     ///
+    /// - Parameter canBeRebuilt: see `Log.canRebuildLeaderEpochs`.
     /// - Returns: whether `renameLeaderEpochs` has to follow the sync.
-    func writeLeaderEpochsWithoutSync(_ bytes: [UInt8]) throws(FileError) -> Bool {
-        let isReplacement = try fileSystem.status(leaderEpochsPath) != nil
-        let path = isReplacement ? leaderEpochsPath + LogFiles.temporarySuffix : leaderEpochsPath
+    func writeLeaderEpochsWithoutSync(_ bytes: [UInt8], canBeRebuilt: Bool = false) throws(FileError) -> Bool {
+        let storedSize = try fileSystem.status(leaderEpochsPath)?.size
+        let isInPlace = storedSize.map { canBeRebuilt && $0 < bytes.count } ?? true
+        let path = isInPlace ? leaderEpochsPath : temporaryEpochsPath
+        let file = try fileSystem.open(path, isInPlace ? .readWriteCreate : .replace)
         do {
-            try fileSystem.open(path, .replace).writeAll(bytes, at: 0)
+            try file.writeAll(bytes, at: 0)
         } catch {
             try fileSystem.removeIfPresent(path)
             throw error
         }
-        return isReplacement
+        return !isInPlace
     }
 
+    /// Gives the temporary file its name, or removes it if that fails.
     func renameLeaderEpochs() throws(FileError) {
-        try fileSystem.rename(leaderEpochsPath + LogFiles.temporarySuffix, to: leaderEpochsPath)
+        do {
+            try fileSystem.rename(temporaryEpochsPath, to: leaderEpochsPath)
+        } catch {
+            try fileSystem.removeIfPresent(temporaryEpochsPath)
+            throw error
+        }
+    }
+
+    private var temporaryEpochsPath: String { leaderEpochsPath + LogFiles.temporarySuffix }
+}
+
+extension Log {
+    /// Whether the batches say all that the leader epochs' file says, and are so few that recovery reads them quickly.
+    var canRebuildLeaderEpochs: Bool {
+        guard segmentCount == 1, localStartOffset == 0, !configuration.isTiered else { return false }
+        return segments.active.size <= 1 << 20 && segments.active.damage.isEmpty
     }
 }

@@ -75,7 +75,7 @@ final class Compactor {
         var found: (hosted: HostedPartition, ratio: Double)?
         var dirtiest = 0.0
         defer { statistics.dirtyRatios[directory] = dirtiest }
-        for hosted in topics.hosted
+        for hosted in topics.compacted
         where hosted.directory == directory && hosted.rules.log.cleanupPolicy.contains(.compact)
             && hosted.status.move == .none && !hosted.log.isTruncating
             && !hosted.status.isCompactionPaused && !uncleanable.contains(hosted.key)

@@ -17,6 +17,8 @@ struct CheckpointFiles {
     private let fileSystem: any FileSystem
     /// Whether something was noted that the files do not say.
     private(set) var isDirty = false
+    /// How often a recovery point has moved since the files were written.
+    private(set) var movedRecoveryPoints = 0
     /// Why the files could not be written the last time; nil if they were.
     private(set) var failure: FileError?
 
@@ -42,7 +44,8 @@ struct CheckpointFiles {
 
     mutating func update(_ checkpoint: LogCheckpoint) {
         let id = checkpoint.id
-        recoveryPoints[id] = checkpoint.recoveryPoint
+        let before = recoveryPoints.updateValue(checkpoint.recoveryPoint, forKey: id)
+        if before != checkpoint.recoveryPoint { movedRecoveryPoints += 1 }
         highWatermarks[id] = checkpoint.highWatermark
         cleanedOffsets[id] = checkpoint.cleanedOffset > 0 ? checkpoint.cleanedOffset : nil
         deletedOffsets[id] = checkpoint.deletedOffset
@@ -75,6 +78,7 @@ struct CheckpointFiles {
             try write(.highWatermark, highWatermarks)
             try write(.cleaner, cleanedOffsets)
             isDirty = false
+            movedRecoveryPoints = 0
             failure = nil
         } catch {
             if failure == nil {

@@ -86,17 +86,25 @@ final class LogDirectoryWorker {
         for reply in replies { reply(!checkpoints.isDirty) }
     }
 
-    private func writeSoon() {
+    private func writeSoon(secondsWaited: Int = 0) {
         guard !isWriteScheduled else { return }
         isWriteScheduled = true
-        let seconds = min(
-            checkpoints.count / LogDirectoryWorker.linesPerSecond, LogDirectoryWorker.longestWriteIntervalSeconds)
-        loop.schedule(after: .seconds(Int64(max(seconds, 1)))) { [unowned self] in
+        loop.schedule(after: .seconds(1)) { [unowned self] in
             isWriteScheduled = false
+            guard isWriteDue(secondsWaited: secondsWaited + 1) else {
+                return writeSoon(secondsWaited: secondsWaited + 1)
+            }
             checkpoints.write()
             // A failed write is retried.
             if checkpoints.isDirty { writeSoon() }
         }
+    }
+
+    private func isWriteDue(secondsWaited: Int) -> Bool {
+        // After a crash, each log with an outdated recovery point is written and synced again.
+        if checkpoints.movedRecoveryPoints > checkpoints.count / 10, checkpoints.failure == nil { return true }
+        let interval = checkpoints.count / LogDirectoryWorker.linesPerSecond
+        return secondsWaited >= min(interval, LogDirectoryWorker.longestWriteIntervalSeconds)
     }
 
     // MARK: Names

@@ -35,8 +35,8 @@ public final class ReplicaRoles {
         guard let route = topics[hosted.topicID]?.route(hosted.id.partition) else { return }
         // The start of the log is a part of a role.
         hosted.tiering.applyMetadata()
-        let isBeingAdded = route.state.addingReplicas.contains(resources.environment.nodeID)
-        hosted.status.reassignmentCopyEnd = isBeingAdded ? hosted.status.reassignmentCopyEnd ?? .max : nil
+        hosted.status.reassignment.update(
+            isBeingAdded: route.state.addingReplicas.contains(resources.environment.nodeID))
         var assignment = resources.members.assignment(route.state)
         let isServing = hosted.replica.isLeader && hosted.replica.leaderEpoch == assignment.leaderEpoch
         hosted.status.isRecovering = assignment.role == .leader && !isServing && hosted.recovery.isDue
@@ -112,9 +112,17 @@ public final class ReplicaRoles {
     func start() {
         resources.loop.repeat(every: ReplicaRoles.lookInterval) { [unowned self] in
             lookAtDisks()
-            watched.removeAll { $0.replica.stopWatchingFollowersIfIdle() }
+            stopWatchingIdleLeaders()
             resources.outcomes.changing = watched
             if !resources.outcomes.changing.isEmpty { proposeInSyncReplicas() }
+        }
+    }
+
+    private func stopWatchingIdleLeaders() {
+        watched.removeAll { hosted in
+            let isIdle = hosted.replica.stopWatchingFollowersIfIdle()
+            if isIdle { hosted.releaseIdleMemory() }
+            return isIdle
         }
     }
 

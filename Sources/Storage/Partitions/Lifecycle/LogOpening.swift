@@ -32,16 +32,14 @@ struct LogOpening: Sendable {
         }
     }
 
-    /// Opens the logs of one log directory. Many of them share the syncs. Where that fails, each opening tries for itself, and
-    /// reports its own error.
+    /// Opens the logs of one log directory. Many of them share the syncs.
     private static func run(
         _ openings: [LogOpening], in directory: LogDirectory, _ environment: PartitionEnvironment, now: Int64
     ) -> [OpenedLog] {
         guard openings.count > separateSyncs, let volume = try? environment.fileSystem.volume(of: directory.path) else {
             return openings.map { $0.run(environment, now: now) }
         }
-        let new = openings.filter(\.isNew).map { (id: $0.id, topicID: $0.key.topicID) }
-        let created = new.count > separateSyncs ? (try? directory.createMissingPartitions(new)) ?? [] : []
+        let created = createDirectories(for: openings, in: directory)
         let logs = openings.map { opening in
             guard created.contains(opening.id) else { return opening.run(environment, now: now, defersSync: true) }
             let log = LogRecovery.emptyLog(
@@ -50,6 +48,15 @@ struct LogOpening: Sendable {
             return OpenedLog(key: opening.key, outcome: .success(log))
         }
         return sync(logs, on: volume)
+    }
+
+    /// Makes the directories of new partitions together, if they are many, and returns those that it has made. After a failure
+    /// there are none: each opening then tries for itself, and reports its own error.
+    private static func createDirectories(for openings: [LogOpening], in directory: LogDirectory) -> Set<TopicPartition>
+    {
+        let new = openings.filter(\.isNew).map { (id: $0.id, topicID: $0.key.topicID) }
+        guard new.count > separateSyncs else { return [] }
+        return (try? directory.createMissingPartitions(new)) ?? []
     }
 
     /// Makes recovered logs durable together. If that fails, those that needed it have failed to open.

@@ -130,7 +130,7 @@ final class PartitionOpener {
             return nil
         }
         partition.enter(.opening)
-        let rules = PartitionRules(entry.configuration, logs: resources.configuration.atStart.logs)
+        let rules = entry.rules(logs: resources.configuration.atStart.logs)
         return LogOpening(
             key: partition.key, id: partition.id, directory: partition.directory, configuration: rules.log,
             knowledge: partition.isNew ? .nothing : .fromStart)
@@ -197,7 +197,7 @@ final class PartitionOpener {
             highWatermark: recovered.highWatermark)
         let hosted = HostedPartition(
             replica, directory: partition.directory,
-            rules: PartitionRules(entry.configuration, logs: resources.configuration.atStart.logs),
+            rules: entry.rules(logs: resources.configuration.atStart.logs),
             metrics: entry.metrics, resources)
         entry.partitions[number].hosted = hosted
         if recovered.isCheckpointWrong { resources.keep(hosted.checkpoint) { _ in } }

@@ -54,9 +54,10 @@ public final class HostedPartition {
     /// The bytes per second that clients have exchanged with this leader lately; 0 for a follower.
     public var trafficRate: Int64 { replica.isLeader ? traffic.rate(now: resources.nowMs) : 0 }
 
-    func reconfigure(_ configuration: TopicConfiguration) {
+    /// Called when the configuration of the topic has changed.
+    func applyRules(of topic: TopicEntry) {
         let before = rules.log
-        rules = PartitionRules(configuration, logs: resources.configuration.atStart.logs)
+        rules = topic.rules(logs: resources.configuration.atStart.logs)
         log.configure(rules.log)
         replica.minimumInSyncReplicas = rules.minimumInSyncReplicas
         if rules.log.flushMessages < before.flushMessages { resources.disk.requestSync(self) }
@@ -105,6 +106,12 @@ public final class HostedPartition {
         following.failAll()
         tail.clear()
         resources.disk.descriptors.remove(log)
+    }
+
+    /// Frees what a leader has kept for its followers and its next append, now that they have all records.
+    func releaseIdleMemory() {
+        replica.releaseSpareMemory()
+        if replica.consumers.subscribers.members.isEmpty { tail.clear() }
     }
 
     /// KIP-320: nil where the epoch that a client knows is the current one, or the client knows none.

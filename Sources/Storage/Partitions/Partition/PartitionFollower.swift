@@ -136,7 +136,7 @@ public struct PartitionFollower {
     public func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64) {
         // Responses still arrive while the log is closed for the end of a move.
         guard !replica.isClosed else { return }
-        if hosted.status.reassignmentCopyEnd == .max { hosted.status.reassignmentCopyEnd = highWatermark }
+        hosted.status.reassignment.leaderReported(highWatermark: highWatermark)
         replica.leaderReported(
             highWatermark: highWatermark, logStartOffset: logStartOffset, into: &resources.outcomes.acknowledgements)
         hosted.retention.followLeaderStart()

@@ -2,8 +2,8 @@ import LogStorage
 public import MartletConfiguration
 public import Records
 
-/// A topic's configuration in the forms in which the parts of a partition read it.
-struct PartitionRules {
+/// A topic's configuration in the forms in which the parts of a partition read it. The partitions of a topic on one shard share it.
+final class PartitionRules {
     let preparer: BatchPreparer
     let log: LogConfiguration
     let minimumInSyncReplicas: Int

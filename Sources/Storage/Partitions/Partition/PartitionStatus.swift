@@ -18,9 +18,7 @@ struct PartitionStatus {
     var isCompactionPaused = false
     /// When the last full copy to the bucket has ended, in milliseconds since 1970.
     var fullCopyEndTime = Int64.min
-    /// While a reassignment is adding this replica: the leader's high watermark when the replica first heard of it, or
-    /// `Int64.max` until then.
-    var reassignmentCopyEnd: Int64?
+    var reassignment = ReassignmentPhase.none
     /// How many truncations of the log have begun.
     var truncations = 0
     /// Queries of the log that wait for the end of its truncation.
@@ -38,6 +36,37 @@ enum MovePhase {
     case copying
     /// It accepts no more batches until all that it has is durable and copied.
     case draining
+}
+
+/// The phase of a replica that a reassignment adds.
+enum ReassignmentPhase {
+    /// No reassignment is adding the replica.
+    case none
+    /// The replica has had no response from the leader yet.
+    case beginning
+    /// The leader's first response had this high watermark.
+    case copying(upTo: Int64)
+
+    mutating func update(isBeingAdded: Bool) {
+        if !isBeingAdded {
+            self = .none
+        } else if case .none = self {
+            self = .beginning
+        }
+    }
+
+    mutating func leaderReported(highWatermark: Int64) {
+        if case .beginning = self { self = .copying(upTo: highWatermark) }
+    }
+
+    /// Whether a log with this end has only records that the partition had when the reassignment began.
+    func isCopyingOldRecords(logEndOffset: Int64) -> Bool {
+        switch self {
+        case .none: false
+        case .beginning: true
+        case .copying(let end): logEndOffset <= end
+        }
+    }
 }
 
 /// The phase of the repair of a partition's damaged records.

@@ -55,7 +55,7 @@ struct ReplicationThrottle {
     /// It applies to the records that the partition had when its move began. If it applied to later ones too, a partition that is
     /// written faster than the limit would never finish its move.
     private var balancerLimit: Int64? {
-        guard let copyEnd = hosted.status.reassignmentCopyEnd, hosted.log.logEndOffset <= copyEnd else { return nil }
+        guard hosted.status.reassignment.isCopyingOldRecords(logEndOffset: hosted.log.logEndOffset) else { return nil }
         let balancer = hosted.resources.configuration.current.balancer
         return balancer.isEnabled ? balancer.bytesPerSecond : nil
     }

@@ -14,6 +14,8 @@ public final class TopicEntry {
     public let isInternal: Bool
     public let metrics: TopicMetrics
     public private(set) var configuration: TopicConfiguration
+    /// Made from `configuration` when the first partition of this shard needs them.
+    private var cachedRules: PartitionRules?
     /// From `configuration`, which is too large to copy for each request.
     public private(set) var validatesSchemas: Bool
     /// Whether the topic stores its batches in a codec of its own choice; from `configuration` too.
@@ -38,7 +40,15 @@ public final class TopicEntry {
         self.configuration = configuration
         validatesSchemas = configuration.schemaValidation.isOn
         setsCompression = configuration.compressionType != .producer
-        for route in partitions { route.hosted?.reconfigure(configuration) }
+        cachedRules = nil
+        for route in partitions { route.hosted?.applyRules(of: self) }
+    }
+
+    /// - Parameter logs: the broker's settings at its start.
+    func rules(logs: BrokerConfiguration.Logs) -> PartitionRules {
+        let rules = cachedRules ?? PartitionRules(configuration, logs: logs)
+        cachedRules = rules
+        return rules
     }
 
     func applyFirstOwnOffsets(from mirrors: MirrorsImage) {

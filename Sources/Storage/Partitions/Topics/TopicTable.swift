@@ -1,5 +1,6 @@
 public import Bytes
 public import KafkaProtocol
+import MartletConfiguration
 import Metadata
 import Replication
 
@@ -29,6 +30,12 @@ public final class TopicTable {
     /// The partitions whose logs are open on this shard.
     public var hosted: some Sequence<HostedPartition> {
         byID.values.lazy.flatMap { topic in topic.partitions.indices.compactMap { topic.partitions[$0].hosted } }
+    }
+
+    /// Those of `hosted` whose topics are compacted.
+    var compacted: [HostedPartition] {
+        let topics = byID.values.filter { $0.configuration.cleanupPolicy.contains(.compact) }
+        return topics.flatMap { $0.partitions.compactMap(\.hosted) }
     }
 
     /// Visits `hosted`, several times faster than a loop in another module.

@@ -78,6 +78,15 @@ import Testing
         #expect(cache.memoryBytes == 0)
     }
 
+    @Test(arguments: [0, 50_000]) func theCacheGrowsWithTheCluster(partitionCount: Int) {
+        var generator = SystemRandomNumberGenerator()
+        var cache = FetchSessionCache(capacity: 1_000, shard: 0, shardCount: 1)
+        cache.clusterPartitionCount = partitionCount
+        let session = cache.open(
+            for: targets(100_000, name: ""), usesTopicIDs: false, isPrivileged: true, now: 0, using: &generator)
+        #expect((session != nil) == (partitionCount > 0))
+    }
+
     /// A few partitions are searched one by one, many by a table.
     @Test(arguments: [3, 8, 9, 30]) func aSessionKnowsEachOfItsPartitions(count: Int32) throws {
         var cache = FetchSessionCache(capacity: 1, shard: 0, shardCount: 1)

@@ -2,6 +2,7 @@ import Bytes
 import Files
 import LogStorage
 import Records
+import SimulatedDisk
 import Simulator
 import Testing
 
@@ -219,9 +220,33 @@ struct LogTests {
         #expect(harness.log.openFileCount == 0)
         #expect(try harness.append(Batch()).baseOffset == 100)
         #expect(try harness.offsets().count == 101)
-        let descriptors = LogDescriptors(limit: 1)
-        descriptors.touch(harness.log)
+    }
+
+    @Test func aLogThatIsUsedAgainAndAgainKeepsItsFile() throws {
+        let descriptors = LogDescriptors(limit: 4)
+        var others: [LogHarness] = []
+        for _ in 0..<4 { others.append(try useNewLog(descriptors)) }
         descriptors.trim()
-        #expect(harness.log.openFileCount == 0)
+        #expect(descriptors.isFull && others.allSatisfy { $0.log.isActiveSegmentOpen })
+        var closings = 0
+        for _ in 0..<40 {
+            try harness.append(Batch())
+            descriptors.touch(harness.log)
+            others.append(try useNewLog(descriptors))
+            descriptors.trim()
+            #expect((others + [harness]).count { $0.log.isActiveSegmentOpen } == 4)
+            if !harness.log.isActiveSegmentOpen { closings += 1 }
+        }
+        // The hand may go round twice in one call, when all logs were used since its last visit.
+        #expect(closings < 10)
+        for other in others { descriptors.remove(other.log) }
+        #expect(!descriptors.isFull)
+    }
+
+    private func useNewLog(_ descriptors: LogDescriptors) throws -> LogHarness {
+        let other = try LogHarness(SimulatedFileSystem(), "/t-0")
+        try other.append(Batch())
+        descriptors.touch(other.log)
+        return other
     }
 }

@@ -119,6 +119,28 @@ private final class LoggedHarness {
         #expect(logged.log.syncedOffset == 1 && logged.log.failure != nil)
     }
 
+    @Test func aFlushCanLeaveItsFileClosed() throws {
+        let logged = try LoggedHarness()
+        logged.log.closeIdleFiles()
+        try logged.buffer()
+        #expect(logged.log.isSeldomWritten && !logged.log.needsVolumeSync)
+        try #require(logged.log.takeFlushWithoutOpening()).perform()
+        logged.log.flushEnded(isWritten: true)
+        #expect(logged.log.openFileCount == 0 && logged.log.needsVolumeSync)
+        #expect(try logged.harness.content(LoggedHarness.segment).count == 2 * Batch().bytes.count)
+    }
+
+    @Test(arguments: [false, true]) func leaderEpochsAreOverwrittenOnlyIfTheyCanBeRebuilt(isStartMoved: Bool) throws {
+        let logged = try LoggedHarness()
+        try logged.buffer(leaderEpoch: 1)
+        try logged.buffer(leaderEpoch: 2)
+        try logged.flush()
+        if isStartMoved { _ = logged.log.deleteRecords(before: 1) }
+        logged.log.requestSyncOfLoggedWrites()
+        let sync = try #require(logged.log.takeSync(now: logged.harness.now))
+        #expect(try sync.prepare(forVolumeSync: true).hasTemporaryEpochs == isStartMoved)
+    }
+
     @Test func aConfirmationBehindARefusedWriteWaitsForTheSync() throws {
         let logged = try LoggedHarness()
         let (first, second) = (try logged.buffer(), try logged.buffer())

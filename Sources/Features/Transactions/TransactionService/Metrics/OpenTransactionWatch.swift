@@ -37,10 +37,8 @@ final class OpenTransactionWatch {
     func measure() -> [HeldPartition] {
         let before = exchange(&seen, with: [:])
         var held: [HeldPartition] = []
-        for hosted in topics.hosted {
-            guard let producer = hosted.log.oldestOpenTransaction, let start = producer.transactionStart else {
-                continue
-            }
+        topics.forEachHosted { hosted in
+            guard let producer = hosted.log.oldestOpenTransaction, let start = producer.transactionStart else { return }
             let key = hosted.key
             var since = loop.nowMs
             if let earlier = before[key], earlier.firstOffset == start { since = earlier.since }
