@@ -7,12 +7,18 @@ import Simulator
 ///
 ///     Simulate MODEL FIRST COUNT      so many seeds, or as many as begin within a time of the processor: `30s`
 ///     Simulate list                   prints the names of the models
+///     Simulate large BROKERS PARTITIONS   runs the control plane of such a cluster, and prints what each step costs
 ///
 /// The order of sets and dictionaries is a part of what a seed repeats, so `SWIFT_DETERMINISTIC_HASHING=1` has to be set.
 @main struct Simulate {
     static func main() throws {
         let arguments = CommandLine.arguments.dropFirst()
         if arguments == ["list"] { return print(Model.allCases.map(\.rawValue).joined(separator: "\n")) }
+        if arguments.count == 3, arguments.first == "large", let brokerCount = Int(arguments[2]), brokerCount >= 6,
+            let partitionCount = Int(arguments[3])
+        {
+            return try runLargeCluster(brokerCount: brokerCount, partitionCount: partitionCount)
+        }
         guard arguments.count == 3, getenv("SWIFT_DETERMINISTIC_HASHING") != nil,
             let model = arguments.first.flatMap(Model.init), let first = UInt64(arguments[2]),
             let limit = Limit(arguments[3])
@@ -42,6 +48,18 @@ import Simulator
         let time = "\((clock() - begin) / 1_000_000) s, \(simulated.nanoseconds / 1_000_000_000) s simulated"
         print("\(count) seeds of \(model.rawValue) from \(first) on: \(failed.count) failed, \(time)")
         exit(failed.isEmpty ? 0 : 1)
+    }
+
+    private static func runLargeCluster(brokerCount: Int, partitionCount: Int) throws {
+        print("| step | records | simulated ms | processor ms for each broker |")
+        print("|---|--:|--:|--:|")
+        var begin = clock()
+        try LargeClusterRun(brokerCount: brokerCount, partitionCount: partitionCount).run { step in
+            let processorMs = (clock() - begin) / 1_000 / brokerCount
+            print("| \(step.name) | \(step.records) | \(step.milliseconds) | \(processorMs) |")
+            fflush(nil)
+            begin = clock()
+        }
     }
 }
 

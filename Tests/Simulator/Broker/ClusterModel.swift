@@ -63,6 +63,8 @@ struct ClusterModel {
     var hasShrunk = false
     /// Until this moment clients pause for seconds between their requests.
     var calmUntil = MonotonicTime(nanoseconds: 0)
+    /// Whether clients must not begin reassignments.
+    var areMovesPaused = false
     /// Connections that a client has and did not see closed.
     var connections = 0
     /// Records that were acknowledged.

@@ -18,6 +18,8 @@ package struct ClusterModelRun: ModelRun {
     let etcd = SimulatedEtcd()
     let metadata: CurrentMetadata
     let audit = ReplicaAudit()
+    private let moves = MoveAudit()
+    private let hasBalancer: Bool
     let members: [ClusterMember]
     var generator: SeededGenerator
     /// What may go wrong.
@@ -51,6 +53,7 @@ package struct ClusterModelRun: ModelRun {
     init(seed: UInt64, size: Int?, _ moreSettings: [(String, String)]) throws {
         var generator = SeededGenerator(seed: seed)
         smallThresholds = Threshold.small(withSeed: seed)
+        hasBalancer = moreSettings.contains { $0.0 == "martlet.balancer.enable" }
         simulation = Simulation(seed: generator.next())
         metadata = CurrentMetadata(of: "test", in: etcd)
         let settings = [
@@ -85,6 +88,7 @@ package struct ClusterModelRun: ModelRun {
             try start(ConsumerMachine(seed: generator.next()))
         }
         if generator.chance(0.3) {
+            moves.hasManualMoves = true
             try start(ReassignmentMachine(brokers: members.map { Int32($0.id) }, seed: generator.next()))
         }
         for member in 0..<2 as Range<Int32> {
@@ -143,6 +147,9 @@ package struct ClusterModelRun: ModelRun {
     /// Waits until all brokers serve, and each replica is in sync.
     func heal() throws {
         try repair()
+        // The balancer's throttle slows a client's moves down too. If those went on, one would always be under way.
+        world.change { $0.areMovesPaused = hasBalancer }
+        defer { world.change { $0.areMovesPaused = false } }
         let problem = { [metadata, members] () -> String? in
             let image = metadata.image
             for member in members where !member.hasStarted || image.brokers[member.node]?.isFenced != false {
@@ -154,7 +161,7 @@ package struct ClusterModelRun: ModelRun {
                     || partition.inSyncReplicas.count < partition.replicas.count
                 {
                     return
-                        "\(topic.name)-\(index) is led by \(partition.leader), in sync are \(partition.inSyncReplicas)"
+                        "\(topic.name)-\(index) is led by \(partition.leader), in sync are \(partition.inSyncReplicas) of \(partition.replicas)"
                 }
             }
             return image.topics.count == 0 ? "there is no topic" : nil
@@ -242,7 +249,10 @@ package struct ClusterModelRun: ModelRun {
     func step(until end: MonotonicTime, or isDone: () -> Bool = { false }) throws {
         while simulation.now < end, !isDone() {
             simulation.step(until: end)
-            if metadata.update() { audit.take(metadata.image) }
+            if metadata.update() {
+                audit.take(metadata.image)
+                try moves.check(metadata.image)
+            }
             if let failure = audit.failure ?? world.change({ $0.failure }) { throw failure }
         }
         for member in members { try member.check() }

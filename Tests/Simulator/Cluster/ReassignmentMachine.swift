@@ -13,6 +13,7 @@ struct ReassignmentMachine: ClientMachine {
     }
 
     mutating func next(outstanding: Int, _ model: inout ClusterModel) throws -> ClientRequest<String>? {
+        guard !model.areMovesPaused else { return nil }
         guard outstanding == 0, generator.chance(0.02), let place = model.places.randomElement(using: &generator) else {
             return nil
         }

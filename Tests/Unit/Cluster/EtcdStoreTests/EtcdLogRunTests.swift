@@ -44,6 +44,14 @@ import Testing
         #expect(try Model.etcdLog.failure(of: 958_412_551)?.description == nil)
     }
 
+    /// `Simulate large 100 500000` runs the same at the size that CLUSTER.md reports.
+    @Test func theControlPlaneGetsThroughTheLossOfARack() throws {
+        var steps: [LargeClusterRun.Step] = []
+        try LargeClusterRun(brokerCount: 9, partitionCount: 1_000).run { steps.append($0) }
+        // Each partition has a replica in the rack, and three brokers are fenced.
+        #expect(steps.first { $0.name == "a rack dies" }?.records == 1_003)
+    }
+
     /// Near brokers win every race against a distant one. It gets its turn all the same.
     @Test func aDistantBrokerGetsItsTurn() throws {
         let (distant, near) = try DistantBrokerRun(seed: TestSettings.seed).run()
