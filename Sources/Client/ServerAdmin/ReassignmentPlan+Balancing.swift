@@ -18,6 +18,7 @@ extension ReassignmentPlan {
                 advice: "Run the command as a user who may describe all topics.")
         }
         obstacles = balancer.obstacles
+        obstacles += balancer.brokersInMaintenance.map { "broker \($0) is in maintenance, so it is left as it is" }
         for move in balancer.moves {
             let partition = TopicPartition(topic: move.topic, partition: move.partition)
             // Somebody else may have moved the partition between the two requests.

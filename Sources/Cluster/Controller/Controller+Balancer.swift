@@ -1,4 +1,5 @@
 import Bytes
+import MartletConfiguration
 import Metadata
 
 /// New replicas for a partition, as the balancer has planned them.
@@ -39,6 +40,20 @@ extension Controller {
             if !records.isEmpty { result.reply.append(reassignment) }
         }
         return result
+    }
+
+    /// Ends the maintenance of a broker that has left the cluster without replicas. A later broker with its id would otherwise get
+    /// none from the balancer.
+    func endMaintenance(ofRemoved broker: NodeID) -> [MetadataRecord] {
+        let key = BrokerSetting.balancerMaintenanceBrokers.name
+        let listed = image.configuration(of: .allBrokers)[key]?.split(separator: ",") ?? []
+        let others = listed.filter { entry in Int32(entry.filter { $0 != " " }) != broker.rawValue }
+        guard others.count < listed.count else { return [] }
+        let hasReplicas = image.topics.all.contains { $0.partitions.contains { $0.replicas.contains(broker) } }
+        guard !hasReplicas else { return [] }
+        var update = SettingsUpdate(self)
+        update.set(key, of: .allBrokers, to: others.isEmpty ? nil : others.joined(separator: ","))
+        return update.records
     }
 
     private func records(for reassignment: PlannedReassignment, plannedFrom planned: ClusterImage) -> [MetadataRecord] {

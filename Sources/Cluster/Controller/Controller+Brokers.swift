@@ -102,8 +102,8 @@ extension Controller {
                 partition.unreliable = broker.id
                 partition.removeInSync(broker.id)
             })
-        return ControllerResult(
-            records: [.brokerUnregistration(record)] + changes + next.releaseInternalFactors(), reply: reply)
+        let settings = next.releaseInternalFactors() + next.endMaintenance(ofRemoved: broker.id)
+        return ControllerResult(records: [.brokerUnregistration(record)] + changes + settings, reply: reply)
     }
 }
 

@@ -63,6 +63,7 @@ WITHOUT_RIGHTS = {
     **dict.fromkeys(["listTopics", "listGroups", "listSubjects", "listTransactions"], ({}, EMPTY)),
     **dict.fromkeys(
         [
+            "getBalancerPlan",
             "listBrokerSettings",
             "getTopic",
             "deleteTopic",

@@ -48,9 +48,11 @@ package final class ClusterExamination {
     private func queryFenced(_ cluster: ClusterMetadata) {
         client.admin.cluster.describeBrokers { result in
             if case .success(let brokers) = result { self.facts.fenced = brokers.filter(\.isFenced) }
+            self.facts.fencedWithoutReplicas = Set(
+                self.facts.fenced.map(\.id).filter { cluster.replicaCount(of: $0) == 0 })
             self.client.admin.acls.describe { result in
                 self.facts.acls = (try? result.get()) ?? []
-                self.queryMinimums(cluster)
+                self.queryMoves(cluster)
             }
         }
     }
@@ -60,10 +62,16 @@ package final class ClusterExamination {
         completion()
     }
 
-    private func queryMinimums(_ cluster: ClusterMetadata) {
+    private func queryMoves(_ cluster: ClusterMetadata) {
+        client.admin.reassignments.list(at: .any) { result in
+            self.queryMinimums(cluster, moving: (try? result.get()) ?? [:])
+        }
+    }
+
+    private func queryMinimums(_ cluster: ClusterMetadata, moving: [TopicPartition: OngoingReassignment]) {
         let replicated = cluster.topics.values.filter { $0.partitions.contains { $0.replicas.count > 1 } }
         client.admin.topics.minimumInSyncReplicas(of: replicated.map(\.name).sorted()) { minimums in
-            self.facts.partitions = ClusterFacts.Partitions(cluster, minimums: minimums)
+            self.facts.partitions = ClusterFacts.Partitions(cluster, minimums: minimums, moving: moving)
             self.client.admin.topics.awaitedBrokers(of: cluster.offlineTopics) { awaited in
                 self.facts.partitions.awaited = awaited
                 self.queryQueues()

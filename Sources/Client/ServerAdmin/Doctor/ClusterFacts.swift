@@ -77,6 +77,8 @@ package struct ClusterFacts: Sendable {
     var acls: [AclBinding] = []
     /// Brokers that the cluster takes for dead.
     var fenced: [RegisteredBroker] = []
+    /// Those of them that have no replicas, as far as this user may describe the topics.
+    var fencedWithoutReplicas: Set<Int32> = []
     var partitions = Partitions()
     var blockedQueues: [BlockedQueue] = []
     /// nil for brokers that are not Martlet's, or a user who may not describe the cluster.
@@ -87,19 +89,23 @@ package struct ClusterFacts: Sendable {
 }
 
 extension ClusterFacts.Partitions {
-    /// - Parameter minimums: min.insync.replicas by topic. Other topics are not checked for it.
-    init(_ cluster: ClusterMetadata, minimums: [String: Int]) {
+    /// - Parameters:
+    ///   - minimums: min.insync.replicas by topic. Other topics are not checked for it.
+    ///   - moving: the moves under way. A replica that one of them adds is not expected to be in sync.
+    init(_ cluster: ClusterMetadata, minimums: [String: Int], moving: [TopicPartition: OngoingReassignment]) {
         for topic in cluster.topics.values.sorted(by: { $0.name < $1.name }) {
             for partition in topic.partitions {
                 count += 1
                 var name: String { "\(topic.name)-\(partition.index)" }
+                let adding = moving[TopicPartition(topic: topic.name, partition: partition.index)]?.adding ?? []
+                let replicaCount = partition.replicas.count - adding.count
                 if partition.leader == nil {
                     withoutLeader.append(name)
                 } else if let minimum = minimums[topic.name],
-                    partition.inSyncReplicas.count < min(minimum, partition.replicas.count)
+                    partition.inSyncReplicas.count < min(minimum, replicaCount)
                 {
                     belowMinimum.append(name)
-                } else if partition.inSyncReplicas.count < partition.replicas.count {
+                } else if partition.inSyncReplicas.count < replicaCount {
                     behind.append(name)
                 }
             }

@@ -22,7 +22,7 @@ extension Diagnosis {
         for obstacle in balancer.obstacles where balancer.isEnabled {
             find(
                 .note, "balancer.obstacle", "the balancer has to wait: \(obstacle)",
-                why: "It goes on by itself when that has changed.", fix: "martlet cluster brokers")
+                why: "The balancer continues by itself when this is over.", fix: "martlet cluster brokers")
         }
         for broker in balancer.brokersInMaintenance {
             find(

@@ -2,6 +2,7 @@ import Admin
 import Bytes
 import KafkaClientCore
 import KafkaConnections
+import KafkaMessages
 import PlainText
 import Runtime
 
@@ -43,7 +44,7 @@ extension Diagnosis {
             examineLogs(of: node)
             examineDamage(of: node)
         }
-        for broker in cluster.fenced { examineFenced(broker) }
+        for broker in cluster.fenced { examineFenced(broker, in: cluster) }
         examineVersions(cluster.nodes)
         examineAcls(of: cluster)
         examine(cluster.partitions)
@@ -89,15 +90,24 @@ extension Diagnosis {
         }
     }
 
-    private mutating func examineFenced(_ broker: RegisteredBroker) {
+    private mutating func examineFenced(_ broker: RegisteredBroker, in cluster: ClusterFacts) {
         observe("broker", "\(broker.id) at \(broker.endpoint): dead")
+        let what = "broker \(broker.id) at \(broker.endpoint) is down (fenced)"
+        let removal = "martlet cluster remove \(broker.id)"
+        guard !cluster.fencedWithoutReplicas.contains(broker.id) else {
+            return find(
+                .error, "broker.fenced", what, why: "It has no replicas, so no partition depends on it.",
+                fix: "start it; its log says why it ended. If it is gone for good: \(removal)")
+        }
+        let isReplaced = cluster.balancer.map { $0.isEnabled && !$0.brokersInMaintenance.contains(broker.id) } ?? false
+        let replacement =
+            isReplaced
+            ? "the balancer replaces its replicas after martlet.balancer.broker.timeout.ms"
+            : "martlet cluster drain \(broker.id)"
         find(
-            .error, "broker.fenced", "the other brokers take broker \(broker.id) at \(broker.endpoint) for dead",
+            .error, "broker.fenced", what,
             why: "It leads nothing, and its replicas fall behind. Partitions without another replica are offline.",
-            fix: """
-                start it; its log says why it ended. If it is gone for good: martlet cluster drain \(broker.id), then \
-                martlet cluster remove \(broker.id)
-                """)
+            fix: "start it; its log says why it ended. If it is gone for good: \(replacement), then \(removal)")
     }
 
     private mutating func examineDirectories(of node: ClusterFacts.Node) {

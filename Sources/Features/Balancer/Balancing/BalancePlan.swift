@@ -49,6 +49,8 @@ package struct BalancePlan: Sendable {
         case noSubstitute(broker: NodeID, partitions: Int)
         /// A disk stays above the limit.
         case diskStaysFull(broker: NodeID, percent: Int)
+        /// So many partitions should move, but have moved too recently.
+        case recentlyMoved(partitions: Int)
     }
 
     /// The most urgent first.
@@ -88,6 +90,8 @@ extension BalancePlan.Obstacle: CustomStringConvertible {
             """
         case .diskStaysFull(let broker, let percent):
             "a disk of broker \(broker) stays \(percent) % full, because no more of its replicas can move now"
+        case .recentlyMoved(let partitions):
+            "\(counted(partitions, "partition")) should move, but not so soon after the last move"
         }
     }
 

@@ -6,6 +6,20 @@ extension BalancePlanner {
         case replicas, leaders
     }
 
+    /// What a move has to do for the partition's own topic.
+    private enum TopicRule: CaseIterable {
+        case makesItMoreEven, keepsItAsEven, none
+
+        /// - Parameter surplus: how many more the source has of the topic than the target.
+        func allows(surplus: Int) -> Bool {
+            switch self {
+            case .makesItMoreEven: surplus >= 2
+            case .keepsItAsEven: surplus >= 1
+            case .none: true
+            }
+        }
+    }
+
     /// Counts are evened out if the highest and the lowest differ by more than this part of the mean.
     private static let countTolerance = 0.1
 
@@ -24,19 +38,19 @@ extension BalancePlanner {
         for index in placement.partitions.indices {
             for broker in holders(counted, of: index) { topicCounts[placement.partitions[index].id.topic, broker] += 1 }
         }
-        for topicGap in [2, 1, Int.min] { pass(counted, topicGap: topicGap, across: mean, topicCounts: &topicCounts) }
+        for rule in TopicRule.allCases { pass(counted, topicRule: rule, across: mean, topicCounts: &topicCounts) }
         var hasChanged = true
-        while hasChanged { hasChanged = pass(counted, topicGap: .min, across: nil, topicCounts: &topicCounts) }
+        while hasChanged { hasChanged = pass(counted, topicRule: .none, across: nil, topicCounts: &topicCounts) }
     }
 
     /// Goes through the partitions, the smallest first, and hands each to the broker with the lowest count that can take it.
     ///
-    /// - Parameters:
-    ///   - topicGap: by how much the source must exceed the target in the partition's topic.
-    ///   - mean: if given, the source must be above it and the target below it.
+    /// - Parameter mean: if given, the source must be above it and the target below it.
     /// - Returns: whether anything has changed.
     @discardableResult
-    private mutating func pass(_ counted: Counted, topicGap: Int, across mean: Double?, topicCounts: inout TopicCounts)
+    private mutating func pass(
+        _ counted: Counted, topicRule: TopicRule, across mean: Double?, topicCounts: inout TopicCounts
+    )
         -> Bool
     {
         let trafficGoal = trafficLimits.goal
@@ -53,8 +67,9 @@ extension BalancePlanner {
                 let forbiddenRacks = counted == .replicas ? placement.forbiddenRacks(for: index, leaving: source) : []
                 let target = targets.first { target in
                     guard !forbiddenRacks.contains(target.rack) else { return false }
-                    guard placement.replicas[index].contains(target.id) == (counted == .leaders) else { return false }
-                    guard topicCounts[topic, source] - topicCounts[topic, target.id] >= topicGap else { return false }
+                    guard canHold(counted, of: index, broker: target.id) else { return false }
+                    let surplus = topicCounts[topic, source] - topicCounts[topic, target.id]
+                    guard topicRule.allows(surplus: surplus) else { return false }
                     return canHandOver(counted, of: index, from: source, to: target.id, trafficGoal: trafficGoal)
                 }
                 guard let target = target?.id else { continue }
@@ -66,6 +81,12 @@ extension BalancePlanner {
             }
         }
         return hasChanged
+    }
+
+    /// Only a replica can lead, and a broker has at most one replica of a partition.
+    private func canHold(_ counted: Counted, of index: Int, broker: NodeID) -> Bool {
+        let hasReplica = placement.replicas[index].contains(broker)
+        return counted == .leaders ? hasReplica : !hasReplica
     }
 
     /// Whether the target can take the partition's traffic and bytes.

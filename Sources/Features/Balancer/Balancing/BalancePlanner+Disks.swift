@@ -56,8 +56,8 @@ extension BalancePlanner {
             Double(partitions[index].size) / Double(totalBytes)
         }
         let candidates = replicas.filter { index in
-            let isMissing = !placement.partitions[index].inSyncReplicas.contains(broker)
-            return placement.isMovable(index) && (isMissing || !onlyRepairs)
+            guard onlyRepairs else { return placement.isMovable(index) }
+            return placement.isRepairable(index) && !placement.partitions[index].inSyncReplicas.contains(broker)
         }
         let reason = BalancePlan.Reason(kind: onlyRepairs ? .fullDisk : .diskUsage, broker: broker)
         for index in candidates.reversed() where share(index) <= usage(of: directory, on: broker) - diskGoal {

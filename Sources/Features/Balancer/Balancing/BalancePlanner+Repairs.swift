@@ -1,3 +1,4 @@
+import BugInjection
 import Bytes
 
 /// Replaces all replicas of a broker.
@@ -12,7 +13,7 @@ extension BalancePlanner {
         for index in mostEndangeredFirst(affected) {
             for broker in placement.replicas[index].filter(isLost) {
                 // The lost broker may have the only complete copy, which a move would delete when it comes back.
-                guard placement.partitions[index].leader != .none else {
+                guard placement.partitions[index].leader != .none || PlantedBug.leaderlessPartitionMoved.isOn else {
                     leaderless[broker, default: 0] += 1
                     continue
                 }

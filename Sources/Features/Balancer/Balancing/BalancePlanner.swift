@@ -27,6 +27,17 @@ package struct BalancePlanner {
     ///
     /// - Parameter diskLimitPercent: `martlet.balancer.disk.percent`.
     package static func plan(_ cluster: ClusterLoad, diskLimitPercent: Int) -> BalancePlan {
+        var plan = pursueGoals(in: cluster, diskLimitPercent: diskLimitPercent)
+        guard plan.moves.isEmpty, cluster.partitions.contains(where: \.wasMovedRecently) else { return plan }
+        // A plan without moves and without obstacles says that the cluster is balanced.
+        var later = cluster
+        for index in later.partitions.indices { later.partitions[index].wasMovedRecently = false }
+        let postponed = pursueGoals(in: later, diskLimitPercent: diskLimitPercent).moves.count
+        if postponed > 0 { plan.obstacles.append(.recentlyMoved(partitions: postponed)) }
+        return plan
+    }
+
+    private static func pursueGoals(in cluster: ClusterLoad, diskLimitPercent: Int) -> BalancePlan {
         var planner = BalancePlanner(cluster, diskLimitPercent: diskLimitPercent)
         planner.replaceLostBrokers()
         let impediments = impediments(in: cluster)

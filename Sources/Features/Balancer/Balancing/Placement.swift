@@ -72,11 +72,11 @@ struct Placement {
 
     // MARK: What is allowed
 
+    /// Whether a replica on a full disk may be replaced.
+    func isRepairable(_ index: Int) -> Bool { partitions[index].leader != .none && !partitions[index].isMoving }
+
     /// Whether a partition may change for the sake of balance.
-    func isMovable(_ index: Int) -> Bool {
-        let partition = partitions[index]
-        return partition.leader != .none && !partition.isMoving && !partition.wasMovedRecently
-    }
+    func isMovable(_ index: Int) -> Bool { isRepairable(index) && !partitions[index].wasMovedRecently }
 
     /// The number of racks on which a partition would be, with `target` in the place of `source`.
     func rackCount(of index: Int, replacing source: NodeID, by target: NodeID) -> Int {

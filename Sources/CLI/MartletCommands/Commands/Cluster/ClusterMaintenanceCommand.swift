@@ -11,7 +11,8 @@ struct ClusterMaintenanceCommand: ParsableCommand {
             commandName: "maintenance", abstract: "Keep the replicas of a broker in place while it is worked on",
             discussion: """
                 The balancer does not replace the replicas of a broker in maintenance, however long it is away, and gives it \
-                no others. The broker may be running or dead. Moves that have begun go on.
+                no new replicas. The broker may be running or dead. Moves that have begun go on, and 'martlet cluster drain' \
+                still works.
                 """,
             examples: [
                 Example("before a long repair of broker 3", "martlet cluster maintenance 3"),
@@ -43,7 +44,7 @@ struct ClusterMaintenanceCommand: ParsableCommand {
     private func setMaintenance(_ session: ClusterSession) {
         let balancer = BalancerAdmin(client: session.client)
         session.call({ balancer.setMaintenance(of: node, isInMaintenance: !end, completion: $0) }) { _ in
-            let text = "broker \(node) is \(end ? "not in" : "in") maintenance\n"
+            let text = end ? "the maintenance of broker \(node) has ended\n" : "broker \(node) is in maintenance\n"
             session.write(
                 output.choose(text, result: "changed", ["broker": .integer(node), "maintenance": .bool(!end)]))
             session.finish()

@@ -89,7 +89,9 @@ struct ReassignmentRun {
         let (moves, elections, followed) = (plan.moves, reassignment.elections, reassignment.followed)
         let output = options.output
         var text = moves.isEmpty ? "" : plan.text
-        if !elections.isEmpty { text += "\(counted(elections.count, "partition")) can get the preferred leader\n" }
+        if !elections.isEmpty {
+            text += "\(counted(elections.count, "partition")) will switch to the preferred leader\n"
+        }
         session.write(
             output.choose(
                 text, result: "planned", ["moves": .array(moves.map(\.json)), "elections": .integer(elections.count)]))

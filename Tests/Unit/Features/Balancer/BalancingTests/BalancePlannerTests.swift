@@ -96,6 +96,7 @@ import Testing
         var cluster = ClusterLoad(brokerCount: 3, replicas: [[2, 1]])
         cluster.partitions[0].measure(size: 10 * gigabyte, traffic: 0)
         cluster.partitions[0].inSyncReplicas = [2]
+        cluster.partitions[0].wasMovedRecently = true
         cluster.measureDisks(totalBytes: 100 * gigabyte)
         cluster[broker: 1].disks[0]?.usedBytes = 100 * gigabyte
         #expect(cluster.plan.moves.map(\.to) == [[2, 3]] && cluster.plan.moves.allSatisfy(\.reason.isRepair))
@@ -160,5 +161,6 @@ import Testing
         for index in 0..<6 { cluster.partitions[index].wasMovedRecently = true }
         cluster.partitions[4].leader = 2
         #expect(cluster.plan.moves.isEmpty && cluster.plan.elections.map(\.partition) == [4])
+        #expect(cluster.plan.obstacles.count == 1 && "\(cluster.plan.obstacles)".contains("not so soon"))
     }
 }

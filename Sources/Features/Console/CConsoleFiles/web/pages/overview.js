@@ -4,7 +4,7 @@ import { h } from "../dom.js";
 import * as format from "../format.js";
 import { Poll } from "../poll.js";
 import { address } from "../router.js";
-import { column, numeric, table } from "../table.js";
+import { column, numeric, prose, table } from "../table.js";
 import { badge, facts, muted, notice, pageHeader, part, right, section, stateBadge, stats } from "../widgets.js";
 import { health } from "./topics.js";
 
@@ -32,9 +32,19 @@ const DISKS = [
   numeric("Capacity", "totalBytes", format.bytes),
 ];
 
+const MOVES = [
+  column("Topic", "topic", topic => h("a.name", { href: address("topics", topic) }, topic)),
+  numeric("Partition", "partition"),
+  column("From brokers", "from", brokers => brokers.join(", ")),
+  column("To brokers", "to", brokers => brokers.join(", ")),
+  numeric("To copy", "size", (size, { from, to }) => format.bytes(size * to.filter(id => !from.includes(id)).length)),
+  prose("Reason", "reason", (reason, { repair }) => [repair && [badge("Repair", "warn"), " "], reason]),
+];
+
 export function overviewPage(signal) {
   const cluster = new Poll(signal, request => api.get("/cluster", {}, request));
   const findings = new Poll(signal, loadFindings, FINDINGS_INTERVAL);
+  const plan = new Poll(signal, loadPlan, FINDINGS_INTERVAL);
   const placeholder = `The last hour appears here${api.session.secured ? ", if you may describe the cluster" : ""}.`;
   const history = { samples: data => data.history, placeholder };
   const bytes = { In: "bytesInPerSecond", Out: "bytesOutPerSecond" };
@@ -46,6 +56,7 @@ export function overviewPage(signal) {
       chart(signal, cluster, { title: "Records", series: { In: "recordsInPerSecond" }, unit: format.rate, ...history })),
     section("Findings", part(signal, findings, findingList, NEEDS)),
     part(signal, cluster, machines, NEEDS),
+    part(signal, plan, balancerPlan, NEEDS),
   ];
 }
 
@@ -56,6 +67,23 @@ function loadFindings() {
     lastFindings.response.catch(() => lastFindings = null);
   }
   return lastFindings.response;
+}
+
+/** A plan is expensive too, so it is requested only if the findings say that it has moves. They show their own failure. */
+async function loadPlan(request) {
+  const { items } = await loadFindings().catch(() => ({ items: [] }));
+  const hasMoves = items.some(({ code }) => code === "balancer.moves" || code === "balancer.repair");
+  return hasMoves ? api.get("/balancer", {}, request) : { total: 0 };
+}
+
+function balancerPlan({ enabled, items, total }) {
+  if (total === 0) return null;
+  const advice = enabled
+    ? muted("The balancer is enabled, and makes these moves by itself.")
+    : muted("The balancer only advises. ", h("code", "martlet cluster balance"), " makes these moves.");
+  const rest = total > items.length && muted(`and ${format.number(total - items.length)} more`);
+  const key = move => `${move.topic}-${move.partition}`;
+  return section("Planned moves", advice, table("planned moves", MOVES, items, { key }), rest);
 }
 
 function summary(cluster) {
