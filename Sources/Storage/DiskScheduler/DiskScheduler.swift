@@ -139,7 +139,7 @@ public final class DiskScheduler {
             startRoundIfDue(in: index)
             startColdFlushes(in: index)
         }
-        if descriptors.isTrimUrgent { descriptors.trim() }
+        descriptors.trimIfUrgent()
     }
 
     private func writeStaged() {
@@ -167,6 +167,7 @@ public final class DiskScheduler {
                 continue
             }
             write(client)
+            descriptors.trimIfUrgent()
             writes += 1
             if writes.isMultiple(of: DiskScheduler.writesBetweenClockReads) {
                 isLate = MonotonicTime.current() - shard.now > EventLoop.timeSlice
@@ -184,6 +185,7 @@ public final class DiskScheduler {
         let sliceEnd = MonotonicTime.current() + EventLoop.timeSlice
         while let client = postponed.popFirst() {
             if client.log.hasStagedWrites { write(client) }
+            descriptors.trimIfUrgent()
             if MonotonicTime.current() > sliceEnd { break }
         }
         if !postponed.isEmpty { shard.requestTick() }

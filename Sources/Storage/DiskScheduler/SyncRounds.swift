@@ -36,13 +36,23 @@ public struct SyncRounds {
             if syncsVolume {
                 try syncVolume(for: syncs, leaving: &remainders)
             } else {
-                for (sync, remainder) in zip(syncs, remainders) { try sync.sync(leaving: remainder) }
+                for (sync, remainder) in zip(syncs, remainders) { try syncSeparately(sync, leaving: remainder) }
             }
             for index in syncs.indices { try syncs[index].finish(leaving: &remainders[index]) }
             return .success(remainders)
         } catch {
             failure = error
             return .failure(error)
+        }
+    }
+
+    /// A lack of descriptors must not fail the directory for good. The file system can be synced without opening anything.
+    private func syncSeparately(_ sync: LogSync, leaving remainder: SyncRemainder) throws(FileError) {
+        do {
+            try sync.sync(leaving: remainder)
+        } catch {
+            guard error.isOutOfDescriptors else { throw error }
+            try volume.sync()
         }
     }
 

@@ -91,6 +91,16 @@ def test_writes_that_a_tick_had_no_time_for_give_their_memory_back(make_broker):
     wait_until(lambda: used_bytes() == 0, 20, what="the memory to be free")
 
 
+def test_one_request_can_reassign_all_partitions(make_broker):
+    broker = make_broker().start()
+    cli.call(broker, "topic", "create", "t", "--partitions", "2000")
+    partitions = [{"partitionIndex": index, "replicas": [1]} for index in range(2_000)]
+    connection = raw.Raw(broker)
+    response = connection.call("AlterPartitionReassignments", 0, topics=[{"name": "t", "partitions": partitions}])
+    connection.close()
+    assert [row["errorCode"] for row in response["responses"][0]["partitions"]] == [0] * 2_000
+
+
 @pytest.mark.nightly
 @pytest.mark.parametrize("free_inodes", [0, 1])
 def test_a_first_record_without_inodes_is_refused_or_kept(small_disk, make_broker, free_inodes):

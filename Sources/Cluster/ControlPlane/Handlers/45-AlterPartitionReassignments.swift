@@ -9,7 +9,7 @@ import Metadata
 enum AlterPartitionReassignmentsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(
-            AlterPartitionReassignmentsRequest.self, maximumElements: context.limits.partitions)
+            AlterPartitionReassignmentsRequest.self, maximumElements: context.limits.reassignments)
         if let denial = context.denial(of: .alter, on: .cluster) {
             var response = AlterPartitionReassignmentsResponse(denial)
             response.responses = body.topics.map { topic in

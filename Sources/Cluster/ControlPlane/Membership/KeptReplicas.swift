@@ -71,23 +71,27 @@ struct KeptReplicas: Sendable {
         }
     }
 
-    /// The partitions that the metadata would let this broker lead, although their files are not there. For the blocking pool.
+    /// The partitions that the metadata would let this broker lead, although their files are not there or were cut short. For the blocking pool.
     static func missing(
         in directories: [BrokerDirectory], of node: NodeID, _ image: ClusterImage, _ fileSystem: any FileSystem
     ) throws -> Set<TopicPartition> {
         if PlantedBug.emptiedDirectoryKept.isOn { return [] }
-        var missing: Set<TopicPartition> = []
+        var eligible: [TopicPartition] = []
         for topic in image.topics.all {
             for (index, state) in topic.partitions.enumerated()
             where state.inSyncReplicas.contains(node) || state.eligibleLeaderReplicas.contains(node) {
-                let id = TopicPartition(topic: topic.name, partition: Int32(index))
-                if try !directories.contains(where: { try $0.hasLog(of: id, fileSystem) }) { missing.insert(id) }
+                eligible.append(TopicPartition(topic: topic.name, partition: Int32(index)))
             }
         }
+        let lacking = try fileSystem.mapConcurrently(eligible) { (id) throws(FileError) -> TopicPartition? in
+            for directory in directories where try directory.hasLog(of: id, fileSystem) { return nil }
+            return id
+        }
+        let missing = Set(lacking.compactMap { $0 })
         if !missing.isEmpty {
             let first = missing.map { "\($0)" }.sorted().prefix(5).joined(separator: ", ")
             Logger(label: "cluster").warning(
-                "the files of partitions are missing: other replicas lead them, where there are any",
+                "the files of partitions are missing or too short: other replicas lead them, where there are any",
                 metadata: ["count": .init(missing.count), "first": "\(first)"])
         }
         return missing

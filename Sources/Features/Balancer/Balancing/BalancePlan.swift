@@ -22,7 +22,7 @@ package struct BalancePlan: Sendable {
         package enum Kind: Sendable {
             case lostBroker
             case drainedBroker
-            /// The disk is so full that the replica has fallen out of sync.
+            /// The disk is so full that the replica has fallen out of sync, or cannot catch up.
             case fullDisk
             case diskUsage
             case replicaCount

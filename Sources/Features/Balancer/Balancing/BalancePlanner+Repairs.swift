@@ -1,10 +1,12 @@
 import BugInjection
 import Bytes
 
-/// Replaces all replicas of a broker.
+/// Replaces the replicas that a broker cannot keep.
 extension BalancePlanner {
     /// A missing replica is worse than a disk above the limit, so a repair may fill a disk this far.
     private static let repairDiskLimit = 0.95
+    /// From this usage on, a disk counts as unable to take a new replica.
+    private static let fullDiskUsage = 0.98
 
     mutating func replaceLostBrokers() {
         let affected = placement.partitions.indices.filter { placement.replicas[$0].contains(where: isLost) }
@@ -24,6 +26,23 @@ extension BalancePlanner {
         }
         obstacles += leaderless.sorted { $0.key < $1.key }.map { .noLeader(lostBroker: $0.key, partitions: $0.value) }
         obstacles += stuck.sorted { $0.key < $1.key }.map { .noSubstitute(broker: $0.key, partitions: $0.value) }
+    }
+
+    /// Gives another target to the moves that cannot end, because something has filled their target's disk meanwhile.
+    mutating func redirectMovesToFullDisks() {
+        let full = placement.available.filter { broker in
+            let disks = placement[broker].load.disks.values
+            return !disks.isEmpty && disks.allSatisfy { $0.usage() >= BalancePlanner.fullDiskUsage }
+        }
+        for broker in full {
+            for (index, partition) in placement.partitions.enumerated() where partition.leader != .none {
+                guard partition.addingReplicas.contains(broker), !partition.inSyncReplicas.contains(broker) else {
+                    continue
+                }
+                let candidates = placement.available.filter { canRepair(index, replacing: broker, by: $0) }
+                _ = replace(broker, in: index, byOneOf: candidates, because: .fullDisk)
+            }
+        }
     }
 
     mutating func drain(_ broker: NodeID) {

@@ -40,6 +40,7 @@ package struct BalancePlanner {
     private static func pursueGoals(in cluster: ClusterLoad, diskLimitPercent: Int) -> BalancePlan {
         var planner = BalancePlanner(cluster, diskLimitPercent: diskLimitPercent)
         planner.replaceLostBrokers()
+        planner.redirectMovesToFullDisks()
         let impediments = impediments(in: cluster)
         planner.relieveDisks(onlyRepairs: !impediments.isEmpty)
         if impediments.isEmpty {

@@ -2,8 +2,9 @@ import Bytes
 
 /// Chooses which moves of a plan begin now.
 ///
-/// Repairs begin at once. Any other move waits until nothing is moving, and its reason has been in three plans in a row. So a
-/// burst of traffic, one wrong figure, or files that a finished move has not deleted yet move nothing.
+/// Repairs begin at once. Any other move waits until its reason has been in three plans in a row. So a burst of traffic, one
+/// wrong figure, or files that a finished move has not deleted yet move nothing. Moves that only even out the brokers also wait
+/// until nothing is moving. A disk that is filling up cannot wait for that, since a move may take days.
 package struct MoveScheduler {
     /// How many plans in a row must have a reason.
     package static let confirmations = 3
@@ -24,7 +25,7 @@ package struct MoveScheduler {
         .Move]
     {
         let moving = cluster.partitions.filter(\.isMoving)
-        let reasons = moving.isEmpty ? Set(plan.moves.map(\.reason)) : []
+        let reasons = Set(plan.moves.map(\.reason)).filter { moving.isEmpty || $0.kind == .diskUsage }
         streaks = Dictionary(uniqueKeysWithValues: reasons.map { ($0, streaks[$0, default: 0] + 1) })
         let due = plan.moves.filter {
             $0.reason.isRepair || streaks[$0.reason, default: 0] >= MoveScheduler.confirmations

@@ -17,6 +17,9 @@ package struct RequestLimits {
     /// For the topics, groups and brokers whose settings one request changes.
     package var alteredResources: Int { partitions + 3_000 }
 
+    /// For requests that move partitions. Each replica of a partition is an element too.
+    package var reassignments: Int { 8 * partitions }
+
     /// For all requests without records: enough for every topic and partition there is, and several megabytes more.
     package var bytes: Int { (8 << 20) + 256 * partitions }
 

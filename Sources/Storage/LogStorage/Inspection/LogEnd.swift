@@ -80,3 +80,56 @@ public struct LogEnd: Sendable {
         }
     }
 }
+
+extension LogEnd {
+    /// Whether a log ends before an offset without any sign of damage: its last segments are missing, or the last one was cut
+    /// between two batches. It reads only the headers behind the last index entry. No broker may have the log open.
+    ///
+    /// - Throws: if the directory or a file cannot be read.
+    public static func isBefore(_ offset: Int64, in directory: String, _ fileSystem: any FileSystem) throws(FileError)
+        -> Bool
+    {
+        let names = try fileSystem.list(directory)
+        if names.contains(where: { LogFiles.restartOffset($0) != nil }) { return false }
+        let files = names.compactMap(LogFiles.parse)
+        guard let base = files.last(where: { $0.kind == .log })?.offset else { return true }
+        guard base < offset else { return false }
+        let file = try fileSystem.open(LogFiles.path(directory, base, .log), .read)
+        let size = try file.size()
+        var start: Int64 = 0
+        if files.contains(where: { $0.kind == .offsetIndex && $0.offset == base }) {
+            let indexed = try lastIndexedPosition(in: LogFiles.path(directory, base, .offsetIndex), fileSystem)
+            if indexed < size { start = indexed }
+        }
+        var walker = BatchWalker(file, .blocking, from: start, to: size, expectedOffset: base)
+        do throws(ReadFailure) {
+            while let header = try walker.next() {
+                if header.nextOffset >= offset { return false }
+            }
+            return true
+        } catch .file(let error) {
+            throw error
+        } catch {
+            // Recovery keeps the offsets of damaged batches, and other replicas repair them.
+            return false
+        }
+    }
+
+    /// The position in the last entry of an offset index; 0 if it has no entry.
+    private static func lastIndexedPosition(in path: String, _ fileSystem: any FileSystem) throws(FileError) -> Int64 {
+        let file = try fileSystem.open(path, .read)
+        let entrySize = Int64(OffsetIndexEntry.size)
+        let entryCount = try file.size() / entrySize
+        guard entryCount > 0 else { return 0 }
+        let entry = MutableBuffer(uninitializedCount: OffsetIndexEntry.size)
+        do throws(ReadFailure) {
+            let count = try file.read(into: entry.bytes, at: (entryCount - 1) * entrySize, .blocking)
+            guard count == entry.count else { return 0 }
+            return Int64(OffsetIndexEntry(UnsafeRawBufferPointer(entry.bytes)).position)
+        } catch .file(let error) {
+            throw error
+        } catch {
+            return 0
+        }
+    }
+}

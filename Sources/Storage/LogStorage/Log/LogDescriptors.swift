@@ -34,9 +34,6 @@ public final class LogDescriptors {
     /// Whether a file that is opened now will soon cause another one to be closed.
     public var isFull: Bool { openFiles >= limit - limit / 8 }
 
-    /// Whether so many logs have opened files since the last `trim` that the next one should not wait. It then has few to close.
-    public var isTrimUrgent: Bool { addedCount > min(limit / 8, 128) }
-
     /// Marks a log as used in this tick. It may open files then.
     public func touch(_ log: Log) {
         guard !log.fileUsage.isUncounted else { return }
@@ -58,7 +55,12 @@ public final class LogDescriptors {
         log.fileUsage = Usage()
     }
 
-    /// Closes files of idle logs until the limit is kept. For the end of a tick.
+    /// Calls `trim` if many logs have opened files since the last one. One tick can write to thousands of logs.
+    public func trimIfUrgent() {
+        if addedCount > min(limit / 8, 128) { trim() }
+    }
+
+    /// Closes files of idle logs until the limit is kept.
     public func trim() {
         for log in uncounted where log.fileUsage.isUncounted {
             log.fileUsage.isUncounted = false

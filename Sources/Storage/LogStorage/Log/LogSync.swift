@@ -129,7 +129,15 @@ public struct LogSync: Sendable {
                 if snapshot.beginsSegment { remainder.snapshots.insert(snapshot.offset) }
             }
         }
-        if isSynced, snapshots.contains(where: \.beginsSegment) { try place.fileSystem.syncDirectory(place.directory) }
+        do {
+            if isSynced, snapshots.contains(where: \.beginsSegment) {
+                try place.fileSystem.syncDirectory(place.directory)
+            }
+        } catch {
+            guard error.isOutOfDescriptors else { throw error }
+            remainder.snapshots.formUnion(snapshots.filter(\.beginsSegment).map(\.offset))
+            return
+        }
         // Keep the older snapshots if a newer one could not be written.
         guard hasSpace else { return }
         for offset in obsoleteSnapshots { try place.fileSystem.removeIfPresent(place.path(offset, .snapshot)) }
@@ -159,8 +167,17 @@ struct SegmentSeal: Sendable {
             return true
         } catch {
             guard error.isTransient else { throw error }
-            for write in indexWrites { try write.rollBack(place.fileSystem) }
+            for write in indexWrites { try rollBack(write, place.fileSystem) }
             return false
+        }
+    }
+
+    /// Without a descriptor the new entries stay in the file. The next attempt writes the same ones again.
+    private func rollBack(_ write: IndexWrite, _ fileSystem: any FileSystem) throws(FileError) {
+        do {
+            try write.rollBack(fileSystem)
+        } catch {
+            guard error.isOutOfDescriptors else { throw error }
         }
     }
 

@@ -46,14 +46,16 @@ public struct BrokerDirectory: Sendable {
             found.partitions.map { ($0.partition, $0.topicID) }, uniquingKeysWith: { first, _ in first })
     }
 
-    /// Whether the partition had a directory here at the start, with segments if it is known to have had records.
-    /// Blocks.
+    /// Whether the partition had a directory here at the start, with a log that is as long as the checkpoints say. Blocks.
     ///
-    /// - Throws: if the partition's directory cannot be read.
+    /// - Throws: if the partition's files cannot be read.
     public func hasLog(of id: TopicPartition, _ fileSystem: any FileSystem) throws(FileError) -> Bool {
         guard partitions[id] != nil else { return false }
-        guard recoveryPoints[id] ?? 0 > logStartOffsets[id] ?? 0 else { return true }
-        return try fileSystem.list(directory.path(of: id)).contains { $0.hasSuffix(".log") }
+        // After a crash the high watermark may be ahead of what was synced.
+        let highWatermark = directory.wasCleanShutdown ? highWatermarks[id] ?? 0 : 0
+        let durableEnd = max(recoveryPoints[id] ?? 0, highWatermark)
+        guard durableEnd > logStartOffsets[id] ?? 0 else { return true }
+        return try !LogEnd.isBefore(durableEnd, in: directory.path(of: id), fileSystem)
     }
 
     /// Puts what the last run has left in the write-ahead log into the segments. `finishReplay` must follow before a

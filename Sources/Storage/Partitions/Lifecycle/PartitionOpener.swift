@@ -190,8 +190,14 @@ final class PartitionOpener {
     private func serve(_ partition: PartitionLifecycle, _ recovered: RecoveredLog) {
         resources.environment.progress.opened(checkedBytes: recovered.checkedBytes)
         for event in recovered.events { report(event, partition.id) }
-        guard let entry = topics[partition.topicID] else { return partition.enter(.open) }
+        // A replica that was removed while its log was being opened must not be served. Otherwise:
+        //
+        // 1. Its files are deleted, but the topic's entry keeps the replica.
+        // 2. The partition is moved back to this broker, and the old replica fetches from where it was.
+        // 3. It joins the in-sync replicas without the records that were in the deleted files.
+        guard !partition.isDeleted, let entry = topics[partition.topicID] else { return partition.enter(.open) }
         let number = Int(partition.id.partition)
+        precondition(entry.partitions[number].hosted == nil, "a shard has one replica of a partition")
         let replica = Partition(
             id: partition.id, topicID: entry.id, node: resources.environment.nodeID, log: Log(recovered),
             highWatermark: recovered.highWatermark)

@@ -46,6 +46,22 @@ import Testing
         #expect(end.offset == harness.log.logEndOffset && end.offset < 80)
     }
 
+    @Test func aLogThatWasCutBetweenTwoBatchesEndsEarly() throws {
+        let (harness, segments) = try filled()
+        let endsEarly = { try LogEnd.isBefore(80, in: "/t-0", harness.fileSystem) }
+        let last = segments[segments.count - 1]
+        let bytes = try harness.content(last)
+        let batchCount = (80 - (Int(last.prefix(20)) ?? 0)) / 2
+        #expect(try !endsEarly())
+        try harness.replace(last, with: bytes.dropLast(bytes.count / batchCount))
+        #expect(try endsEarly())
+        // A part of a batch is damage, whose offsets recovery keeps.
+        try harness.replace(last, with: bytes.dropLast(10))
+        #expect(try !endsEarly())
+        try harness.fileSystem.removeFile(harness.path(last))
+        #expect(try endsEarly())
+    }
+
     @Test func aLogWithoutRecordsHasNoEpoch() throws {
         let (harness, segments) = try filled()
         for name in segments { try harness.fileSystem.removeFile(harness.path(name)) }

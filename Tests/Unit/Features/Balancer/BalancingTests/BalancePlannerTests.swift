@@ -92,6 +92,17 @@ import Testing
         #expect(cluster.plan.moves.filter { $0.reason.kind == .diskUsage }.map(\.size) == [15 * gigabyte])
     }
 
+    @Test func aMoveToADiskThatHasFilledUpIsTakenBack() {
+        var cluster = ClusterLoad(brokerCount: 3, replicas: [[1, 3]])
+        cluster.partitions[0].addingReplicas = [3]
+        cluster.partitions[0].removingReplicas = [2]
+        cluster.partitions[0].inSyncReplicas = [1, 2]
+        cluster.measureDisks(totalBytes: 100 * gigabyte)
+        #expect(cluster.plan.moves.isEmpty)
+        cluster[broker: 3].disks[0]?.usedBytes = 100 * gigabyte
+        #expect(cluster.plan.moves.map(\.to) == [[1, 2]])
+    }
+
     @Test func aReplicaThatAFullDiskHasStoppedIsRepaired() {
         var cluster = ClusterLoad(brokerCount: 3, replicas: [[2, 1]])
         cluster.partitions[0].measure(size: 10 * gigabyte, traffic: 0)

@@ -16,7 +16,7 @@ import Testing
         #expect(counts == [0, 0, 0, 0, 0, 5, 0])
     }
 
-    @Test func onlyRepairsBeginWhileAPartitionIsMoving() {
+    @Test func countsAreNotEvenedWhileAPartitionIsMoving() {
         var cluster = ClusterLoad(brokerCount: 3, replicas: Array(repeating: [1, 2], count: 10))
         cluster.partitions[0].removingReplicas = [3]
         cluster.partitions[0].inSyncReplicas = [1, 2, 3]
@@ -24,6 +24,17 @@ import Testing
         #expect((0..<4).map { _ in select(&scheduler, cluster) } == [0, 0, 0, 0])
         cluster.fence(2, as: .lost)
         #expect(select(&scheduler, cluster) == 10)
+    }
+
+    @Test func aDiskIsRelievedWhileAPartitionIsMoving() {
+        var cluster = ClusterLoad(brokerCount: 3, replicas: [[1], [1], [2]])
+        cluster.partitions[0].measure(size: 70 * gigabyte, traffic: 0)
+        cluster.partitions[1].measure(size: 15 * gigabyte, traffic: 0)
+        cluster.partitions[2].removingReplicas = [3]
+        cluster.partitions[2].inSyncReplicas = [2, 3]
+        cluster.measureDisks(totalBytes: 100 * gigabyte)
+        var scheduler = MoveScheduler()
+        #expect((0..<3).map { _ in select(&scheduler, cluster) } == [0, 0, 1])
     }
 
     @Test func aBrokerIsGivenWhatItReplicatesInFiveMinutesOrOnePartition() {
