@@ -55,7 +55,11 @@ def test_a_new_coordinator_does_not_believe_an_offset_that_has_changed_on_its_di
 @pytest.mark.nightly
 @pytest.mark.parametrize(
     "remove",
-    [lambda data: shutil.rmtree(data / "t-0"), lambda data: (data / SEGMENT).unlink(), lambda data: (data / SEGMENT).write_bytes(b"")],
+    [
+        lambda data: shutil.rmtree(data / "t-0"),
+        lambda data: (data / SEGMENT).unlink(),
+        lambda data: (data / SEGMENT).write_bytes(b""),
+    ],
     ids=["directory", "segments", "records"],
 )
 def test_a_broker_does_not_lead_a_partition_whose_files_are_gone(cluster, remove):
