@@ -46,8 +46,8 @@ extension Controller {
     /// none from the balancer.
     func endMaintenance(ofRemoved broker: NodeID) -> [MetadataRecord] {
         let key = BrokerSetting.balancerMaintenanceBrokers.name
-        let listed = image.configuration(of: .allBrokers)[key]?.split(separator: ",") ?? []
-        let others = listed.filter { entry in Int32(entry.filter { $0 != " " }) != broker.rawValue }
+        let listed = SettingChange.elements(image.configuration(of: .allBrokers)[key] ?? "").map(\.text)
+        let others = listed.filter { Int32($0) != broker.rawValue }
         guard others.count < listed.count else { return [] }
         let hasReplicas = image.topics.all.contains { $0.partitions.contains { $0.replicas.contains(broker) } }
         guard !hasReplicas else { return [] }

@@ -57,7 +57,8 @@ struct SettingChange {
         }
     }
 
-    private static func elements(_ text: String) -> [Name] {
+    /// The elements of a setting that is a list, without the spaces around them.
+    static func elements(_ text: String) -> [Name] {
         text.split(separator: ",").map { element in
             var element = element
             while element.first == " " { element.removeFirst() }

@@ -39,13 +39,13 @@ package final class LargeClusterRun {
     /// - Throws: a `ModelFailure` if a change is not stored, a partition has no leader, or two brokers disagree.
     package func run(report: (Step) -> Void) throws {
         let last = brokers[brokers.count - 1]
-        let lastRack = brokers.filter { rack(of: $0) == rack(of: brokers[1]) }
+        let brokersOfOneRack = brokers.filter { rack(of: $0) == rack(of: brokers[1]) }
         report(try step("the brokers register") { try found() })
         report(try step("the topics are created") { try createTopics() })
         report(try step("a broker dies") { fence([last]) })
         report(try step("it is in sync again") { try bringBack([last]) })
-        report(try step("a rack dies") { fence(lastRack) })
-        report(try step("it is in sync again") { try bringBack(lastRack) })
+        report(try step("a rack dies") { fence(brokersOfOneRack) })
+        report(try step("it is in sync again") { try bringBack(brokersOfOneRack) })
         report(try step("a new broker reads a snapshot") { try addBrokerAfterSnapshot() })
         guard brokers.allSatisfy({ $0.follower.image == image }) else { throw ModelFailure("the images differ") }
         guard count(where: { $0.inSyncReplicas.count < 3 }) == 0 else { throw ModelFailure("replicas are not in sync") }

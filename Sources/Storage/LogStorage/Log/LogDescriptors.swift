@@ -15,6 +15,9 @@ public final class LogDescriptors {
         fileprivate var isReferenced = false
     }
 
+    /// Each of these logs can hold files beyond `limit`, which the rest of the process then lacks.
+    private static let mostLogsBetweenTrims = 128
+
     /// Files that may be open.
     public let limit: Int
     /// The logs that may have open files.
@@ -57,7 +60,7 @@ public final class LogDescriptors {
 
     /// Calls `trim` if many logs have opened files since the last one. One tick can write to thousands of logs.
     public func trimIfUrgent() {
-        if addedCount > min(limit / 8, 128) { trim() }
+        if addedCount > min(limit / 8, LogDescriptors.mostLogsBetweenTrims) { trim() }
     }
 
     /// Closes files of idle logs until the limit is kept.

@@ -96,7 +96,9 @@ extension LogLocation {
     /// - Returns: whether `renameLeaderEpochs` has to follow the sync.
     func writeLeaderEpochsWithoutSync(_ bytes: [UInt8], canBeRebuilt: Bool = false) throws(FileError) -> Bool {
         let storedSize = try fileSystem.status(leaderEpochsPath)?.size
-        let isInPlace = storedSize.map { canBeRebuilt && $0 < bytes.count } ?? true
+        let isFirstFile = storedSize == nil
+        let grows = bytes.count > storedSize ?? 0
+        let isInPlace = isFirstFile || (canBeRebuilt && grows)
         let path = isInPlace ? leaderEpochsPath : temporaryEpochsPath
         let file = try fileSystem.open(path, isInPlace ? .readWriteCreate : .replace)
         do {

@@ -86,14 +86,16 @@ final class LogDirectoryWorker {
         for reply in replies { reply(!checkpoints.isDirty) }
     }
 
+    /// Checks once a second whether the changed checkpoints are due, and then writes them.
+    ///
+    /// - Parameter secondsWaited: how long the oldest change has waited already.
     private func writeSoon(secondsWaited: Int = 0) {
         guard !isWriteScheduled else { return }
         isWriteScheduled = true
         loop.schedule(after: .seconds(1)) { [unowned self] in
             isWriteScheduled = false
-            guard isWriteDue(secondsWaited: secondsWaited + 1) else {
-                return writeSoon(secondsWaited: secondsWaited + 1)
-            }
+            let waited = secondsWaited + 1
+            guard isWriteDue(secondsWaited: waited) else { return writeSoon(secondsWaited: waited) }
             checkpoints.write()
             // A failed write is retried.
             if checkpoints.isDirty { writeSoon() }
