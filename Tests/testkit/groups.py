@@ -209,7 +209,7 @@ class ConfluentMember(Member):
                 **self.options,
             }
         )
-        consumer.subscribe(self.subscription, on_assign=self.on_assign, on_revoke=self.on_revoke, on_lost=self.on_lost)
+        self.subscribe(consumer)
         self.connected.set()
         while not self.leaving.is_set():
             message = consumer.poll(0.1)
@@ -219,6 +219,9 @@ class ConfluentMember(Member):
                 self.commit(consumer)
         consumer.close()
         self.gave_up()
+
+    def subscribe(self, consumer):
+        consumer.subscribe(self.subscription, on_assign=self.on_assign, on_revoke=self.on_revoke, on_lost=self.on_lost)
 
     def commit(self, consumer):
         if not self.pending:
@@ -263,6 +266,13 @@ class CooperativeMember(ClassicMember):
 class ConsumerProtocolMember(ConfluentMember):
     name_of_client = "confluent-kafka-consumer"
     configuration = {"group.protocol": "consumer"}
+
+    def subscribe(self, consumer):
+        # See findings/librdkafka-takes-a-partition-that-it-has-disowned.sh.
+        for topic in self.subscription:
+            if not topic.startswith("^"):
+                consumer.list_topics(topic, timeout=PATIENCE_SECONDS)
+        super().subscribe(consumer)
 
 
 class KafkaPythonMember(Member):

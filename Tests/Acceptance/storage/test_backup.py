@@ -190,6 +190,8 @@ def test_brokers_without_copies_are_recovered_with_the_snapshot_of_etcd(tmp_path
         with stopped_etcd(cluster) as data:
             shutil.copytree(data, tmp_path / "snapshot")
         cluster.call("topic", "create", "later")
+        # A broker may not have reached the restarted etcd yet.
+        wait_until(lambda: all((broker.data / "later-0").exists() for broker in cluster.brokers))
         produce(cluster, range(100))
         for broker in cluster.brokers:
             assert broker.stop() == 0
