@@ -69,21 +69,3 @@ struct TopicMetadataCache {
         return hash.value
     }
 }
-
-/// A 64-bit FNV-1a hash. It is stored, so it has to be the same in every process, unlike that of the standard library.
-struct StableHash {
-    private var state: UInt64 = 0xcbf2_9ce4_8422_2325
-
-    var value: Int64 { Int64(bitPattern: state) }
-
-    mutating func combine(_ byte: UInt8) { state = (state ^ UInt64(byte)) &* 0x100_0000_01b3 }
-
-    mutating func combine(_ number: UInt64) {
-        for shift in stride(from: UInt64(0), to: 64, by: 8) { combine(UInt8(truncatingIfNeeded: number >> shift)) }
-    }
-
-    mutating func combine(_ text: String) {
-        combine(UInt64(text.utf8.count))
-        for byte in text.utf8 { combine(byte) }
-    }
-}
