@@ -572,7 +572,7 @@ let testTargets: [Target] = [
             "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "ObjectStorage", "Records",
             "RemoteService", "RemoteStorage",
-            "Replication", "Runtime", "SchemaRegistry", "ServerAdmin", "SimulatedDisk", "TopicRecords",
+            "Replication", "Runtime", "SchemaRegistry", "ServerAdmin", "ShareDelivery", "SimulatedDisk", "TopicRecords",
             "TransactionCoordinator", "WriteAheadLog",
         ], exclude: ["README.md"]),
     .testTarget(name: "TidyTests", swiftSettings: swiftSettings("TidyTests")),

@@ -18,6 +18,8 @@ package enum Model: String, CaseIterable, Sendable {
     case crashPoints
     case combined
     case slowMirrors
+    case orderedQueues
+    case deferral
     case backup
     case tiering
 
@@ -41,7 +43,9 @@ package enum Model: String, CaseIterable, Sendable {
         case .clusterTransactions: try outcome(in: ClusterModelRun.withTransactions(seed: seed))
         case .crashPoints: try outcome(in: CrashPointRun(seed: seed))
         case .combined: try outcome(in: CombinedModelRun(seed: seed))
-        case .slowMirrors: try outcome(in: CombinedModelRun(seed: seed, onlyThrottlesMirrors: true))
+        case .slowMirrors: try outcome(in: CombinedModelRun(seed: seed, focus: .slowMirrors))
+        case .orderedQueues: try outcome(in: CombinedModelRun(seed: seed, focus: .orderedQueues))
+        case .deferral: try outcome(in: DeferralModelRun(seed: seed))
         case .backup: try outcome(in: BackupModelRun(seed: seed))
         case .tiering: try outcome(in: BackupModelRun(seed: seed, isTiered: true))
         }

@@ -21,6 +21,10 @@ def outcome(job, delivery):
     return AcknowledgeType.RELEASE if job % 100 == 1 or (job % 100 < 5 and delivery == 1) else AcknowledgeType.ACCEPT
 
 
+def due_time(message):
+    return int(dict(message.headers() or []).get(queues.DELIVER_AT, 0))
+
+
 def report(event, messages, moment=None):
     print(json.dumps([event, moment or time.monotonic(), [int(each.value()) for each in messages]]), flush=True)
 
@@ -32,6 +36,8 @@ def work(consumer):
         while not messages:
             messages = [each for each in consumer.poll(1) if not each.error()]
         report("delivered", messages, asked)
+        report("received", messages)
+        report("early", [each for each in messages if due_time(each) > queues.now_ms()])
         time.sleep(SECONDS_PER_JOB * len(messages))
         outcomes = [(each, outcome(int(each.value()), each.delivery_count())) for each in messages]
         accepted = [each for each, kind in outcomes if kind == AcknowledgeType.ACCEPT]

@@ -1,11 +1,13 @@
 """The share group `workers` over the topic `jobs`, with dead letters in `dlq.jobs`."""
 
 import json
+import time
+import urllib.request
 
 from confluent_kafka import AcknowledgeType, ShareConsumer
 
 from testkit import clients, http_api, transactions
-from testkit.cli import call
+from testkit.cli import call, run
 from testkit.http_api import Api, column
 from testkit.waiting import wait_until
 
@@ -23,11 +25,17 @@ REPLICATED = SETTINGS | {
 TAKES_LETTERS = "errors.deadletterqueue.group.enable"
 ACCEPT, RELEASE, REJECT = AcknowledgeType
 NO_COPY = "errors.deadletterqueue.copy.record.enable=false"
+ORDERED = "martlet.share.order=key"
+DELIVER_AT = "martlet-deliver-at"
 QUICK_CLEANING = {
     "log.cleaner.backoff.ms": 100,
     "log.initial.task.delay.ms": 100,
     "log.retention.check.interval.ms": 100,
 }
+
+
+def now_ms():
+    return time.time_ns() // 1_000_000
 
 
 def consumer(address, **settings):
@@ -74,7 +82,12 @@ class Queue:
 
     def await_end(self, seconds=60):
         """Waits until every job is accepted or has its dead letter."""
-        wait_until(lambda: {row["lag"] for row in self.describe()["partitions"]} == {0}, seconds)
+
+        def count_unfinished():
+            rows = self.describe()["partitions"]
+            return {(row["lag"], row.get("share", {}).get("scheduled")) for row in rows}
+
+        wait_until(lambda: count_unfinished() == {(0, 0)}, seconds)
 
     def letters(self):
         return http_api.consume(self.servers, "dlq.jobs")
@@ -125,6 +138,24 @@ def reject(queue, count):
 
 def state(queue):
     return queue.describe()["partitions"][0]["share"]
+
+
+def in_flight(queue):
+    """How many jobs are locked; 0 until the group exists."""
+    described = run(queue.servers, "group", "describe", "workers", "--json")
+    rows = json.loads(described.stdout)["partitions"] if described.returncode == 0 else []
+    return sum(row["share"]["inFlight"] for row in rows if row.get("share"))
+
+
+def metrics(broker):
+    with urllib.request.urlopen(f"{Api(broker).url}/metrics") as response:
+        return response.read().decode()
+
+
+def stored_states(broker):
+    """The records of all groups."""
+    partitions = json.loads(call(broker, "topic", "describe", "__consumer_offsets", "--json"))["partitions"]
+    return http_api.consume(broker, "__consumer_offsets", len(partitions))
 
 
 def redrive(queue, *options):

@@ -27,7 +27,7 @@ struct Search {
     let firstSeed: UInt64
 
     /// Seconds of the processor. A seed of `combined` takes about twenty, and only one in thirty finds its rarest bug.
-    var limit: Double { [.combined, .slowMirrors, .backup, .tiering].contains(model) ? 1_800 : 300 }
+    var limit: Double { [.combined, .slowMirrors, .orderedQueues, .backup, .tiering].contains(model) ? 1_800 : 300 }
 
     /// Looks for the bug in a child process.
     ///
@@ -128,6 +128,10 @@ extension PlantedBug {
             [.transactions]
         case .followerAppendsAfterRevert: [.combined]
         case .slowMirrorDoesNotProbe: [.slowMirrors]
+        case .currentRecordOfKeyNotStored, .fullKeyCacheSkipsRecords, .nextRecordOfKeyIgnoresItsTime,
+            .watermarkIgnoresOffset:
+            [.deferral, .orderedQueues]
+        case .scheduleSpanOutlivesRules, .scheduleTrustsClock: [.deferral]
         case .markersBeforeDecisionIsStored: [.crashPoints]
         case .sharePositionOutlivesLog, .resetForgetsAddedPartitions: [.combined]
         case .compactionOvertakesRoll, .returningReplicaKeepsLog, .mirrorKeepsEligibleReplicas,

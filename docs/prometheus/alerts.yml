@@ -167,6 +167,11 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations: {summary: 'a share group gives records up: see martlet group redrive'}
+      - alert: KeysBlocked
+        expr: 'martlet_sharegroup_blocking_records > 0'
+        for: 15m
+        labels: {severity: page}
+        annotations: {summary: 'dead records block their keys: see martlet group describe'}
       - alert: JobsDeleted
         expr: 'increase(martlet_share_deleted_records_total[15m]) > 0'
         for: 1m

@@ -76,6 +76,21 @@ extension GroupSetting<Int64> {
         int(
             "martlet.share.retry.backoff.max.ms", 300_000, .atLeast(0), update: .clusterWide,
             about: "The pause before another delivery does not grow beyond so many ms."))
+
+    public static let shareDelayMs = Self(
+        long(
+            "martlet.share.delay.ms", 0, .between(0, tenYearsMs), update: .clusterWide,
+            about: "Milliseconds after its timestamp before which no record is delivered."))
+
+    public static let shareDelayMaxMs = Self(
+        long(
+            "martlet.share.delay.max.ms", 0, .between(0, tenYearsMs), update: .clusterWide,
+            about: """
+                Longest delay in ms after its timestamp that a record's header martlet-deliver-at may ask for. \
+                0: the header is ignored.
+                """))
+
+    private static let tenYearsMs: Int64 = 10 * 365 * 86_400_000
 }
 
 extension GroupSetting<OffsetResetPolicy> {
@@ -91,6 +106,17 @@ extension GroupSetting<String> {
             "share.isolation.level", "read_uncommitted", .oneOf(["read_committed", "read_uncommitted"]),
             update: .clusterWide,
             about: "Whether records of open and aborted transactions are delivered (read_uncommitted) or not."))
+
+    public static let shareOrder = Self(
+        string(
+            "martlet.share.order", "none", .oneOf(["none", "key"]), update: .clusterWide,
+            about: "With key, a record is delivered only when the one before it with the same key is finished."))
+
+    public static let shareOrderOnDead = Self(
+        string(
+            "martlet.share.order.on.dead", "continue", .oneOf(["continue", "block"]), update: .clusterWide,
+            about: "Whether a dead record lets its key go on (continue), or blocks it until it is redriven or skipped.")
+    )
 
     public static let errorsDeadletterqueueTopicName = Self(
         string(
@@ -127,5 +153,5 @@ extension GroupKey {
         .streamsHeartbeatIntervalMs, .streamsSessionTimeoutMs, .streamsInitialRebalanceDelayMs,
         .streamsNumStandbyReplicas, .shareAutoOffsetReset, .shareIsolationLevel, .shareRenewAcknowledgeEnable,
         .errorsDeadletterqueueTopicName, .errorsDeadletterqueueCopyRecordEnable, .shareRetryBackoffMs,
-        .shareRetryBackoffMaxMs, .shareFairLocksEnable)
+        .shareRetryBackoffMaxMs, .shareFairLocksEnable, .shareOrder, .shareOrderOnDead, .shareDelayMs, .shareDelayMaxMs)
 }

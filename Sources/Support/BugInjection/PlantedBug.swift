@@ -103,6 +103,13 @@ public enum PlantedBug: CaseIterable, Sendable {
     case acquiredRecordsNotStored
     case archivingRecordsNotStored
     case failedDeadLetterTakenForWritten
+    // Their order by key, and their delays
+    case currentRecordOfKeyNotStored
+    case fullKeyCacheSkipsRecords
+    case nextRecordOfKeyIgnoresItsTime
+    case watermarkIgnoresOffset
+    case scheduleSpanOutlivesRules
+    case scheduleTrustsClock
     // The backup
     case cutWithoutFreeze
     case compactedRangeAppended

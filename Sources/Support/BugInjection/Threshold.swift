@@ -41,6 +41,7 @@ public enum Threshold: CaseIterable, Sendable {
     case shareStateWrites
     case backupExtent
     case backupManifest
+    case shareDeferral
 }
 
 #if DEBUG || SMALL_THRESHOLDS

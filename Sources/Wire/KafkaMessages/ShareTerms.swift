@@ -27,3 +27,46 @@ public enum DeadLetterHeader: String, Sendable {
 
 /// The group whose offsets say which dead letters of a share group have been sent back.
 public func redriveProgressGroup(of shareGroup: String) -> String { "\(shareGroup).redrive" }
+
+/// Martlet's own: what an operator does with a dead record. It takes the place of an `AcknowledgeType` in a request
+/// without a session. Kafka and earlier builds refuse these numbers.
+public enum DeadRecordAction: Int8, Sendable {
+    /// The group gets the record again, with no delivery counted. One that blocks its key keeps its place in the key.
+    case redeliver = 100
+    /// The record, which has to block its key, is finished.
+    case skip = 101
+
+    /// How many records of a partition one request may name.
+    public static let maximumRecords = 1_000
+}
+
+/// The longest delay that a worker may give a release, in milliseconds. Only Martlet knows such releases.
+public let maximumReleaseDelayMs: Int32 = 24 * 3_600_000
+
+/// Martlet's own: the state of the record for which the other records of its key wait.
+public enum BlockedKeyReason: Int8, Sendable {
+    case dead
+    case pendingDeadLetter
+    case retrying
+    case scheduled
+}
+
+/// Martlet's own header, by which a record names the time before which a share group does not get it.
+public enum DeliverAtHeader {
+    public static let name = "martlet-deliver-at"
+
+    /// Returns the header's value for a time in milliseconds since 1970: its decimal digits.
+    public static func value(for time: Int64) -> [UInt8] { Array(String(max(time, 0)).utf8) }
+
+    /// Returns nil unless the value consists of 1 to 18 decimal digits.
+    public static func time(in value: some Collection<UInt8>) -> Int64? {
+        guard (1...18).contains(value.count) else { return nil }
+        var time: Int64 = 0
+        for byte in value {
+            let digit = byte &- UInt8(ascii: "0")
+            guard digit < 10 else { return nil }
+            time = 10 * time + Int64(digit)
+        }
+        return time
+    }
+}

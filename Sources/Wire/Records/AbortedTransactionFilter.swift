@@ -1,7 +1,7 @@
 import Bytes
 
 /// Decides which batches a reader of committed records has to drop.
-package struct AbortedTransactionFilter {
+package struct AbortedTransactionFilter: Sendable {
     /// By first offset, the latest first.
     private var upcoming: [(producerId: Int64, firstOffset: Int64)]
     private var abortedProducers: Set<Int64> = []

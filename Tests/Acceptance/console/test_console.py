@@ -7,6 +7,7 @@ import json
 import re
 import shutil
 import subprocess
+import time
 
 import pytest
 from confluent_kafka import Consumer, Producer, ShareConsumer
@@ -683,6 +684,26 @@ def test_a_queue_is_shown_and_redriven(console, site, name, both_ways):
     console.click("Redrive")  # The command would ask, because of the other group.
     expect(console.stat("Waiting")).to_have_text("7")
     assert [record["key"] for record in site.contents(name)[10:]] == ["k1", "k0", "k2"]
+
+
+def test_scheduled_records_and_blocked_keys_are_shown(console, site, name, both_ways):
+    site.create(name, [])
+    settings = ["martlet.share.order=key", "martlet.share.order.on.dead=block", "martlet.share.delay.max.ms=86400000"]
+    site.call("config", "set", "--group", name, "share.auto.offset.reset=earliest", *settings)
+    later = [("martlet-deliver-at", str(int(time.time() * 1000) + 7_200_000))]
+    site.produce(name, [{"key": MARKUP, "value": "job"}] * 3 + [{"value": "later", "headers": later}])
+    site.call("consume", name, "--share", "--group", name, "--count", "1", "--acknowledge", "reject")
+    console.open("groups", name)
+    for label, text in {"Scheduled": "1", "Waiting": "2", "Next due": re.compile("^in [12]")}.items():
+        expect(console.stat(label)).to_have_text(text)
+    keys = console.main.locator("table", has_text="Blocked by")
+    expect(keys).to_contain_text(f"{name}-0@0")
+    expect(keys).to_contain_text(MARKUP)
+    console.inspect()
+
+    console.begin("Skip")
+    console.confirm("Skip")
+    expect(keys).to_have_count(0)
 
 
 def test_schemas_with_versions_and_a_diff(console, site, name):

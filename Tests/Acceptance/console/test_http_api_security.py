@@ -54,6 +54,7 @@ WITHOUT_RIGHTS = {
     "takeJobs": ({"group": "hidden"}, 403),
     "acknowledgeJobs": ({}, 403),
     "redriveGroup": ({}, 403),
+    "skipRecord": ({"topic": "jobs", "partition": 0, "offset": 0}, 403),
     "resetGroup": ({"to": "earliest"}, 403),
     "diffSchemas": ({"from": 1, "to": 1}, 403),
     "setPassword": ({"password": "new"}, 403),

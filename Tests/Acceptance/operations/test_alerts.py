@@ -85,6 +85,7 @@ STORIES = {
     "dead letters are written all the time": ("DeadLettersBlocked", {PENDING: "3x30", DEAD: "7+50x30"}, 20, None),
     "a job is given up": ("JobsFail", {DEAD: "7x10 8x20"}, 15, {"consumergroup": "billing"}),
     "a log loses jobs": ("ShareGroupRewound", {"martlet_sharegroup_rewound_records_total": "0x10 50x20"}, 15, {}),
+    "a dead job blocks its key": ("KeysBlocked", {"martlet_sharegroup_blocking_records": "0x5 1x25"}, 25, {}),
     "retention takes jobs": ("JobsDeleted", {"martlet_share_deleted_records_total": "0x10 90x20"}, 15, {}),
     # 400 GB of 1,000, and 2 GB less each minute: 200 minutes.
     "a disk is full in three hours": (

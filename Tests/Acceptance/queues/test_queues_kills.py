@@ -1,5 +1,5 @@
 """While workers and brokers get kill -9, each job ends accepted or dead, and none comes again after its accept was
-acknowledged.
+acknowledged. With an order by key and with delays, none comes early or out of its key's order.
 
 QUEUE_JOBS is the number of jobs, and QUEUE_KILLS that of the kills.
 """
@@ -16,7 +16,7 @@ import time
 
 import pytest
 
-from testkit import queues
+from testkit import http_api, queues
 from testkit.clusters import Cluster
 from testkit.paths import TESTS
 from testkit.programs import Program
@@ -25,6 +25,7 @@ from testkit.waiting import wait_until
 
 JOBS = int(os.environ.get("QUEUE_JOBS", 100_000))
 KILLS = int(os.environ.get("QUEUE_KILLS", 50))
+KEYS = 1_000
 # How many workers and how many brokers a kill takes.
 VICTIMS = [(1, 0), (0, 1), (1, 1), (2, 0), (0, 1), (0, 3)]
 
@@ -69,11 +70,11 @@ class Workers(contextlib.ExitStack):
         self.running = [worker for worker in self.running if worker not in victims]
 
 
-def kill_during_work(cluster, queue, workers):
+def kill_during_work(cluster, add, workers):
     chance = random.Random(SEED)
     for turn, (worker_count, broker_count) in zip(range(KILLS), itertools.cycle(VICTIMS)):
         jobs = range(JOBS * turn // KILLS, JOBS * (turn + 1) // KILLS)
-        queue.add(jobs)
+        add(jobs)
         mark = chance.choice(jobs[: len(jobs) // 2])
         wait_until(lambda: workers.delivered() > mark, 120)
         print(
@@ -90,12 +91,15 @@ def kill_during_work(cluster, queue, workers):
         cluster.heal()
 
 
-def test_each_job_is_accepted_or_dead(request, tmp_path):
+def run_jobs(request, tmp_path, settings, add):
+    """Has `add(queue, jobs)` write the jobs, and checks that each is finished. Returns the workers' times."""
     with Cluster(tmp_path, queues.REPLICATED | {"group.share.record.lock.duration.ms": 5000}) as cluster:
         request.node.brokers = cluster.brokers
         queue = queues.Queue(cluster, partitions=6, replicas=3)
+        if settings:
+            queue.set(*settings)
         with Workers(cluster) as workers:
-            kill_during_work(cluster, queue, workers)
+            kill_during_work(cluster, lambda jobs: add(queue, jobs), workers)
             queue.await_end(120)
             workers.kill(workers.running)
         letters = queue.letters()
@@ -116,3 +120,39 @@ def test_each_job_is_accepted_or_dead(request, tmp_path):
         f" ({len(acknowledged)} with a response), {len(dead)} dead in {len(letters)} letters, 0 lost, "
         f"0 delivered after their accept"
     )
+    return workers.times, dead
+
+
+def test_each_job_is_accepted_or_dead(request, tmp_path):
+    run_jobs(request, tmp_path, [], queues.Queue.add)
+
+
+def test_no_job_is_early_or_out_of_order(request, tmp_path):
+    chance, by_key, delayed = random.Random(SEED), collections.defaultdict(list), []
+
+    def add(queue, jobs):
+        records = []
+        for job in jobs:
+            record = {"value": str(job)}
+            if chance.random() < 0.8:
+                record["key"] = f"key-{chance.randrange(KEYS)}"
+                by_key[record["key"]].append(job)
+            if chance.random() < 0.5:
+                record["headers"] = [(queues.DELIVER_AT, str(queues.now_ms() + chance.randrange(4_000)))]
+                delayed.append(job)
+            records.append(record)
+        http_api.send(queue.producer, "jobs", records)
+
+    times, dead = run_jobs(request, tmp_path, [queues.ORDERED, "martlet.share.delay.max.ms=60000"], add)
+    assert times["early"] == {}
+    pairs = [
+        pair for jobs in by_key.values() for pair in itertools.pairwise(job for job in jobs if job in times["received"])
+    ]
+    for earlier, later in pairs:
+        begun = min(times["received"][later])
+        assert earlier in dead or min(times["accepting"][earlier]) < begun, (
+            f"{later} came before {earlier} was accepted"
+        )
+        assert max(times["delivered"][earlier]) < begun, f"{earlier} came again after {later}"
+    assert len(pairs) > JOBS / 2
+    print(f"{len(delayed)} delayed jobs, 0 early; {len(pairs)} jobs behind another of their key, 0 out of order")

@@ -15,6 +15,15 @@ import Runtime
 /// Every fourth seed also has quiet periods of minutes, for what only happens after a long time. The README says which
 /// seeds have which workloads.
 package final class CombinedModelRun: ModelRun {
+    /// A part of the model that runs alone, because the whole meets its rare cases too seldom.
+    package enum Focus {
+        /// The only operation throttles the mirrors, so that one is slow at the moment when its source removes a
+        /// transaction's marker.
+        case slowMirrors
+        /// The only workload is the `OrderedQueueWorkload`.
+        case orderedQueues
+    }
+
     package static let lives = 4
     /// Lets producers, transactional ids and idle connections expire within a quiet period.
     private static let shortExpiry = [
@@ -40,6 +49,10 @@ package final class CombinedModelRun: ModelRun {
     private let hasQueues: Bool
     private var queues: [QueueWorkload] = []
     private var httpQueues: [HTTPQueueWorkload] = []
+    private let hasWriters: Bool
+    /// nil for a run without an `orderedQueue`.
+    private let orderedQueueSeed: UInt64?
+    private var orderedQueue: OrderedQueueWorkload?
     private let hasRedrives: Bool
     private var redrives: RedriveWorkload?
     /// Of `west` or of `east`; nil in most runs.
@@ -55,20 +68,21 @@ package final class CombinedModelRun: ModelRun {
         history.change { history in history.records.count { history.outcomes[$0.transaction] == .committed } }
     }
 
-    package convenience init(seed: UInt64) throws { try self.init(seed: seed, onlyThrottlesMirrors: false) }
+    package convenience init(seed: UInt64) throws { try self.init(seed: seed, focus: nil) }
 
-    /// - Parameter onlyThrottlesMirrors: leaves out all other operations and workloads. Among them, a mirror is rarely slow at
-    ///   the moment when its source removes a transaction's marker.
-    package init(seed: UInt64, onlyThrottlesMirrors: Bool) throws {
+    package init(seed: UInt64, focus: Focus?) throws {
         var generator = SeededGenerator(seed: seed)
         smallThresholds = Threshold.small(withSeed: seed)
         driver = SimulationDriver(seed: generator.next())
-        let hasWorkloads = !onlyThrottlesMirrors
+        let hasWorkloads = focus == nil
         hasQuietPeriods = hasWorkloads && seed.isMultiple(of: 4)
         // Workers that poll make quiet periods costly, so few seeds have both.
         let hasEverything = seed.isMultiple(of: 32)
         hasQueues = hasWorkloads && (!seed.isMultiple(of: 2) || hasEverything)
         hasRedrives = hasWorkloads && (seed % 4 >= 2 || hasEverything)
+        hasWriters = focus != .orderedQueues
+        let hasOrderedQueue = focus == .orderedQueues || (hasWorkloads && (seed % 8 == 3 || hasEverything))
+        orderedQueueSeed = hasOrderedQueue ? ~seed : nil
         var settings = QueueWorkload.shortLocks
         if hasQuietPeriods { settings.merge(Self.shortExpiry) { $1 } }
         if hasWorkloads { settings.merge(BalancerSettings.settings(withSeed: seed)) { $1 } }
@@ -89,7 +103,7 @@ package final class CombinedModelRun: ModelRun {
         mirrors = Array([(east, west), (west, east)].shuffled(using: &generator).prefix(generator.chance(0.5) ? 1 : 2))
         catalogs = sites.map(Catalog.init)
         let mixture = Operation.allCases.filter { _ in generator.chance(0.5) } + [.slowDisk, .addToCatalog]
-        operations = onlyThrottlesMirrors ? [.throttleMirror] : mixture
+        operations = focus == .slowMirrors ? [.throttleMirror] : mixture
         self.generator = generator
         if let backup, (seed / 16).isMultiple(of: 2) {
             tiering = TieringWorkload(in: sites[backup.site], history: history, driver, seed: ~seed)
@@ -119,6 +133,7 @@ package final class CombinedModelRun: ModelRun {
             try enableTiering()
             try positions?.changePositions()
             history.change { $0.isPaused = false }
+            orderedQueue?.setProducing(true)
             redrives?.resume()
             if generator.chance(sites[1].isCluster ? 0.3 : 0.8) {
                 try sites[1].isCluster ? sites[1].shrink() : sites[1].grow()
@@ -163,9 +178,11 @@ package final class CombinedModelRun: ModelRun {
         driver.note("\(seconds) quiet seconds")
         history.change { $0.isQuiet = true }
         redrives?.pause()
+        orderedQueue?.setProducing(false)
         try driver.pass(.seconds(Int64(seconds)))
         history.change { $0.isQuiet = false }
         redrives?.resume()
+        orderedQueue?.setProducing(true)
         try passSome()
     }
 
@@ -186,7 +203,7 @@ package final class CombinedModelRun: ModelRun {
                 httpQueues.append(
                     try HTTPQueueWorkload(in: site, firstMachine: machine, driver, seed: generator.next()))
             }
-            for number in 0..<3 {
+            for number in 0..<3 where hasWriters {
                 let writer = try SiteClient(
                     on: 200 + writers.count, bootstrap: site.members.map(\.id), driver, seed: generator.next())
                 let id = number == 0 ? nil : "\(site.name)\(number)"
@@ -198,6 +215,9 @@ package final class CombinedModelRun: ModelRun {
         }
         if hasQueues || hasQuietPeriods {
             positions = try SharePositionWorkload(in: sites[0], driver, seed: generator.next())
+        }
+        if let orderedQueueSeed {
+            orderedQueue = try OrderedQueueWorkload(in: sites[0], driver, seed: orderedQueueSeed)
         }
         if hasRedrives { redrives = try RedriveWorkload(in: any(sites), driver, seed: generator.next()) }
         for (source, target) in mirrors {
@@ -215,6 +235,7 @@ package final class CombinedModelRun: ModelRun {
     /// Lets the writers finish, and the mirrors run at full speed.
     private func settle() throws {
         history.change { $0.isPaused = true }
+        orderedQueue?.setProducing(false)
         for site in sites { try site.awaitHealth() }
         guard try driver.wait(atMost: .seconds(120), until: { history.change { $0.busyWriters == 0 } }) else {
             throw ModelFailure("settling: a writer does not finish")
@@ -401,6 +422,7 @@ extension CombinedModelRun {
         }
         for queue in queues { try driver.eventually("queue") { try queue.compare(with: history) } }
         for queue in httpQueues { try driver.eventually("http queue") { try queue.compare(with: history) } }
+        if let orderedQueue { try driver.eventually("ordered queue") { try orderedQueue.compare() } }
         for (site, catalog) in zip(sites, catalogs) {
             for holder in [site] + mirrors.filter({ $0.source === site }).map(\.target) {
                 try driver.eventually("catalog") { try catalog.check(in: holder, driver) }

@@ -231,13 +231,13 @@ private final class HTTPWorker: SessionlessReceiver {
         }
         let others = jobs.filter { $0.partition != partition }
         beginStep()
-        member.acknowledge(types, in: partition) { [self] errors in
+        member.acknowledge(types.mapValues(ShareAcknowledgement.standard), in: partition) { [self] errors in
             endStep()
             let confirmed = finishing.filter { errors[$0.offset] == nil }
             for job in confirmed { history.change { $0.finished[job.name] = now } }
             guard generator.chance(0.2) else { return acknowledge(others, by: member) }
             beginStep()
-            member.acknowledge(types, in: partition) { [self] errors in
+            member.acknowledge(types.mapValues(ShareAcknowledgement.standard), in: partition) { [self] errors in
                 endStep()
                 for job in confirmed where errors[job.offset]?.isAboutEndedLock == true {
                     history.change {

@@ -16,4 +16,10 @@ package struct PastTimeArgument: ExpressibleByArgument {
     }
 
     package func position(nowMs: Int64) -> StartPosition { time.position(nowMs: nowMs) }
+
+    /// The time in milliseconds since 1970.
+    package func milliseconds(nowMs: Int64) -> Int64 {
+        guard case .timestamp(let time) = position(nowMs: nowMs) else { preconditionFailure("only a time is accepted") }
+        return time
+    }
 }

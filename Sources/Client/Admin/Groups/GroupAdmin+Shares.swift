@@ -11,6 +11,29 @@ package struct ShareProgress: Equatable, Sendable {
         package let offsets: ClosedRange<Int64>
     }
 
+    /// A key whose records wait for one of them, in a group with an order.
+    package struct BlockedKey: Equatable, Sendable {
+        /// The record that blocks the key.
+        package let offset: Int64
+        package let reason: BlockedKeyReason
+        /// How many records wait behind it.
+        package let waiting: Int64
+        /// Brokers know only a key's hash. `GroupAdmin.report` reads some of the keys, if the user may.
+        package var key: [UInt8]?
+    }
+
+    /// The records that wait for their time, or for their turn in their key.
+    package struct Deferral: Equatable, Sendable {
+        package let scheduled: Int64
+        /// In milliseconds since 1970; nil if nothing is scheduled.
+        package let nextDueTime: Int64?
+        /// The first record that waits for a worker.
+        let lagStart: Int64
+        package let blockedKeyCount: Int
+        /// All with a dead record, and then some of the others.
+        package var blockedKeys: [BlockedKey]
+    }
+
     /// What only Martlet reports.
     package struct Details: Equatable, Sendable {
         package let locks: [Lock]
@@ -23,16 +46,21 @@ package struct ShareProgress: Equatable, Sendable {
         /// Why dead letters cannot be written.
         package let problem: String?
         /// By how many offsets the group went back since its last reset, because the log had lost records.
-        package var rewound: Int64 = 0
+        package let rewound: Int64
+        /// The log has deleted them before they were finished, since the group's last reset.
+        package let deleted: Int64
+        /// Why a group with an order or with delays cannot go on.
+        package let deliveryProblem: String?
+        package var deferral: Deferral?
 
         package var inFlight: Int64 { locks.sum { $0.offsets.upperBound &- $0.offsets.lowerBound &+ 1 } }
     }
 
-    /// The first unfinished record.
+    /// No unfinished record comes before it.
     package let start: Int64
-    /// All unfinished records; nil if that is not known.
+    /// All unfinished records, apart from scheduled ones; nil if that is not known.
     let lag: Int64?
-    package let details: Details?
+    package var details: Details?
 
     /// The records that were never delivered.
     package var waiting: Int64? {
@@ -48,11 +76,26 @@ extension ShareProgress: JSONRepresentable {
                 "last": .integer($0.offsets.upperBound),
             ])
         }
+        let deferral = details?.deferral
         return JSON(members: [
             "waiting": .nullable(waiting), "inFlight": .nullable(details?.inFlight),
             "retrying": .nullable(details?.retrying), "dead": .nullable(details?.dead),
             "pendingDeadLetters": .nullable(details?.dying), "problem": .nullable(details?.problem),
             "rewound": .nullable(details?.rewound), "locks": .array(locks),
+            "deleted": .nullable(details?.deleted), "deliveryProblem": .nullable(details?.deliveryProblem),
+            "scheduled": .integer(deferral?.scheduled ?? 0), "nextDueTime": .nullable(deferral?.nextDueTime),
+            "blockedKeyCount": .integer(deferral?.blockedKeyCount ?? 0),
+            "blockedKeys": .array(deferral?.blockedKeys.map(\.json) ?? []),
+        ])
+    }
+}
+
+extension ShareProgress.BlockedKey: JSONRepresentable {
+    package var json: JSON {
+        let text = key.map { String(decoding: $0, as: UTF8.self) }
+        return JSON(members: [
+            "offset": .integer(offset), "reason": .string("\(reason)"), "waiting": .integer(waiting),
+            "key": .nullable(text),
         ])
     }
 }
@@ -147,12 +190,26 @@ extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGro
                             .init(member: $0.memberId, offsets: $0.firstOffset...max($0.firstOffset, $0.lastOffset))
                         },
                         retrying: $0.retryCount, dying: $0.archivingCount, dead: $0.deadCount,
-                        problem: $0.deadLetterProblem, rewound: $0.rewoundCount)
+                        problem: $0.deadLetterProblem, rewound: $0.rewoundCount, deleted: $0.deletedCount,
+                        deliveryProblem: $0.deliveryProblem, deferral: $0.deferral.map(ShareProgress.Deferral.init))
                 }
                 found[TopicPartition(topic: topic.topicName, partition: row.partitionIndex)] = ShareProgress(
                     start: row.startOffset, lag: row.lag < 0 ? nil : row.lag, details: details)
             }
         }
         return found
+    }
+}
+
+extension ShareProgress.Deferral {
+    fileprivate init(_ described: DescribeShareGroupOffsetsResponse.Deferral) {
+        scheduled = described.scheduledCount
+        nextDueTime = described.nextDueTime < 0 ? nil : described.nextDueTime
+        lagStart = described.lagStartOffset
+        blockedKeyCount = Int(described.blockedKeyCount)
+        blockedKeys = described.blockedKeys.compactMap { row in
+            guard let reason = BlockedKeyReason(rawValue: row.reason), 0..<Int64.max ~= row.offset else { return nil }
+            return ShareProgress.BlockedKey(offset: row.offset, reason: reason, waiting: row.waitingCount)
+        }
     }
 }

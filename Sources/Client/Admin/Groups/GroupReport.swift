@@ -126,8 +126,9 @@ extension GroupAdmin {
             }
             guard description.kind != .share else {
                 let found = orFail(completion) { (shares: [TopicPartition: ShareProgress]) in
-                    measure(description, shares.mapValues { GroupOffset(offset: $0.start) }, shares) {
-                        completion(.success($0))
+                    let starts = shares.mapValues { GroupOffset(offset: $0.start) }
+                    readBlockedKeys(in: shares) { shares in
+                        measure(description, starts, shares) { completion(.success($0)) }
                     }
                 }
                 return progress(ofShareGroup: group, completion: found)
@@ -147,7 +148,11 @@ extension GroupAdmin {
         listEnds(inTopicsOf: assigned.union(committed.keys)) { ends in
             let reachable = ends.compactMapValues { try? $0.get() }.keys
             listOffsets(.earliest, Set(reachable).subtracting(committed.keys)) { starts in
-                let unread = committed.mapValues(\.offset).filter { $0.value < (try? ends[$0.key]?.get()) ?? .min }
+                var oldest = committed.mapValues(\.offset)
+                for (partition, progress) in shares {
+                    if let deferral = progress.details?.deferral { oldest[partition] = deferral.lagStart }
+                }
+                let unread = oldest.filter { $0.value < (try? ends[$0.key]?.get()) ?? .min }
                 recordTimes(at: unread) { times in
                     completion(
                         GroupReport(

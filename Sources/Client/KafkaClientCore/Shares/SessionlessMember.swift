@@ -23,19 +23,20 @@ package struct SessionlessMember {
     }
 
     /// Acknowledges records of one partition, at the leader that the client knows. A record that is finished already is no
-    /// error, except for a renewal. One whose lock has ended does not affect the others.
+    /// error, except for a renewal or in an ordered group. One whose lock has ended does not affect the others.
     ///
     /// - Parameters:
     ///   - types: by offset.
     ///   - completion: gets the errors by offset.
     package func acknowledge(
-        _ types: [Int64: AcknowledgeType], in key: PartitionKey, completion: @escaping ([Int64: ClientError]) -> Void
+        _ types: [Int64: ShareAcknowledgement], in key: PartitionKey,
+        completion: @escaping ([Int64: ClientError]) -> Void
     ) {
         acknowledge(types, in: key, loadDeadline: client.loop.now + Self.loadTimeout, completion: completion)
     }
 
     private func acknowledge(
-        _ types: [Int64: AcknowledgeType], in key: PartitionKey, loadDeadline: MonotonicTime,
+        _ types: [Int64: ShareAcknowledgement], in key: PartitionKey, loadDeadline: MonotonicTime,
         completion: @escaping ([Int64: ClientError]) -> Void
     ) {
         func failAll(with error: ClientError) { completion(types.mapValues { _ in error }) }
@@ -62,7 +63,8 @@ package struct SessionlessMember {
 
     /// A leader applies all acknowledgements of a partition or none. Halving finds those that it refuses with few writes.
     private func acknowledgeInHalves(
-        _ types: [Int64: AcknowledgeType], in key: PartitionKey, completion: @escaping ([Int64: ClientError]) -> Void
+        _ types: [Int64: ShareAcknowledgement], in key: PartitionKey,
+        completion: @escaping ([Int64: ClientError]) -> Void
     ) {
         let middle = types.keys.sorted()[types.count / 2]
         acknowledge(types.filter { $0.key < middle }, in: key) { lowerErrors in

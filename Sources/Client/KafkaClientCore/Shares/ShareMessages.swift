@@ -3,12 +3,30 @@ import KafkaMessages
 import KafkaProtocol
 import Records
 
+/// What a request says about a record. Only ShareAcknowledge can express the cases other than `standard`.
+package enum ShareAcknowledgement: Equatable {
+    case standard(AcknowledgeType)
+    /// Gives back a record that no application has got. Martlet does not count its delivery. Kafka sees a release.
+    case withdrawal
+    /// A release whose pause, in milliseconds, replaces the group's backoff.
+    case delayedRelease(milliseconds: Int32)
+    /// An operator's action, which needs no lock.
+    case resolution(DeadRecordAction)
+
+    fileprivate var typeNumber: Int8 {
+        switch self {
+        case .standard(let type): type.rawValue
+        case .withdrawal, .delayedRelease: AcknowledgeType.release.rawValue
+        case .resolution(let action): action.rawValue
+        }
+    }
+}
+
 /// The acknowledgements of one request. A later one replaces an earlier one of the same record.
 struct Acknowledgements {
     fileprivate struct Batch {
         var offsets: ClosedRange<Int64>
-        let type: AcknowledgeType
-        var isUndelivered = false
+        let acknowledgement: ShareAcknowledgement
     }
 
     private var byOffset: [PartitionKey: [Int64: Batch]] = [:]
@@ -19,16 +37,17 @@ struct Acknowledgements {
     var isEmpty: Bool { byOffset.isEmpty }
     var partitions: some Sequence<PartitionKey> { byOffset.keys }
 
-    mutating func add(_ type: AcknowledgeType, _ offsets: ClosedRange<Int64>, in key: PartitionKey) {
-        byOffset[key, default: [:]][offsets.lowerBound] = Batch(offsets: offsets, type: type)
-        if type == .renew { hasRenewal = true }
+    mutating func add(_ acknowledgement: ShareAcknowledgement, _ offsets: ClosedRange<Int64>, in key: PartitionKey) {
+        byOffset[key, default: [:]][offsets.lowerBound] = Batch(offsets: offsets, acknowledgement: acknowledgement)
+        if acknowledgement == .standard(.renew) { hasRenewal = true }
+        if acknowledgement == .withdrawal { hasWithdrawal = true }
     }
 
-    /// Gives back records that no application has got. Martlet does not count their delivery. Kafka sees a release.
-    mutating func withdraw(_ offsets: ClosedRange<Int64>, in key: PartitionKey) {
-        byOffset[key, default: [:]][offsets.lowerBound] = Batch(offsets: offsets, type: .release, isUndelivered: true)
-        hasWithdrawal = true
+    mutating func add(_ type: AcknowledgeType, _ offsets: ClosedRange<Int64>, in key: PartitionKey) {
+        add(.standard(type), offsets, in: key)
     }
+
+    mutating func withdraw(_ offsets: ClosedRange<Int64>, in key: PartitionKey) { add(.withdrawal, offsets, in: key) }
 
     mutating func add(_ unused: UnusedOffsets, in key: PartitionKey) {
         for offsets in unused.gaps { add(.gap, offsets, in: key) }
@@ -38,8 +57,8 @@ struct Acknowledgements {
     fileprivate func batches(of key: PartitionKey) -> [Batch] {
         var batches: [Batch] = []
         for (first, next) in byOffset[key, default: [:]].sorted(by: { $0.key < $1.key }) {
-            if let previous = batches.last, previous.offsets.upperBound == first &- 1, previous.type == next.type,
-                previous.isUndelivered == next.isUndelivered
+            if let previous = batches.last, previous.offsets.upperBound == first &- 1,
+                previous.acknowledgement == next.acknowledgement
             {
                 batches[batches.count - 1].offsets = previous.offsets.lowerBound...next.offsets.upperBound
             } else {
@@ -76,7 +95,7 @@ extension ShareFetchRequest {
                     var batch = AcknowledgementBatch()
                     batch.firstOffset = $0.offsets.lowerBound
                     batch.lastOffset = $0.offsets.upperBound
-                    batch.acknowledgeTypes = [$0.type.rawValue]
+                    batch.acknowledgeTypes = [$0.acknowledgement.typeNumber]
                     return batch
                 }
                 return row
@@ -102,13 +121,15 @@ extension ShareAcknowledgeRequest {
             var topic = AcknowledgeTopic()
             topic.topicId = id
             for key in keys {
-                var (row, batch) = (AcknowledgePartition(), AcknowledgementBatch())
+                var row = AcknowledgePartition()
                 row.partitionIndex = key.partition
                 for fields in acknowledgements.batches(of: key) {
+                    var batch = AcknowledgementBatch()
                     batch.firstOffset = fields.offsets.lowerBound
                     batch.lastOffset = fields.offsets.upperBound
-                    batch.acknowledgeTypes = [fields.type.rawValue]
-                    batch.isUndelivered = fields.isUndelivered
+                    batch.acknowledgeTypes = [fields.acknowledgement.typeNumber]
+                    batch.isUndelivered = fields.acknowledgement == .withdrawal
+                    if case .delayedRelease(let delay) = fields.acknowledgement { batch.releaseDelayMs = delay }
                     row.acknowledgementBatches.append(batch)
                 }
                 topic.partitions.append(row)

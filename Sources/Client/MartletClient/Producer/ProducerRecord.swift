@@ -1,6 +1,7 @@
 import Bytes
 public import FoundationEssentials
 import KafkaClientCore
+import KafkaMessages
 
 /// A record to be written. ``Topic`` makes them from typed keys and values.
 public struct ProducerRecord: Sendable {
@@ -19,6 +20,24 @@ public struct ProducerRecord: Sendable {
     }
     /// The size of a `Date` is only known at run time, which would slow down each copy of a record.
     private(set) var seconds: Double?
+
+    /// The time before which a share group does not get the record, as the header `martlet-deliver-at`. See <doc:Queues>.
+    ///
+    /// Only Martlet honours it, and only for groups that set `martlet.share.delay.max.ms`. Other readers get the record at once.
+    public var deliverAt: Date? {
+        get {
+            let value = headers.last { $0.key == DeliverAtHeader.name }?.value
+            return value.flatMap(DeliverAtHeader.time).map(Date.init(milliseconds:))
+        }
+        set {
+            headers.removeAll { $0.key == DeliverAtHeader.name }
+            guard let newValue else { return }
+            // Rounded up, so that the record is not early. The broker makes a dead letter of a time that is too late.
+            let milliseconds = (max(newValue.timeIntervalSince1970, 0) * 1_000).rounded(.up)
+            let time = Int64(exactly: milliseconds) ?? .max
+            headers.append(Header(DeliverAtHeader.name, DeliverAtHeader.value(for: time)))
+        }
+    }
 
     public init(
         topic: String, key: [UInt8]? = nil, value: [UInt8]?, headers: [Header] = [], partition: Int? = nil,

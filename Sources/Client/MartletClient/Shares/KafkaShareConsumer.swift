@@ -51,7 +51,7 @@ public struct KafkaShareConsumer: Sendable {
     let driver: DriverHandle<ShareDriver>
     let queue: ShareDriver.Queue
 
-    /// The records, in no guaranteed order. More are fetched only when all are handed out and another is requested.
+    /// The records, in no order unless the group has one by key. More are fetched only when all are handed out and another is requested.
     public var deliveries: Deliveries { Deliveries(consumer: self) }
 
     /// Waits until the acknowledgements so far are durable. They are sent without this call, too.

@@ -83,6 +83,7 @@ package final class ClusterExamination {
         client.admin.groups.listAvailable { result in
             let groups = (try? result.get().items) ?? []
             self.client.admin.groups.fetchShares(of: groups, includesDetails: true) { index, progress in
+                self.facts.stalledQueues.append(ClusterFacts.StalledQueue(group: groups[index].name, progress))
                 let details = progress.sorted { $0.key < $1.key }.compactMap(\.value.details)
                 let blocked = details.filter { $0.problem != nil && $0.dying > 0 }
                 guard let problem = blocked.first?.problem else { return }

@@ -68,6 +68,15 @@ package struct ClusterFacts: Sendable {
         let problem: String
     }
 
+    /// A share group with an order or with delays, whose records wait for a person.
+    struct StalledQueue: Sendable {
+        let group: String
+        /// The partitions that deliver no new records, with the reason of each.
+        var problems: [String] = []
+        /// The dead records that block their keys, like `jobs-0@17`.
+        var blockingRecords: [String] = []
+    }
+
     let bootstrap: [BrokerAddress]
     /// Why the cluster could not be reached.
     package var failure: ClientError?
@@ -81,6 +90,7 @@ package struct ClusterFacts: Sendable {
     var fencedWithoutReplicas: Set<Int32> = []
     var partitions = Partitions()
     var blockedQueues: [BlockedQueue] = []
+    var stalledQueues: [StalledQueue] = []
     /// nil for brokers that are not Martlet's, or a user who may not describe the cluster.
     var backup: ManageBackupResponse?
     /// nil in the same cases.
@@ -113,6 +123,18 @@ extension ClusterFacts.Partitions {
             if replicas == 1, cluster.brokers.count > 1 { single.append(topic.name) }
             if !topic.isInternal, replicas > 1, let minimum = minimums[topic.name], minimum >= replicas {
                 strict.append(topic.name)
+            }
+        }
+    }
+}
+
+extension ClusterFacts.StalledQueue {
+    init(group: String, _ shares: [TopicPartition: ShareProgress]) {
+        self.group = group
+        for (partition, progress) in shares.sorted(by: { $0.key < $1.key }) {
+            if let problem = progress.details?.deliveryProblem { problems.append("\(partition): \(problem)") }
+            for blocked in progress.details?.deferral?.blockedKeys ?? [] where blocked.reason == .dead {
+                blockingRecords.append("\(partition)@\(blocked.offset)")
             }
         }
     }

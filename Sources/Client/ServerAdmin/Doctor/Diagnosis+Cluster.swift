@@ -49,6 +49,7 @@ extension Diagnosis {
         examineAcls(of: cluster)
         examine(cluster.partitions)
         for queue in cluster.blockedQueues.sorted(by: { $0.group < $1.group }) { examine(queue) }
+        for queue in cluster.stalledQueues.sorted(by: { $0.group < $1.group }) { examine(queue) }
         if let skew = cluster.skew { examine(skew) }
     }
 
@@ -62,6 +63,27 @@ extension Diagnosis {
                 repair the dead-letter topic, or name another in the group's errors.deadletterqueue.topic.name; \
                 the brokers try again every second
                 """)
+    }
+
+    private mutating func examine(_ queue: ClusterFacts.StalledQueue) {
+        let group = queue.group.printable
+        if let problem = queue.problems.first {
+            let partitions = counted(queue.problems.count, "partition")
+            find(
+                .error, "queue.waiting", "share group \(group) waits in \(partitions): \(problem.printable)",
+                why: "Later records of such a partition are not delivered, even if their own keys are free.",
+                fix: """
+                    see what blocks the keys with martlet group describe \(group), and redrive or skip dead records; \
+                    more partitions allow more blocked keys
+                    """)
+        }
+        if let first = queue.blockingRecords.first {
+            let keys = counted(queue.blockingRecords.count, "key")
+            find(
+                .warning, "queue.keys", "dead records block \(keys) of share group \(group)",
+                why: "The later records of these keys wait, and retention may delete them meanwhile.",
+                fix: "martlet group redrive \(group) --execute, or martlet group skip \(group) \(first)")
+        }
     }
 
     private mutating func examineAddress(of node: ClusterFacts.Node, in cluster: ClusterFacts) {

@@ -1,4 +1,5 @@
 import KafkaClientCore
+import KafkaMessages
 import Records
 import RegistryProtocol
 import SchemaCore
@@ -32,6 +33,10 @@ package struct RecordParser {
     var headers: [RecordHeader] = []
     /// A value that is this text is a tombstone.
     var nullText: [UInt8]?
+    /// The delay of every record, in milliseconds from `nowMs`. It takes precedence over a record's own time.
+    package var delayMs: Int64?
+    /// The time from which delays count, in milliseconds since 1970.
+    package var nowMs: Int64 = 0
     package var adviceOnUnknownMember = " (without --json the whole line is the value)"
     /// For the parts of records that are written with a schema.
     package var encoders: [RecordPart: SchemaEncoder] = [:]
@@ -68,6 +73,7 @@ package struct RecordParser {
             record.value = Array(line[(position + separator.count)...])
         }
         if let nullText, record.value == nullText { record.value = nil }
+        addDeliveryTime(nil, to: &record)
         if !encoders.isEmpty { try encode(&record, given: nil) }
         return record
     }
@@ -95,6 +101,28 @@ package struct RecordParser {
 
     private var template: ProducerRecord {
         ProducerRecord(topic: topic, partition: partition, timestamp: timestamp, key: key, value: nil, headers: headers)
+    }
+
+    /// Adds the header for the parser's delay, or else for the record's own time, if there is either.
+    private func addDeliveryTime(_ ownTime: Int64?, to record: inout ProducerRecord) {
+        guard let time = delayMs.map({ nowMs + $0 }) ?? ownTime else { return }
+        record.headers.removeAll { DeliverAtHeader.name.utf8.elementsEqual($0.key) }
+        record.headers.append(RecordHeader(key: DeliverAtHeader.name, value: DeliverAtHeader.value(for: time)))
+    }
+
+    /// Returns the time in milliseconds since 1970 that the member `deliverAt` or `delayMs` names.
+    private func deliveryTime(in json: JSON) throws(LineError) -> Int64? {
+        func number(_ name: String) throws(LineError) -> Int64? {
+            guard let value = json[name], value != .null else { return nil }
+            guard case .number(let text) = value, let number = DeliverAtHeader.time(in: text.utf8) else {
+                throw invalid(name)
+            }
+            return number
+        }
+        let time = try number("deliverAt")
+        guard let delay = try number("delayMs") else { return time }
+        guard time == nil else { throw LineError(description: "it has both \"deliverAt\" and \"delayMs\"") }
+        return nowMs + delay
     }
 
     /// What is given as base64 is written as it is.
@@ -145,6 +173,7 @@ package struct RecordParser {
     private func fill(_ record: inout ProducerRecord, from json: JSON) throws(LineError) {
         guard case .object(let members) = json else { throw LineError(description: "it is not a JSON object") }
         var hasValue = false
+        var hasDeliveryTime = false
         for member in members {
             switch (member.name, member.value) {
             case ("key", let value): record.key = value.storedBytes
@@ -167,18 +196,22 @@ package struct RecordParser {
             case ("timestamp", .number(let text)):
                 guard let number = Int64(text), number >= -1 else { throw invalid(member.name) }
                 if timestamp == nil { record.timestamp = number }
+            case ("deliverAt", _), ("delayMs", _): hasDeliveryTime = true
             case ("partition", .null), ("timestamp", .null): break
             case ("topic", _), ("offset", _), ("timestampType", _): break
             case (let name, _) where JSON.schemaMembers.contains(name): break
             case ("headers", _), ("partition", _), ("timestamp", _): throw invalid(member.name)
             default:
                 throw LineError(
-                    description: "it has \"\(member.name)\", which is none of key, value, headers, partition, timestamp"
+                    description:
+                        "it has \"\(member.name)\", which is none of key, value, headers, partition, timestamp, "
+                        + "deliverAt, delayMs"
                         + adviceOnUnknownMember
                 )
             }
         }
         guard hasValue else { throw LineError(description: "it has no \"value\" (null makes a tombstone)") }
+        addDeliveryTime(hasDeliveryTime ? try deliveryTime(in: json) : nil, to: &record)
     }
 
     private func header(_ json: JSON) throws(LineError) -> RecordHeader {
@@ -209,6 +242,7 @@ package struct RecordParser {
         case "headers": LineError(description: "\"headers\" is not a list like [{\"key\":\"a\",\"value\":\"b\"}]")
         case "timestamp":
             LineError(description: "\"timestamp\" is not a number of milliseconds since 1970, or -1 for none")
+        case "deliverAt": LineError(description: "\"deliverAt\" is not a number of milliseconds since 1970")
         default: LineError(description: "\"\(name)\" is not a whole number of 0 or more")
         }
     }

@@ -13,6 +13,8 @@ struct DeadLetter {
         case sent
         /// The record was sent back too often.
         case looping
+        /// In a group whose dead records block their keys, this one no longer does. It was skipped or delivered again.
+        case resolved
         /// The original is no longer in its topic, or the group does not read that topic.
         case gone
         case failed(ClientError)
@@ -28,7 +30,10 @@ struct DeadLetter {
     let source: TopicPartition
     let sourceOffset: Int64
     var state = State.needsOriginal
-    private let timestamp: Int64
+    /// When the letter was written, in milliseconds since 1970.
+    let timestamp: Int64
+    /// The letter's copy, while the original has to be compared with it.
+    private var copy: ProducerRecord?
     /// The fields of the header that Martlet gives each letter without a copy: the topic's id and, if the broker has read the
     /// record, its timestamp and the CRC-32C of its key and of its value.
     private let identity: [Substring]
@@ -73,6 +78,12 @@ struct DeadLetter {
         if case .sent = state { true } else { false }
     }
 
+    /// Has the original read although the letter has a copy, since a redrive in place delivers whatever has its offset.
+    mutating func requireOriginal() {
+        copy = record
+        state = .needsOriginal
+    }
+
     /// Takes the record that is at `sourceOffset` now, if it is the one that died. It is another one if the topic was made
     /// anew, or if its log was truncated and has grown again.
     mutating func adopt(original: ConsumedRecord, topicID: UUID) {
@@ -80,7 +91,14 @@ struct DeadLetter {
         let found: [Substring] = [
             "\(topicID)", "\(original.timestamp)", "\(checksum(original.key))", "\(checksum(original.value))",
         ]
-        let isSame = identity.isEmpty ? original.timestamp <= timestamp : found.starts(with: identity)
+        let isSame =
+            if let copy {
+                copy.key == original.key.map(Array.init) && copy.value == original.value.map(Array.init)
+            } else if identity.isEmpty {
+                original.timestamp <= timestamp
+            } else {
+                found.starts(with: identity)
+            }
         if isSame { adopt(original) }
     }
 

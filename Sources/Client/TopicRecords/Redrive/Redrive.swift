@@ -6,7 +6,8 @@ import KafkaProtocol
 import Records
 import TextFormats
 
-/// Writes the records behind a share group's dead letters to their topics again, in steps.
+/// Writes the records behind a share group's dead letters to their topics again, in steps. A redrive *in place*
+/// writes nothing, and has the group get the originals again.
 ///
 /// The offsets of the group `GROUP.redrive` say which letters were sent (see `RedriveProgress`). Each step locks that group and
 /// reads them anew, so runs at the same time do not send a letter twice.
@@ -16,6 +17,10 @@ package final class Redrive {
         package var sent = 0
         /// They were sent back too often.
         package var looping = 0
+        /// They no longer block their keys, in a group whose dead records do.
+        package var resolved = 0
+        /// The filter has left them out, and could not see their keys and values, because their letters have no copies.
+        package var withoutCopy = 0
         /// They have no copy and are not in their topics, or the group does not read their topics.
         package var gone: [String] = []
         /// They cannot be read or written for a reason that lasts, such as their size or the user's permissions.
@@ -28,6 +33,8 @@ package final class Redrive {
         package mutating func add(_ step: Tally) {
             sent += step.sent
             looping += step.looping
+            resolved += step.resolved
+            withoutCopy += step.withoutCopy
             gone += step.gone
             refused += step.refused
             failure = step.failure ?? failure
@@ -37,7 +44,7 @@ package final class Redrive {
             let refusals = refused.map { JSON(members: ["record": .string($0.record), "reason": .string($0.reason)]) }
             return JSON(members: [
                 "count": .integer(sent), "looping": .integer(looping), "gone": .strings(gone),
-                "refused": .array(refusals),
+                "refused": .array(refusals), "resolved": .integer(resolved),
             ])
         }
     }
@@ -60,12 +67,16 @@ package final class Redrive {
     ) {
         self.group = group
         self.offsets = offsets
+        var options = options
+        if group.blockingOffsets != nil { options.isInPlace = true }
         self.options = options
         self.client = client
         logs = letters.ranges
         rest = letters
         rest.ranges = letters.ranges.filter { !$0.value.isEmpty }
     }
+
+    package var isInPlace: Bool { options.isInPlace }
 
     /// For a producer that takes whatever the topic has taken before.
     package static var producing: ProducerConfiguration {
@@ -109,14 +120,16 @@ package final class Redrive {
                 return completion(.failure(ClientError(.broker(.invalidConfig), message)))
             }
             let copiesRecords = setting("errors.deadletterqueue.copy.record.enable").lowercased() == "true"
-            client.admin.groups.progress(ofShareGroup: name) { result in
-                completion(
-                    result.map {
-                        RedrivenGroup(
-                            name: name, deadLetterTopic: topic, copiesRecords: copiesRecords,
-                            topics: Set($0.keys.map(\.topic)))
-                    })
+            let blocksKeys =
+                setting("martlet.share.order") == "key" && setting("martlet.share.order.on.dead") == "block"
+            let described = orFail(completion) { (shares: [TopicPartition: ShareProgress]) in
+                let group = RedrivenGroup(
+                    name: name, deadLetterTopic: topic, copiesRecords: copiesRecords,
+                    topics: Set(shares.keys.map(\.topic)),
+                    blockingOffsets: blocksKeys ? shares.mapValues(\.blockingOffsets) : nil)
+                completion(.success(group))
             }
+            client.admin.groups.progress(ofShareGroup: name, completion: described)
         }
         client.admin.settings.describe(of: [.group(name)]) { configured($0[0]) }
     }
@@ -145,15 +158,25 @@ package final class Redrive {
 
     /// What a dry run has to say beside its counts.
     package func findWarnings(completion: @escaping AdminCompletion<[String]>) {
-        let checked = orFail(completion) { [self] (mayCommit: Bool) in
-            let denial = mayCommit ? nil : "this user cannot send them: that needs READ on group \(group.progressGroup)"
-            completion(.success([repetitionWarning, denial].compactMap { $0 }))
+        let groups = isInPlace ? [group.progressGroup, group.name] : [group.progressGroup]
+        checkPermission(on: groups[...], warnings: [repetitionWarning].compactMap(\.self), completion: completion)
+    }
+
+    /// Adds a warning for each of the groups that the user may not read.
+    private func checkPermission(
+        on groups: ArraySlice<String>, warnings: [String], completion: @escaping AdminCompletion<[String]>
+    ) {
+        guard let name = groups.first else { return completion(.success(warnings)) }
+        let checked = orFail(completion) { [self] (mayRead: Bool) in
+            let denials = mayRead ? [] : ["this user cannot send them: that needs READ on group \(name)"]
+            checkPermission(on: groups.dropFirst(), warnings: warnings + denials, completion: completion)
         }
-        RefusalForecast.mayCommit(to: group.progressGroup, client: client, completion: checked)
+        RefusalForecast.mayCommit(to: name, client: client, completion: checked)
     }
 
     /// The other groups with a position in the group's topics, as far as the user may see them. They get the records too.
     package func findOtherReaders(completion: @escaping AdminCompletion<[String]>) {
+        guard !isInPlace else { return completion(.success([])) }
         let summarized = orFail(completion) { [topics = group.topics] (groups: PartialList<GroupSummary>) in
             completion(
                 groups.problems.first.map(Result.failure)
@@ -195,6 +218,7 @@ package final class Redrive {
         step.run(reading: rest) { [self] result in
             var tally = Tally()
             for letter in step.letters { tally.count(letter) }
+            tally.withoutCopy = step.unmatchedWithoutCopy
             switch result {
             case .failure(let error): tally.fail(with: error)
             case .success(let unread):
@@ -211,6 +235,7 @@ extension Redrive.Tally {
         switch letter.state {
         case .sent: sent += 1
         case .looping: looping += 1
+        case .resolved: resolved += 1
         case .gone: gone.append(letter.name)
         // The protocol calls this error retriable, but damage without another replica lasts.
         case .failed(let error) where error.code == .broker(.corruptMessage) && !error.isInDoubt:
@@ -224,5 +249,12 @@ extension Redrive.Tally {
     /// An error that is in doubt is never replaced by one that is not.
     fileprivate mutating func fail(with error: ClientError) {
         if failure == nil || error.isInDoubt { failure = error }
+    }
+}
+
+extension ShareProgress {
+    fileprivate var blockingOffsets: Set<Int64> {
+        let blockedKeys = details?.deferral?.blockedKeys ?? []
+        return Set(blockedKeys.filter { $0.reason == .dead }.map(\.offset))
     }
 }

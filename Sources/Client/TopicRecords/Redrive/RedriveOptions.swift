@@ -1,10 +1,19 @@
+import Admin
+import Bytes
 import KafkaMessages
 
 /// Which dead letters a redrive sends back, and how many at a time.
 package struct RedriveOptions {
     /// Chooses among the letters. It does not see their originals.
     package var filter = RecordFilter()
-    /// A record that was sent back so often stays dead.
+    /// Only letters that were written at these times, in milliseconds since 1970.
+    package var times = Int64.min..<Int64.max
+    /// Only the letters of these records; of all, if it is empty.
+    package var records: [RecordRange] = []
+    /// Whether the group gets the originals again, instead of copies at the end of their topics. It is always so for a
+    /// group whose dead records block their keys.
+    package var isInPlace = false
+    /// A record that was written back so often stays dead.
     package var maximumRedrives = 3
     /// Whether letters that earlier runs have sent are sent again.
     package var includesSent = false
@@ -12,6 +21,13 @@ package struct RedriveOptions {
     package var lettersPerStep = 1_000
 
     package init() {}
+
+    /// Whether the letter has one of the chosen times and records.
+    func selects(_ letter: DeadLetter) -> Bool {
+        guard times.contains(letter.timestamp) else { return false }
+        return records.isEmpty
+            || records.contains { $0.partition == letter.source && $0.offsets ~= letter.sourceOffset }
+    }
 }
 
 /// The share group whose dead letters are sent back.
@@ -21,6 +37,8 @@ struct RedrivenGroup {
     let copiesRecords: Bool
     /// What it reads, as far as the user may see that. A forged letter must not direct a record anywhere else.
     let topics: Set<String>
+    /// The offsets of the dead records that block their keys; nil for a group that lets such keys go on.
+    let blockingOffsets: [TopicPartition: Set<Int64>]?
 
     var progressGroup: String { redriveProgressGroup(of: name) }
 }

@@ -1,8 +1,10 @@
 import Admin
 import Bytes
 import KafkaClientCore
+import KafkaMessages
 import KafkaProtocol
 import Records
+import Runtime
 
 /// One step of a `Redrive`: it reads letters, finds their records, sends them, and stores which ones were acknowledged.
 ///
@@ -18,6 +20,8 @@ final class RedriveStep {
     private static let assumedOriginalBytes = 10 << 10
 
     private(set) var letters: [DeadLetter] = []
+    /// How many letters without a copy the filter has left out.
+    private(set) var unmatchedWithoutCopy = 0
     /// The progress of all partitions; after a success, with this step's.
     private(set) var offsets: [TopicPartition: GroupOffset]
     private let mode: Mode
@@ -66,10 +70,14 @@ final class RedriveStep {
         let stamp = RedriveProgress.Stamp(
             offset: record.offset, leaderEpoch: record.leaderEpoch, timestamp: record.timestamp)
         let wasSent = progress[partition]?.observe(stamp, isLetter: letter != nil) == true
-        if let letter, !wasSent || options.includesSent, options.filter.matches(record, in: partition) {
-            bytes += letter.needsOriginal ? Self.assumedOriginalBytes : record.size + 100 * record.headers.count
-            letters.append(letter)
+        guard var letter, !wasSent || options.includesSent, options.selects(letter) else { return true }
+        guard options.filter.matches(record, in: partition) else {
+            if letter.needsOriginal { unmatchedWithoutCopy += 1 }
+            return true
         }
+        bytes += letter.needsOriginal ? Self.assumedOriginalBytes : record.size + 100 * record.headers.count
+        if options.isInPlace { letter.requireOriginal() }
+        letters.append(letter)
         return true
     }
 
@@ -88,9 +96,7 @@ final class RedriveStep {
             let reader = OriginalReader(letters, cluster: cluster, client: client) { [self] completed in
                 letters = completed
                 for (index, letter) in completed.enumerated() {
-                    if case .ready(_, let redrives) = letter.state, redrives >= options.maximumRedrives {
-                        letters[index].state = .looping
-                    }
+                    if let state = reasonToLeaveOut(letter) { letters[index].state = state }
                 }
                 completion(.success(()))
             }
@@ -99,6 +105,15 @@ final class RedriveStep {
         // A forged letter can have a name that is too long for a request.
         let topics = Set(letters.map(\.source.topic)).filter { $0.utf8.count <= UInt8.max }
         client.describeCluster(topics: topics.sorted(), completion: described)
+    }
+
+    /// Returns nil unless the letter is ready and is not to be sent.
+    private func reasonToLeaveOut(_ letter: DeadLetter) -> DeadLetter.State? {
+        guard case .ready(let record, let redrives) = letter.state else { return nil }
+        guard options.isInPlace else { return redrives >= options.maximumRedrives ? .looping : nil }
+        guard let blocking = group.blockingOffsets, record.key != nil, !options.includesSent else { return nil }
+        // Its key has gone on, so it would come out of order.
+        return blocking[letter.source]?.contains(letter.sourceOffset) == true ? nil : .resolved
     }
 
     private func sendAndCommit(completion: @escaping AdminCompletion<Void>) {
@@ -114,12 +129,19 @@ final class RedriveStep {
             reservations[partition] = reservation
         }
         switch mode {
+        case .dryRun where options.isInPlace:
+            for index in ready { letters[index].state = .sent }
+            commit(completion: completion)
         case .dryRun:
             forecast(ready, completion: orFail(completion) { [self] in commit(completion: completion) })
         case .execute(let producer, let lock):
             // This commit also proves that the lock has lasted while the letters were read.
             let reserved = orFail(completion) { [self] in
-                send(ready, by: producer) { self.commit(completion: completion) }
+                if options.isInPlace {
+                    redeliver(ready) { self.commit(completion: completion) }
+                } else {
+                    send(ready, by: producer) { self.commit(completion: completion) }
+                }
             }
             lock.commit(reservations, completion: reserved)
         }
@@ -135,6 +157,25 @@ final class RedriveStep {
         }
         let topics = Set(indices.map { letters[$0].source.topic })
         RefusalForecast.load(for: topics.sorted(), client: client, completion: loaded)
+    }
+
+    /// Has the leaders of the records' partitions deliver them to the group again.
+    private func redeliver(_ indices: [Int], completion: @escaping () -> Void) {
+        let byPartition = Dictionary(grouping: indices) { letters[$0].source }
+        let member = SessionlessMember(client: client, group: group.name)
+        let ends = ResultCollector<Void>(count: byPartition.count) { _ in completion() }
+        for (position, (partition, indices)) in byPartition.enumerated() {
+            var actions: [Int64: ShareAcknowledgement] = [:]
+            for index in indices { actions[letters[index].sourceOffset] = .resolution(.redeliver) }
+            let topicID = client.metadata.topics[partition.topic]?.id ?? .zero
+            member.acknowledge(actions, in: PartitionKey(topicID: topicID, partition: partition.partition)) {
+                [self] errors in
+                for index in indices {
+                    letters[index].state = errors[letters[index].sourceOffset].map(DeadLetter.State.failed) ?? .sent
+                }
+                ends.put((), at: position)
+            }
+        }
     }
 
     /// A broker refuses a whole batch for one invalid record. Such records are sent again in halves, until that one is alone.

@@ -23,6 +23,17 @@ public struct MeasuredGroup: Sendable {
         public var partition: Int32
         /// nil if a member reads the partition and no offset was committed.
         public var committed: Int64?
+        /// For a share group with deferred records, whose start offset says nothing about its lag.
+        public var backlog: ShareBacklog?
+    }
+
+    /// The records that wait for the workers of a share group.
+    public struct ShareBacklog: Sendable {
+        public var firstOffset: Int64
+        /// All records from here on wait.
+        public var nextOffset: Int64
+        /// How many wait before `nextOffset`.
+        public var earlierCount: Int64
     }
 
     public var name: Name
@@ -57,8 +68,14 @@ extension GroupMachine {
         var measured = MeasuredGroup(name: name, members: group.memberCount, partitions: [])
         for (key, state) in ShareStateManager(store: store, group: name).statesWithAddedPartitions {
             guard let topic = store.image.topics[key.topic] else { continue }
-            measured.partitions.append(
-                .init(topic: Name(topic.name), partition: key.partition, committed: state.startOffset))
+            var partition = MeasuredGroup.Partition(
+                topic: Name(topic.name), partition: key.partition, committed: state.startOffset)
+            if state.lagStartOffset >= 0 {
+                partition.backlog = MeasuredGroup.ShareBacklog(
+                    firstOffset: state.lagStartOffset, nextOffset: state.nextOffset, earlierCount: state.unfinishedCount
+                )
+            }
+            measured.partitions.append(partition)
         }
         // A redrive's offset stays at the first unsent letter, however many behind it were sent, so it gives no lag.
         if group.kind == .share || store.rules.redriveGroups.contains(name) { return measured }

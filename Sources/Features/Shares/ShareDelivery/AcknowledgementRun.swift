@@ -14,54 +14,97 @@ public struct ShareError: Error, Equatable {
 
 /// Consecutive records with the same acknowledgement.
 public struct AcknowledgementRun: Equatable, Sendable {
+    /// What becomes of the records.
+    enum Action: Equatable, Sendable {
+        case accept
+        /// - Parameter delayMs: replaces the group's backoff, unless it is nil.
+        case release(delayMs: Int64?)
+        /// A release that does not count as a delivery.
+        case withdraw
+        case reject
+        case renew
+        /// An operator's action, which needs no lock.
+        case resolve(DeadRecordAction)
+    }
+
     /// Acknowledgements as a request has them: with one type for all offsets, or with one for each.
     public struct Batch {
         let first: Int64
         let last: Int64
         let types: [Int8]
         let isUndelivered: Bool
+        let releaseDelayMs: Int32
 
         /// Makes an unchecked batch for the offsets from `first` through `last`.
         ///
-        /// - Parameter isUndelivered: whether the records that it releases have reached no application.
-        public init(first: Int64, last: Int64, types: [Int8], isUndelivered: Bool = false) {
+        /// - Parameters:
+        ///   - isUndelivered: whether the records that it releases have reached no application.
+        ///   - releaseDelayMs: how long the records that it releases wait. A negative number leaves that to the group.
+        public init(first: Int64, last: Int64, types: [Int8], isUndelivered: Bool = false, releaseDelayMs: Int32 = -1) {
             self.first = first
             self.last = last
             self.types = types
             self.isUndelivered = isUndelivered
+            self.releaseDelayMs = releaseDelayMs
+        }
+
+        /// Returns nil for a type that does not exist.
+        fileprivate func action(for type: Int8) -> Action? {
+            if let action = DeadRecordAction(rawValue: type) { return .resolve(action) }
+            guard let type = AcknowledgeType(rawValue: type) else { return nil }
+            switch type {
+            case .gap, .accept: return .accept
+            case .release where isUndelivered: return .withdraw
+            case .release: return .release(delayMs: releaseDelayMs < 0 ? nil : Int64(releaseDelayMs))
+            case .reject: return .reject
+            case .renew: return .renew
+            }
         }
     }
 
     var offsets: Range<Int64>
-    let type: AcknowledgeType
-    /// Whether it is a release that does not count as a delivery.
-    let isWithdrawal: Bool
+    let action: Action
+
+    /// The offsets that the run wants to be delivered again; empty for any other action.
+    public var redeliveredOffsets: Range<Int64> { action == .resolve(.redeliver) ? offsets : 0..<0 }
+
+    /// Returns the run without the redeliveries of these offsets.
+    public func removingRedeliveries(of removed: Set<Int64>) -> [Self] {
+        guard action == .resolve(.redeliver) else { return [self] }
+        return offsets.filter { !removed.contains($0) }.map { Self(offsets: $0..<$0 + 1, action: action) }
+    }
 
     /// Checks the batches of one partition, and joins neighbours with the same acknowledgement.
     ///
+    /// - Parameter isSessionless: only such a request may have a `DeadRecordAction`.
     /// - Throws: INVALID_REQUEST unless the batches are in order, do not overlap, and have fitting types.
-    public static func runs(of batches: [Batch], mayRenew: Bool) throws(ShareError) -> [Self] {
+    public static func runs(of batches: [Batch], mayRenew: Bool, isSessionless: Bool) throws(ShareError) -> [Self] {
         var runs: [Self] = []
+        var resolvedCount: Int64 = 0
         for batch in batches {
             let previousEnd = runs.last?.offsets.upperBound ?? 0
             guard previousEnd <= batch.first, batch.first <= batch.last, batch.last < .max else {
                 throw ShareError(.invalidRequest)
             }
+            guard batch.releaseDelayMs <= maximumReleaseDelayMs else { throw ShareError(.invalidRequest) }
             let hasOneType = batch.types.count == 1
             let offsetCount = batch.last - batch.first + 1
             guard hasOneType || batch.types.count == offsetCount else { throw ShareError(.invalidRequest) }
-            for (offset, number) in zip(batch.first...batch.last, batch.types) {
-                guard let type = AcknowledgeType(rawValue: number), type != .renew || mayRenew else {
+            for (offset, type) in zip(batch.first...batch.last, batch.types) {
+                guard let action = batch.action(for: type), action != .renew || mayRenew else {
                     throw ShareError(.invalidRequest)
                 }
                 let end = hasOneType ? batch.last + 1 : offset + 1
-                let isWithdrawal = type == .release && batch.isUndelivered
-                if let previous = runs.last, previous.type == type, previous.isWithdrawal == isWithdrawal,
-                    previous.offsets.upperBound == offset
-                {
+                if case .resolve = action {
+                    resolvedCount += end - offset
+                    guard isSessionless, resolvedCount <= DeadRecordAction.maximumRecords else {
+                        throw ShareError(.invalidRequest)
+                    }
+                }
+                if let previous = runs.last, previous.action == action, previous.offsets.upperBound == offset {
                     runs[runs.count - 1].offsets = previous.offsets.lowerBound..<end
                 } else {
-                    runs.append(Self(offsets: offset..<end, type: type, isWithdrawal: isWithdrawal))
+                    runs.append(Self(offsets: offset..<end, action: action))
                 }
             }
         }

@@ -96,13 +96,11 @@ public struct DeadLetters: Sendable {
     }
 
     private func headers(of offset: Int64, in range: InFlightRange) -> [RecordHeader] {
-        let message =
-            range.state == .archiving(wasRejected: true)
-            ? "Offset rejected by client." : "Offset delivery count exceeded the threshold."
+        guard case .archiving(let reason) = range.state else { preconditionFailure("only dead records get letters") }
         return [
             RecordHeader(.topic, source.topic), RecordHeader(.partition, source.partition),
             RecordHeader(.offset, offset), RecordHeader(.group, group),
-            RecordHeader(.deliveryCount, range.deliveries), RecordHeader(.message, message),
+            RecordHeader(.deliveryCount, range.deliveries), RecordHeader(.message, reason.message),
         ]
     }
 

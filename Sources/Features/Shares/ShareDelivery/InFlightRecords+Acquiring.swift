@@ -4,7 +4,7 @@ extension InFlightRecords {
     /// How many offsets below `end` can be acquired now.
     func availableCount(below end: Int64, now: Int64) -> Int64 {
         let retries = count { $0.isAvailable(at: now) && $0.offsets.lowerBound < end }
-        guard ranges.count < Self.maximumRanges else { return retries }
+        guard fetchesTakeNewRecords else { return retries }
         return retries + max(end - nextOffset, 0)
     }
 
@@ -30,7 +30,7 @@ extension InFlightRecords {
         precondition(batch.lowerBound <= nextOffset, "no record is passed over unseen")
         let lock = InFlightRange.State.acquired(by: acquisition.member, until: now + rules.lockDuration)
 
-        // Records that were delivered before. The loop changes `ranges`, so it runs over a copy.
+        // Records that were delivered before, or admitted. The loop changes `ranges`, so it runs over a copy.
         if batch.lowerBound < nextOffset {
             for range in Array(ranges[indices(of: batch)]) {
                 guard acquisition.allowance.hardLimit > 0 else { break }
@@ -79,9 +79,9 @@ extension InFlightRecords {
         update(offsets, addingDeliveries: -1) { $0.holder == member ? .available(from: now) : $0.state }
     }
 
-    private func takesNewRecords(_ acquisition: Acquisition) -> Bool {
-        !acquisition.isShrunk && ranges.count < Self.maximumRanges
-    }
+    private var fetchesTakeNewRecords: Bool { hasRoomForRange && !deferralRules.needsScan }
+
+    private func takesNewRecords(_ acquisition: Acquisition) -> Bool { fetchesTakeNewRecords && !acquisition.isShrunk }
 
     /// Locks the records from `nextOffset` to `end`. Consecutive batches under the same lock become one range.
     private mutating func addFirstDeliveries(below end: Int64, lock: InFlightRange.State) {

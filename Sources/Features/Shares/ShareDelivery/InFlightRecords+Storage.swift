@@ -3,6 +3,11 @@ import Bytes
 import KafkaMessages
 
 extension InFlightRecords {
+    /// Stands before the keys and the schedule, which stand before the ranges. A build that does not know them fails to
+    /// read it, where it would otherwise take all deferred records for finished. As a varint it is -1, which no range
+    /// begins with.
+    private static let deferralMarker: UInt8 = 1
+
     /// Loads a stored state. The time since it was written is deducted from its pauses.
     ///
     /// - Parameter wall: milliseconds since 1970.
@@ -12,22 +17,31 @@ extension InFlightRecords {
         nextOffset = value.nextOffset
         deadCount = value.deadCount
         rewoundCount = value.rewoundCount
+        deletedCount = value.deletedCount
         let elapsed = max(wall &- value.writeTimestamp, 0)
-        ranges = try value.ranges.withUnsafeBufferPointer { bytes throws(DecodeError) in
+        try value.ranges.withUnsafeBufferPointer { bytes throws(DecodeError) in
             var cursor = ByteCursor(UnsafeRawBufferPointer(bytes))
-            var ranges: [InFlightRange] = []
+            if bytes.first == Self.deferralMarker {
+                try cursor.skip(1)
+                keys = try KeyQueues(from: &cursor, below: nextOffset)
+                schedule = try Schedule(from: &cursor, below: nextOffset)
+            }
             while cursor.remaining > 0 {
                 let previousEnd = ranges.last?.offsets.upperBound ?? 0
-                let limits = previousEnd..<value.nextOffset
+                let limits = previousEnd..<nextOffset
                 ranges.append(try InFlightRange(from: &cursor, within: limits, now: now, elapsed: elapsed))
             }
-            return ranges
         }
     }
 
     /// Sets the offsets, counts, ranges and timestamp of a value.
     public func store(in value: inout SharePartitionValue, now: Int64, wall: Int64) {
         var writer = ByteWriter()
+        if hasDeferredRecords {
+            writer.write(Self.deferralMarker)
+            keys.write(to: &writer, below: nextOffset)
+            schedule.write(to: &writer)
+        }
         var previousEnd: Int64 = 0
         for range in ranges {
             if range.isAcquired, PlantedBug.acquiredRecordsNotStored.isOn { continue }
@@ -41,53 +55,76 @@ extension InFlightRecords {
         value.nextOffset = nextOffset
         value.deadCount = deadCount
         value.rewoundCount = rewoundCount
-        value.unfinishedCount = unfinishedCount
-        value.retryCount = count { $0.isWaitingForRetry }
+        value.deletedCount = deletedCount
+
+        let deferred = deferralReport(wall: wall)
+        value.unfinishedCount = count { !$0.isBlocking } &+ deferred.lagCount
+        value.retryCount = count { $0.isWaitingForDelivery && !$0.isUndelivered }
         value.archivingCount = count { $0.isArchiving }
+        value.blockingCount = count { $0.isBlocking }
+        value.scheduledCount = deferred.scheduledCount
+        let firstLagging = ranges.first { !$0.isBlocking }?.offsets.lowerBound ?? nextOffset
+        value.lagStartOffset = hasDeferredRecords ? firstLagging : -1
     }
 }
 
 /// A stored range is five varints: its distance from the one before, its length, its deliveries, its first portion, and
-/// its state. The state is the rest of its pause in milliseconds, or one of two negative codes.
+/// its state. The state is the rest of its pause in milliseconds, a `DeadReason`, or `blockingCode`.
 extension InFlightRange {
-    private static let rejectedCode: Int64 = -1
-    private static let deliveryLimitCode: Int64 = -2
+    private static let blockingCode: Int64 = -64
 
     fileprivate init(from cursor: inout ByteCursor, within limits: Range<Int64>, now: Int64, elapsed: Int64)
         throws(DecodeError)
     {
-        let distance = try cursor.varlong(atLeast: 0, atMost: limits.length)
-        let length = try cursor.varlong(atLeast: 1, atMost: limits.length - distance)
-        let first = limits.lowerBound + distance
-        offsets = first..<first + length
+        offsets = try cursor.offsets(within: limits)
         deliveries = Int16(try cursor.varlong(atLeast: 0, atMost: Int64(Int16.max)))
         firstPortion = try cursor.varlong(atLeast: 0, atMost: .max)
-        switch try cursor.varlong(atLeast: Self.deliveryLimitCode, atMost: Int64(Int32.max)) {
-        case Self.rejectedCode: state = .archiving(wasRejected: true)
-        case Self.deliveryLimitCode: state = .archiving(wasRejected: false)
-        case let pause: state = .available(from: now + max(pause - elapsed, 0))
+        let stateCode = try cursor.varlong(atLeast: Self.blockingCode, atMost: Int64(Int32.max))
+        if stateCode >= 0 {
+            state = .available(from: now + max(stateCode - elapsed, 0))
+        } else if let reason = DeadReason(rawValue: stateCode) {
+            state = .archiving(reason)
+        } else if stateCode == Self.blockingCode {
+            state = .blocking
+        } else {
+            throw .invalidLength
         }
     }
 
     /// Locks are not stored: an acquired record is available after a restart, and its present delivery does not count.
     fileprivate func write(to writer: inout ByteWriter, after previousEnd: Int64, now: Int64) {
-        let endedDeliveries = isAcquired ? deliveries - 1 : deliveries
         let stateCode: Int64 =
             switch state {
             case .available(let from): max(from - now, 0)
             case .acquired: 0
-            case .archiving(let wasRejected): wasRejected ? Self.rejectedCode : Self.deliveryLimitCode
+            case .archiving(let reason): reason.rawValue
+            case .blocking: Self.blockingCode
             }
-        writer.writeVarlong(offsets.lowerBound - previousEnd)
-        writer.writeVarlong(offsets.length)
+        writer.write(offsets, after: previousEnd)
         writer.writeVarlong(Int64(endedDeliveries))
         writer.writeVarlong(firstPortion)
         writer.writeVarlong(stateCode)
     }
 }
 
+extension ByteWriter {
+    /// Writes the distance of the offsets from the range before them, and their number.
+    mutating func write(_ offsets: Range<Int64>, after previousEnd: Int64) {
+        writeVarlong(offsets.lowerBound - previousEnd)
+        writeVarlong(offsets.length)
+    }
+}
+
 extension ByteCursor {
-    fileprivate mutating func varlong(atLeast minimum: Int64, atMost maximum: Int64) throws(DecodeError) -> Int64 {
+    /// Reads offsets that were written after a range that ends where `limits` begin. They are not empty.
+    mutating func offsets(within limits: Range<Int64>) throws(DecodeError) -> Range<Int64> {
+        let distance = try varlong(atLeast: 0, atMost: limits.length)
+        let length = try varlong(atLeast: 1, atMost: limits.length - distance)
+        let first = limits.lowerBound + distance
+        return first..<first + length
+    }
+
+    mutating func varlong(atLeast minimum: Int64, atMost maximum: Int64) throws(DecodeError) -> Int64 {
         let number = try varlong()
         guard minimum <= number, number <= maximum else { throw .invalidLength }
         return number

@@ -4,20 +4,22 @@ import KafkaMessages
 import KafkaProtocol
 import MartletCollections
 
-/// Consecutive records that were delivered, are not finished, and are in the same state.
+/// Consecutive records that were delivered or admitted, are not finished, and are in the same state.
 public struct InFlightRange: Equatable, Sendable {
     /// What the records wait for. Times are milliseconds of a monotonic clock.
     public enum State: Equatable, Sendable {
         case available(from: Int64)
         case acquired(by: Name, until: Int64)
         /// They wait for their dead letters.
-        case archiving(wasRejected: Bool)
+        case archiving(DeadReason)
+        /// They are dead, and block their keys until somebody redrives or skips them.
+        case blocking
     }
 
     public internal(set) var offsets: Range<Int64>
     public internal(set) var deliveries: Int16
     public internal(set) var state: State
-    /// How many records were first acquired together with these.
+    /// How many records were first acquired together with these; 0 until they are acquired.
     var firstPortion: Int64
 
     /// The member that has the lock, if the records are acquired.
@@ -28,8 +30,13 @@ public struct InFlightRange: Equatable, Sendable {
 
     public var isAcquired: Bool { if case .acquired = state { true } else { false } }
     public var isArchiving: Bool { if case .archiving = state { true } else { false } }
+    var isBlocking: Bool { state == .blocking }
     /// Whether the records are available, now or after their pause.
-    var isWaitingForRetry: Bool { if case .available = state { true } else { false } }
+    var isWaitingForDelivery: Bool { if case .available = state { true } else { false } }
+    /// Whether no fetch has acquired the records since they were admitted or redriven.
+    var isUndelivered: Bool { firstPortion == 0 }
+    /// The deliveries without the present one.
+    var endedDeliveries: Int16 { isAcquired ? deliveries - 1 : deliveries }
 
     func isAvailable(at now: Int64) -> Bool {
         guard case .available(let pauseEnd) = state else { return false }
@@ -50,26 +57,49 @@ public struct InFlightRecords: Equatable, Sendable {
     public static var maximumRanges: Int { Threshold.shareRanges.isSmall ? 16 : 10_000 }
 
     public internal(set) var ranges: [InFlightRange] = []
-    /// The first record that was never delivered.
+    /// The first record that the group has not reached. Those below it are in `ranges`, deferred or finished.
     public internal(set) var nextOffset: Int64
     /// How many records were ever rejected or delivered too often, without those that wait for their dead letters.
     public internal(set) var deadCount: Int64 = 0
     /// By how many offsets `rewind(to:)` has ever lowered `nextOffset`.
     public internal(set) var rewoundCount: Int64 = 0
+    /// How many offsets the log has ever deleted before the group had finished them.
+    public internal(set) var deletedCount: Int64 = 0
     /// Rises with each change that has to be stored. An acquisition is none: a restart forgets it.
     public internal(set) var revision = 0
 
+    // The deferred records: see `InFlightRecords+Deferral.swift`.
+    var keys = KeyQueues()
+    var schedule = Schedule()
+    /// The part of the last scan for new records that lies behind `nextOffset`.
+    var unreached: LogScan?
+    /// nil until the first `adopt`.
+    var adoptedRules: DeferralRules?
+    private var knownLogStartOffset: Int64 = 0
+
     public init(startingAt offset: Int64) { nextOffset = offset }
 
-    /// The first unfinished record.
-    public var startOffset: Int64 { ranges.first?.offsets.lowerBound ?? nextOffset }
+    var deferralRules: DeferralRules { adoptedRules ?? DeferralRules() }
+    var hasRoomForRange: Bool { ranges.count < Self.maximumRanges }
 
-    /// Whether some record waits for its dead letter.
-    public var hasArchivingRecords: Bool { ranges.contains { $0.isArchiving } }
+    /// No unfinished record has a lower offset. Unless records are deferred, it is the first unfinished one.
+    public var startOffset: Int64 {
+        let firstWaiting = keys.queues.values.lazy.compactMap(\.waitingOffsets?.lowerBound).min()
+        return min(firstInFlightOffset, schedule.startOffset ?? .max, firstWaiting ?? .max)
+    }
+
+    private var firstInFlightOffset: Int64 { ranges.first?.offsets.lowerBound ?? nextOffset }
+
+    /// Why the first record has died that waits for its dead letter; nil if none does.
+    public var firstDeadReason: DeadReason? {
+        for range in ranges {
+            if case .archiving(let reason) = range.state { return reason }
+        }
+        return nil
+    }
+
     /// How many records are locked.
     public var acquiredCount: Int64 { count { $0.isAcquired } }
-    /// How many records were delivered and are not finished.
-    var unfinishedCount: Int64 { count { _ in true } }
 
     /// Counts the records of the matching ranges.
     public func count(where isCounted: (InFlightRange) -> Bool) -> Int64 {
@@ -85,33 +115,44 @@ public struct InFlightRecords: Equatable, Sendable {
             switch range.state {
             case .acquired(_, let end): next = min(next ?? end, end)
             case .available(let end) where end > now: next = min(next ?? end, end)
-            case .available, .archiving: break
+            case .available, .archiving, .blocking: break
             }
         }
         return next
     }
 
-    /// Applies all acknowledgements or none. As in Kafka, those below the start offset succeed without an effect;
-    /// a renewal there fails, so that a slow worker learns of it.
+    /// Applies all acknowledgements or none.
+    ///
+    /// As in Kafka, those below the first unfinished record succeed without an effect. A renewal there fails, and so
+    /// does any acknowledgement in an ordered group, so that a slow worker learns that another has done its job.
     ///
     /// - Throws: INVALID_REQUEST for a record that was never delivered; INVALID_RECORD_STATE for one that the member
-    ///   does not hold.
+    ///   does not hold, or that is to be skipped and blocks no key; THROTTLING_QUOTA_EXCEEDED for a redelivery that has
+    ///   to be repeated later.
     public mutating func acknowledge(_ runs: [AcknowledgementRun], by member: Name, now: Int64, rules: ShareRules)
         throws(ShareError)
     {
-        for run in runs { try check(run, by: member, rules: rules) }
         for run in runs {
-            if run.isWithdrawal {
-                withdraw(run.offsets, from: member, now: now)
-                continue
+            switch run.action {
+            case .resolve(.redeliver): try checkRedelivery(of: run.offsets)
+            case .resolve(.skip): try checkIsBlocking(run.offsets)
+            default: try checkLocks(of: run, by: member, rules: rules)
             }
-            update(run.offsets) { range in
-                switch run.type {
-                case .accept, .gap: nil
-                case .release: Self.released(range, now: now, rules: rules)
-                case .reject: .archiving(wasRejected: true)
-                case .renew: .acquired(by: member, until: now + rules.lockDuration)
-                }
+        }
+        for run in runs {
+            switch run.action {
+            case .accept, .resolve(.skip):
+                update(run.offsets) { _ in nil }
+            case .release(let delayMs):
+                update(run.offsets) { Self.released($0, after: delayMs, now: now, rules: rules) }
+            case .withdraw:
+                withdraw(run.offsets, from: member, now: now)
+            case .reject:
+                update(run.offsets) { _ in .archiving(.rejected) }
+            case .renew:
+                update(run.offsets) { _ in .acquired(by: member, until: now + rules.lockDuration) }
+            case .resolve(.redeliver):
+                for offset in run.offsets.clamped(to: 0..<nextOffset) { redeliver(offset) }
             }
         }
     }
@@ -120,16 +161,18 @@ public struct InFlightRecords: Equatable, Sendable {
     ///
     /// A member without a session sends a request again when it has lost the response. Kafka's clients never do, and
     /// `acknowledge` refuses it as Kafka does. Renewals and offsets that were never delivered stay, to be refused
-    /// there.
+    /// there. In an ordered group all stay, since a repetition looks like the accept of a worker whose lock has ended.
     public func removingRepetitions(from runs: [AcknowledgementRun]) -> [AcknowledgementRun] {
+        guard !deferralRules.isOrdered else { return runs }
         var remaining: [AcknowledgementRun] = []
         for run in runs {
-            guard run.type != .renew, run.offsets.upperBound <= nextOffset else {
+            let mayBeRepeated = ![.renew, .resolve(.redeliver), .resolve(.skip)].contains(run.action)
+            guard mayBeRepeated, run.offsets.upperBound <= nextOffset else {
                 remaining.append(run)
                 continue
             }
             for range in ranges[indices(of: run.offsets)] {
-                if run.type == .reject, range.state == .archiving(wasRejected: true) { continue }
+                if run.action == .reject, range.state == .archiving(.rejected) { continue }
                 var part = run
                 part.offsets = run.offsets.clamped(to: range.offsets)
                 remaining.append(part)
@@ -163,13 +206,18 @@ public struct InFlightRecords: Equatable, Sendable {
     public mutating func rewind(to offset: Int64) {
         guard (0..<nextOffset).contains(offset) else { return }
         ranges = ranges.compactMap { $0.clamped(to: 0..<offset) }
+        keys.rewind(to: offset)
+        schedule.rewind(to: offset)
+        unreached = nil
         rewoundCount &+= nextOffset - offset
         nextOffset = offset
         revision += 1
     }
 
-    /// Finishes records whose dead letters are durable, or that need none.
+    /// Finishes records whose dead letters are durable, or that need none. By the group's rules, those with a key may
+    /// block it instead.
     public mutating func archive(_ offsets: Range<Int64>) {
+        if deferralRules.blocksKeys { blockKeys(ofDeadRecordsIn: offsets) }
         var count: Int64 = 0
         update(offsets) { range in
             guard range.isArchiving else { return range.state }
@@ -179,42 +227,90 @@ public struct InFlightRecords: Equatable, Sendable {
         deadCount &+= count
     }
 
-    /// Finishes offsets at which the log has nothing to deliver. Records that are held, or wait for their dead letters,
-    /// stay.
+    private mutating func blockKeys(ofDeadRecordsIn offsets: Range<Int64>) {
+        for range in Array(ranges[indices(of: offsets)]) where range.isArchiving {
+            for offset in range.offsets.clamped(to: offsets) where keys.isCurrent(offset) {
+                update(offset..<offset + 1) { _ in .blocking }
+                deadCount &+= 1
+            }
+        }
+    }
+
+    /// Makes a dead or finished record available as if it were new. Any other record is on its way already.
+    ///
+    /// A deferred record looks like a finished one here. The caller has left those out, by `pendingOffsets(in:)`.
+    private mutating func redeliver(_ offset: Int64) {
+        let offsets = offset..<offset + 1
+        guard let range = ranges[indices(of: offsets)].first else {
+            admit(offset, as: .available(from: 0))
+            return
+        }
+        guard range.isBlocking else { return }
+        update(offsets, addingDeliveries: -Int(range.deliveries)) { _ in .available(from: 0) }
+    }
+
+    /// Finishes offsets at which the log has nothing to deliver. Records that are held, wait for their dead letters or
+    /// block their keys stay.
     ///
     /// - Precondition: they begin at or before `nextOffset`.
     public mutating func skip(_ offsets: Range<Int64>) {
         guard !offsets.isEmpty else { return }
         precondition(offsets.lowerBound <= nextOffset, "no record is passed over unseen")
-        update(offsets) { $0.isWaitingForRetry ? nil : $0.state }
+        update(offsets) { $0.isWaitingForDelivery ? nil : $0.state }
         if offsets.upperBound > nextOffset {
             nextOffset = offsets.upperBound
             revision += 1
         }
     }
 
-    /// Skips the offsets that were deleted from the log, and returns how many of them this has finished.
-    public mutating func skipDeleted(below logStartOffset: Int64) -> Int64 {
-        guard startOffset < logStartOffset else { return 0 }
-        let finishedBefore = nextOffset - unfinishedCount
-        skip(startOffset..<logStartOffset)
-        let finishedAfter = nextOffset - unfinishedCount
-        return finishedAfter - finishedBefore
+    /// Skips the offsets that were deleted from the log. Deferred ones among them are counted after the next scans.
+    public mutating func skipDeleted(below logStartOffset: Int64) {
+        if logStartOffset > knownLogStartOffset {
+            knownLogStartOffset = logStartOffset
+            keys.dropCaches(below: logStartOffset)
+            schedule.recount(below: logStartOffset)
+        }
+        guard firstInFlightOffset < logStartOffset else { return }
+        let passedBefore = nextOffset - count { _ in true }
+        skip(firstInFlightOffset..<logStartOffset)
+        let passedAfter = nextOffset - count { _ in true }
+        deletedCount &+= passedAfter - passedBefore
     }
 
-    private func check(_ run: AcknowledgementRun, by member: Name, rules: ShareRules) throws(ShareError) {
+    private func checkRedelivery(of offsets: Range<Int64>) throws(ShareError) {
+        let unfinished = ranges[indices(of: offsets)]
+        guard !unfinished.contains(where: \.isArchiving) else {
+            throw ShareError(.throttlingQuotaExceeded, message: "A record's dead letter is still being written.")
+        }
+        guard hasRoomForRange || count(in: offsets, where: { _ in true }) == offsets.length else {
+            throw ShareError(.throttlingQuotaExceeded, message: "Too many records of the partition wait for workers.")
+        }
+    }
+
+    private func checkIsBlocking(_ offsets: Range<Int64>) throws(ShareError) {
+        guard count(in: offsets, where: \.isBlocking) == offsets.length else {
+            throw ShareError(.invalidRecordState, message: "The record blocks no key.")
+        }
+    }
+
+    private func count(in offsets: Range<Int64>, where isCounted: (InFlightRange) -> Bool) -> Int64 {
+        var total: Int64 = 0
+        for range in ranges[indices(of: offsets)] where isCounted(range) {
+            total += range.offsets.clamped(to: offsets).length
+        }
+        return total
+    }
+
+    private func checkLocks(of run: AcknowledgementRun, by member: Name, rules: ShareRules) throws(ShareError) {
         guard run.offsets.upperBound <= nextOffset else {
             throw ShareError(.invalidRequest, message: "Offset \(run.offsets.upperBound - 1) was not delivered.")
         }
-        guard run.type != .renew || rules.allowsRenewal else {
+        guard run.action != .renew || rules.allowsRenewal else {
             throw ShareError(.invalidRecordState, message: "The group does not allow renewing locks.")
         }
-        let checked = run.type == .renew ? run.offsets : run.offsets.clamped(to: startOffset..<nextOffset)
-        var held: Int64 = 0
-        for range in ranges[indices(of: checked)] where range.holder == member {
-            held += range.offsets.clamped(to: checked).length
-        }
-        guard held == checked.length else {
+        let isStrict = run.action == .renew || deferralRules.isOrdered
+        let checked = isStrict ? run.offsets : run.offsets.clamped(to: firstInFlightOffset..<nextOffset)
+        guard count(in: checked, where: { $0.holder == member }) == checked.length else {
             throw ShareError(
                 .invalidRecordState,
                 message: "The member does not hold all records from \(checked.lowerBound) to \(checked.upperBound - 1)."
@@ -223,9 +319,12 @@ public struct InFlightRecords: Equatable, Sendable {
     }
 
     /// The state of records whose delivery has ended without an accept or a reject.
-    private static func released(_ range: InFlightRange, now: Int64, rules: ShareRules) -> InFlightRange.State {
-        guard range.deliveries < rules.deliveryLimit else { return .archiving(wasRejected: false) }
-        return .available(from: now + rules.pause(afterDeliveries: range.deliveries))
+    private static func released(_ range: InFlightRange, after delayMs: Int64? = nil, now: Int64, rules: ShareRules)
+        -> InFlightRange.State
+    {
+        guard range.deliveries < rules.deliveryLimit else { return .archiving(.deliveryLimit) }
+        let pause = delayMs ?? rules.pause(afterDeliveries: range.deliveries)
+        return .available(from: now + pause)
     }
 
     /// Returns the indices of the ranges that have some of these offsets.
@@ -256,7 +355,10 @@ public struct InFlightRecords: Equatable, Sendable {
             if let state {
                 part.state = state
                 part.deliveries = Int16(clamping: Int(part.deliveries) + change)
+                if part.isAcquired, part.isUndelivered { part.firstPortion = part.offsets.length }
                 replacement.append(part)
+            } else {
+                keys.finish(part.offsets)
             }
             if let after = whole.clamped(to: offsets.upperBound..<Int64.max) { replacement.append(after) }
             ranges.replaceSubrange(index...index, with: replacement)

@@ -14,6 +14,7 @@ public struct ShareRules: Sendable {
     /// The topic for dead letters; nil if records are given up without one.
     public var deadLetterTopic: String?
     public var copiesRecords: Bool
+    public var deferral: DeferralRules
 
     /// The defaults.
     public init() { self.init(.defaults) }
@@ -31,6 +32,7 @@ public struct ShareRules: Sendable {
         let topic = settings[.errorsDeadletterqueueTopicName]
         deadLetterTopic = topic.isEmpty ? nil : topic
         copiesRecords = settings[.errorsDeadletterqueueCopyRecordEnable]
+        deferral = DeferralRules(settings)
     }
 
     /// The pause before the next delivery. It doubles with each delivery, and is never shorter than the first.

@@ -119,13 +119,14 @@ package final class ShareGroupService: ShardService {
     ///
     /// A new leader loads a state only for a fetch, which a group without members does not send. But its dead letters
     /// have to be written, and its position has to be compared with the new leader's log, or the metrics of the lag
-    /// could stay wrong.
+    /// could stay wrong. So would those of a group with delays, whose records fall due while nobody fetches.
     private func resumeIdleStates() {
         var comparisons = 0
         for (group, states) in storedStates {
+            let hasDelays = environment.settings.rules(of: group).deferral.delays.isEnabled
             for (partition, state) in states {
                 let key = PartitionKey(topicID: partition.topic, partition: partition.partition)
-                if state.archivingCount == 0 {
+                if state.archivingCount == 0, state.scheduledCount == 0, !hasDelays {
                     guard comparisons < Self.comparisonsPerRound, hasNewLeader(key, since: state) else { continue }
                     comparisons += 1
                 }

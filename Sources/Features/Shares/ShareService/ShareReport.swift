@@ -43,6 +43,8 @@ private struct GroupTotals {
     var archiving: Int64 = 0
     var dead: Int64 = 0
     var rewound: Int64 = 0
+    var scheduled: Int64 = 0
+    var blocking: Int64 = 0
 
     init(name: Name, states: ShareStates) {
         self.name = name
@@ -51,6 +53,8 @@ private struct GroupTotals {
             archiving &+= state.archivingCount
             dead &+= state.deadCount
             rewound &+= state.rewoundCount
+            scheduled &+= state.scheduledCount
+            blocking &+= state.blockingCount
         }
     }
 
@@ -94,6 +98,10 @@ extension [ShareReport] {
             "martlet_sharegroup_rewound_records_total", .counter,
             "Offsets by which a share group went back because a log had lost records.")
         writeSamples(of: \.rewound)
+        writer.begin("martlet_sharegroup_scheduled_records", .gauge, "Records that wait for their time.")
+        writeSamples(of: \.scheduled)
+        writer.begin("martlet_sharegroup_blocking_records", .gauge, "Dead records that block their keys.")
+        writeSamples(of: \.blocking)
     }
 
     private func total(of count: (ShareCounts) -> Int64) -> Int64 { reduce(0) { $0 + count($1.counts) } }

@@ -117,6 +117,7 @@ public struct ShareStateResponse: KafkaResponse {
         public var holders: [Holder] = []
         public var deadLetterProblem: String? = nil
         public var divergingOffset: Int64 = -1
+        public var deliveryProblem: String? = nil
 
         public init() {}
 
@@ -128,6 +129,7 @@ public struct ShareStateResponse: KafkaResponse {
             holders: [Holder] = [],
             deadLetterProblem: String? = nil,
             divergingOffset: Int64 = -1,
+            deliveryProblem: String? = nil,
         ) {
             self.errorCode = errorCode
             self.payload = payload
@@ -136,6 +138,7 @@ public struct ShareStateResponse: KafkaResponse {
             self.holders = holders
             self.deadLetterProblem = deadLetterProblem
             self.divergingOffset = divergingOffset
+            self.deliveryProblem = deliveryProblem
         }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -148,6 +151,7 @@ public struct ShareStateResponse: KafkaResponse {
             try cursor.taggedFields { (tag, field) throws(DecodeError) in
                 switch tag {
                 case 0: divergingOffset = try field.int64()
+                case 1: deliveryProblem = try field.nullableString(compact: true)
                 default: return false
                 }
                 return true
@@ -162,10 +166,16 @@ public struct ShareStateResponse: KafkaResponse {
             try writer.writeArray(holders, compact: true, version: version)
             try writer.write(deadLetterProblem, compact: true)
             let hasDivergingOffset = divergingOffset != -1
-            writer.writeTagCount(hasDivergingOffset)
+            let hasDeliveryProblem = deliveryProblem != nil
+            writer.writeTagCount(hasDivergingOffset, hasDeliveryProblem)
             if hasDivergingOffset {
                 let start = writer.beginTaggedField(0)
                 writer.write(divergingOffset)
+                writer.insertSize(at: start)
+            }
+            if hasDeliveryProblem {
+                let start = writer.beginTaggedField(1)
+                try writer.write(deliveryProblem, compact: true)
                 writer.insertSize(at: start)
             }
         }

@@ -131,6 +131,7 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
         public var lastOffset: Int64 = 0
         public var acknowledgeTypes: [Int8] = []
         public var isUndelivered: Bool = false
+        public var releaseDelayMs: Int32 = -1
 
         public init() {}
 
@@ -139,11 +140,13 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
             lastOffset: Int64 = 0,
             acknowledgeTypes: [Int8] = [],
             isUndelivered: Bool = false,
+            releaseDelayMs: Int32 = -1,
         ) {
             self.firstOffset = firstOffset
             self.lastOffset = lastOffset
             self.acknowledgeTypes = acknowledgeTypes
             self.isUndelivered = isUndelivered
+            self.releaseDelayMs = releaseDelayMs
         }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -153,6 +156,7 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
             try cursor.taggedFields { (tag, field) throws(DecodeError) in
                 switch tag {
                 case 10000: isUndelivered = try field.bool()
+                case 10001: releaseDelayMs = try field.int32()
                 default: return false
                 }
                 return true
@@ -164,10 +168,16 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
             writer.write(lastOffset)
             try writer.writeArray(acknowledgeTypes, compact: true)
             let hasIsUndelivered = isUndelivered
-            writer.writeTagCount(hasIsUndelivered)
+            let hasReleaseDelayMs = releaseDelayMs != -1
+            writer.writeTagCount(hasIsUndelivered, hasReleaseDelayMs)
             if hasIsUndelivered {
                 let start = writer.beginTaggedField(10000)
                 writer.write(isUndelivered)
+                writer.insertSize(at: start)
+            }
+            if hasReleaseDelayMs {
+                let start = writer.beginTaggedField(10001)
+                writer.write(releaseDelayMs)
                 writer.insertSize(at: start)
             }
         }

@@ -300,6 +300,9 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
         public var deadLetterProblem: String? = nil
         public var holders: [Holder] = []
         public var rewoundCount: Int64 = 0
+        public var deletedCount: Int64 = 0
+        public var deliveryProblem: String? = nil
+        public var deferral: Deferral? = nil
 
         public init() {}
 
@@ -310,6 +313,9 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             deadLetterProblem: String? = nil,
             holders: [Holder] = [],
             rewoundCount: Int64 = 0,
+            deletedCount: Int64 = 0,
+            deliveryProblem: String? = nil,
+            deferral: Deferral? = nil,
         ) {
             self.retryCount = retryCount
             self.archivingCount = archivingCount
@@ -317,6 +323,9 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             self.deadLetterProblem = deadLetterProblem
             self.holders = holders
             self.rewoundCount = rewoundCount
+            self.deletedCount = deletedCount
+            self.deliveryProblem = deliveryProblem
+            self.deferral = deferral
         }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -328,6 +337,9 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             try cursor.taggedFields { (tag, field) throws(DecodeError) in
                 switch tag {
                 case 10000: rewoundCount = try field.int64()
+                case 10001: deletedCount = try field.int64()
+                case 10002: deliveryProblem = try field.nullableString(compact: true)
+                case 10003: deferral = try field.nullableStructure(version: version)
                 default: return false
                 }
                 return true
@@ -341,10 +353,28 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             try writer.write(deadLetterProblem, compact: true)
             try writer.writeArray(holders, compact: true, version: version)
             let hasRewoundCount = rewoundCount != 0
-            writer.writeTagCount(hasRewoundCount)
+            let hasDeletedCount = deletedCount != 0
+            let hasDeliveryProblem = deliveryProblem != nil
+            let hasDeferral = deferral != nil
+            writer.writeTagCount(hasRewoundCount, hasDeletedCount, hasDeliveryProblem, hasDeferral)
             if hasRewoundCount {
                 let start = writer.beginTaggedField(10000)
                 writer.write(rewoundCount)
+                writer.insertSize(at: start)
+            }
+            if hasDeletedCount {
+                let start = writer.beginTaggedField(10001)
+                writer.write(deletedCount)
+                writer.insertSize(at: start)
+            }
+            if hasDeliveryProblem {
+                let start = writer.beginTaggedField(10002)
+                try writer.write(deliveryProblem, compact: true)
+                writer.insertSize(at: start)
+            }
+            if hasDeferral {
+                let start = writer.beginTaggedField(10003)
+                try writer.writeNullable(deferral, version: version)
                 writer.insertSize(at: start)
             }
         }
@@ -380,6 +410,84 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             try writer.write(memberId, compact: true)
             writer.write(firstOffset)
             writer.write(lastOffset)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 18 }
+    }
+
+    public struct Deferral: KafkaStructure {
+        public var scheduledCount: Int64 = 0
+        public var nextDueTime: Int64 = -1
+        public var lagStartOffset: Int64 = 0
+        public var blockedKeyCount: Int32 = 0
+        public var blockedKeys: [BlockedKey] = []
+
+        public init() {}
+
+        public init(
+            scheduledCount: Int64 = 0,
+            nextDueTime: Int64 = -1,
+            lagStartOffset: Int64 = 0,
+            blockedKeyCount: Int32 = 0,
+            blockedKeys: [BlockedKey] = [],
+        ) {
+            self.scheduledCount = scheduledCount
+            self.nextDueTime = nextDueTime
+            self.lagStartOffset = lagStartOffset
+            self.blockedKeyCount = blockedKeyCount
+            self.blockedKeys = blockedKeys
+        }
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            scheduledCount = try cursor.int64()
+            nextDueTime = try cursor.int64()
+            lagStartOffset = try cursor.int64()
+            blockedKeyCount = try cursor.int32()
+            blockedKeys = try cursor.array(compact: true, version: version)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(scheduledCount)
+            writer.write(nextDueTime)
+            writer.write(lagStartOffset)
+            writer.write(blockedKeyCount)
+            try writer.writeArray(blockedKeys, compact: true, version: version)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 30 }
+    }
+
+    public struct BlockedKey: KafkaStructure {
+        public var offset: Int64 = 0
+        public var reason: Int8 = 0
+        public var waitingCount: Int64 = 0
+
+        public init() {}
+
+        public init(
+            offset: Int64 = 0,
+            reason: Int8 = 0,
+            waitingCount: Int64 = 0,
+        ) {
+            self.offset = offset
+            self.reason = reason
+            self.waitingCount = waitingCount
+        }
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            offset = try cursor.int64()
+            reason = try cursor.int8()
+            waitingCount = try cursor.int64()
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(offset)
+            writer.write(reason)
+            writer.write(waitingCount)
             writer.writeUnsignedVarint(0)
         }
 

@@ -123,6 +123,10 @@ public struct SharePartitionValue: KafkaMessage {
     public var logHistory: LogHistory? = nil
     public var rewoundCount: Int64 = 0
     public var topicName: String = ""
+    public var deletedCount: Int64 = 0
+    public var scheduledCount: Int64 = 0
+    public var blockingCount: Int64 = 0
+    public var lagStartOffset: Int64 = -1
 
     public init() {}
 
@@ -142,6 +146,10 @@ public struct SharePartitionValue: KafkaMessage {
         logHistory: LogHistory? = nil,
         rewoundCount: Int64 = 0,
         topicName: String = "",
+        deletedCount: Int64 = 0,
+        scheduledCount: Int64 = 0,
+        blockingCount: Int64 = 0,
+        lagStartOffset: Int64 = -1,
     ) {
         self.claim = claim
         self.sequence = sequence
@@ -158,6 +166,10 @@ public struct SharePartitionValue: KafkaMessage {
         self.logHistory = logHistory
         self.rewoundCount = rewoundCount
         self.topicName = topicName
+        self.deletedCount = deletedCount
+        self.scheduledCount = scheduledCount
+        self.blockingCount = blockingCount
+        self.lagStartOffset = lagStartOffset
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -179,6 +191,10 @@ public struct SharePartitionValue: KafkaMessage {
             case 0: logHistory = try field.nullableStructure(version: version)
             case 1: rewoundCount = try field.int64()
             case 2: topicName = try field.string(compact: true)
+            case 3: deletedCount = try field.int64()
+            case 4: scheduledCount = try field.int64()
+            case 5: blockingCount = try field.int64()
+            case 6: lagStartOffset = try field.int64()
             default: return false
             }
             return true
@@ -202,7 +218,11 @@ public struct SharePartitionValue: KafkaMessage {
         let hasLogHistory = logHistory != nil
         let hasRewoundCount = rewoundCount != 0
         let hasTopicName = !topicName.isEmpty
-        writer.writeTagCount(hasLogHistory, hasRewoundCount, hasTopicName)
+        let hasDeletedCount = deletedCount != 0
+        let hasScheduledCount = scheduledCount != 0
+        let hasBlockingCount = blockingCount != 0
+        let hasLagStartOffset = lagStartOffset != -1
+        writer.writeTagCount(hasLogHistory, hasRewoundCount, hasTopicName, hasDeletedCount, hasScheduledCount, hasBlockingCount, hasLagStartOffset)
         if hasLogHistory {
             let start = writer.beginTaggedField(0)
             try writer.writeNullable(logHistory, version: version)
@@ -216,6 +236,26 @@ public struct SharePartitionValue: KafkaMessage {
         if hasTopicName {
             let start = writer.beginTaggedField(2)
             try writer.write(topicName, compact: true)
+            writer.insertSize(at: start)
+        }
+        if hasDeletedCount {
+            let start = writer.beginTaggedField(3)
+            writer.write(deletedCount)
+            writer.insertSize(at: start)
+        }
+        if hasScheduledCount {
+            let start = writer.beginTaggedField(4)
+            writer.write(scheduledCount)
+            writer.insertSize(at: start)
+        }
+        if hasBlockingCount {
+            let start = writer.beginTaggedField(5)
+            writer.write(blockingCount)
+            writer.insertSize(at: start)
+        }
+        if hasLagStartOffset {
+            let start = writer.beginTaggedField(6)
+            writer.write(lagStartOffset)
             writer.insertSize(at: start)
         }
     }

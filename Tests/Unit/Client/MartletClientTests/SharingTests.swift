@@ -1,3 +1,4 @@
+import FoundationEssentials
 import MartletClient
 import Testing
 
@@ -25,6 +26,30 @@ struct SharingTests {
                 try await $0.take(2)
             }
             #expect(rest.map { "\($0.record.text) \($0.count)" }.sorted() == ["forget 2", "new 1"])
+        }
+    }
+
+    @Test func aDelayedRecordAndItsKeyWaitForItsTime() async throws {
+        try await FaultyProxy.run { test, _ in
+            let settings = [
+                "share.auto.offset.reset": "earliest", "martlet.share.order": "key",
+                "martlet.share.delay.max.ms": "60000",
+            ]
+            try await test.client.admin.alterSettings(of: .group(test.name), settings)
+            var delayed = ProducerRecord(topic: test.name, key: "ann", value: "first")
+            let due = Date(timeIntervalSinceNow: 1)
+            delayed.deliverAt = due
+            let records = [delayed, ProducerRecord(topic: test.name, key: "ann", value: "second")]
+            try await test.client.withProducer { producer in
+                for record in records { try await producer.send(record) }
+            }
+            try await test.client.withShareConsumer(group: test.name, topics: [test.name]) { consumer in
+                for expected in ["first", "second"] {
+                    let delivery = try await consumer.take(1)[0]
+                    #expect(delivery.record.text == expected && Date() >= due)
+                    delivery.accept()
+                }
+            }
         }
     }
 

@@ -1,3 +1,4 @@
+import FoundationEssentials
 import MartletClient
 import MartletTesting
 import TestSupport
@@ -160,6 +161,13 @@ struct Snippets {
             }
         }
     }
+}
+
+private func jobsForLater(client: KafkaClient, producer: KafkaProducer) async throws {
+    try await client.admin.alterSettings(of: .group("mailers"), ["martlet.share.delay.max.ms": "86400000"])
+    var reminder = ProducerRecord(topic: "mails", value: "Your basket is waiting.")
+    reminder.deliverAt = Date(timeIntervalSinceNow: 3_600)
+    try await producer.send(reminder)
 }
 
 private func queues(client: KafkaClient, send: (ConsumerRecord) async throws -> Void) async throws {

@@ -20,7 +20,8 @@ struct GroupCommand: ParsableCommand {
             subcommands: [
                 GroupListCommand.self, GroupDescribeCommand.self, GroupExplainCommand.self,
                 GroupResetOffsetsCommand.self,
-                GroupRedriveCommand.self, GroupDeleteCommand.self, GroupDeleteOffsetsCommand.self,
+                GroupRedriveCommand.self, GroupSkipCommand.self, GroupRedeliverCommand.self, GroupDeleteCommand.self,
+                GroupDeleteOffsetsCommand.self,
             ], seeAlso: ["martlet consume", "martlet topic describe"])
     }
 }

@@ -3,6 +3,8 @@ import ArgumentParsing
 import CommandSession
 import KafkaClientCore
 import PlainText
+import RecordStreams
+import Runtime
 import TextFormats
 import TopicRecords
 
@@ -11,8 +13,13 @@ struct GroupRedriveCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "redrive", abstract: "Send the dead letters of a share group back",
             discussion: """
-                Without --execute it only counts. It writes each record to its topic again: the copy in the dead letter, or else the \
-                original. Other groups that read the topic get it too, so the command names them and asks.
+                Without --execute it only counts. With it, the command writes each record to its topic again: the copy in the dead \
+                letter, or else the original. Other groups that read the topic get it too, so the command names them and asks.
+
+                With --in-place it writes nothing, and only this group gets the record again. The original must still exist.
+
+                With martlet.share.order.on.dead=block, a redrive is always in place. It leaves out the records that no longer \
+                block their keys; --again includes them.
 
                 It remembers which letters it has sent in the group GROUP.redrive, and later runs leave exactly those out. A record \
                 that its topic refuses is reported, and stays for a later run. Filters look at the dead letter, not at the original.
@@ -21,8 +28,11 @@ struct GroupRedriveCommand: ParsableCommand {
                 Example("see what would be sent", "martlet group redrive mailers"),
                 Example("send all back", "martlet group redrive mailers --execute"),
                 Example("only some", "martlet group redrive mailers --grep example.org --execute"),
+                Example(
+                    "what died in the last hour, for this group alone",
+                    "martlet group redrive mailers --from 1h --in-place --execute"),
             ],
-            seeAlso: ["martlet group describe", "martlet replay"])
+            seeAlso: ["martlet group describe", "martlet group skip", "martlet replay"])
     }
 
     @Argument(valueName: "GROUP", kind: .group, help: "The share group.")
@@ -33,11 +43,19 @@ struct GroupRedriveCommand: ParsableCommand {
     var grep: String?
     @Option(name: .long(short: "H"), valueName: "NAME[=VALUE]", help: "Only letters with this header.")
     var header: [String]
-    @Option(valueName: "N", help: "Leave out records that were sent back so often already.")
+    @Option(valueName: "TIME", help: "Only records that died at this time or later, like 2026-11-25T20:45:56Z or 15m.")
+    var from: PastTimeArgument?
+    @Option(valueName: "TIME", help: "Only records that died before this time.")
+    var until: PastTimeArgument?
+    @Option(valueName: "RECORDS", help: "Only the letters of these records, like mails-0@17 or mails-0@17-42.")
+    var record: [RecordRangeArgument]
+    @Flag(help: "Have only this group get the originals again, and write nothing to their topics.")
+    var inPlace = false
+    @Option(valueName: "N", help: "Leave out records that were already written back N times.")
     var maxRedrives = 3
     @Flag(help: "Include the letters that earlier runs have sent.")
     var again = false
-    @Flag(help: "Write the records.")
+    @Flag(help: "Do the redrive.")
     var execute = false
     @OptionGroup var confirmation: ConfirmationOptions
     @OptionGroup var output: OutputOptions
@@ -86,7 +104,10 @@ struct GroupRedriveCommand: ParsableCommand {
                 }
             }
         }
-        if !readers.isEmpty { warnings.append("these groups get the records too: \(readers.joined(separator: ", "))") }
+        if !readers.isEmpty {
+            let names = readers.joined(separator: ", ")
+            warnings.append("without --in-place, these groups get the records too: \(names)")
+        }
         for warning in warnings {
             if execute {
                 try confirmation.requireConfirmation(
@@ -103,7 +124,13 @@ struct GroupRedriveCommand: ParsableCommand {
         options.filter = RecordFilter(key: key.map { Array($0.utf8) }, text: grep, headers: header)
         options.maximumRedrives = maxRedrives
         options.includesSent = again
+        options.records = record.map(\.range)
+        options.isInPlace = inPlace
         try ClusterSession.run(connection) { session in
+            let now = session.eventLoop.wallClockMs
+            let start = from?.milliseconds(nowMs: now) ?? .min
+            let end = until?.milliseconds(nowMs: now) ?? .max
+            options.times = start..<max(start, end)
             session.call({ Redrive.open(group, options, client: session.client, completion: $0) }) { body($0, session) }
         }
     }
@@ -116,17 +143,30 @@ struct GroupRedriveCommand: ParsableCommand {
         if total.looping > 0 {
             text += "left out by --max-redrives \(maxRedrives): \(counted(total.looping, "record"))\n"
         }
-        text += "\(execute ? "sent" : "would send") \(counted(total.sent, "record")) back from \(redrive.rest.topic)\n"
+        if total.resolved > 0 {
+            text +=
+                "left out, because they no longer block their keys (see --again): \(counted(total.resolved, "record"))\n"
+        }
+        if total.withoutCopy > 0, key != nil || grep != nil || !header.isEmpty {
+            text += "the filters cannot see \(counted(total.withoutCopy, "record")) without a copy (see --record)\n"
+        }
+        let verb = execute ? "sent" : "would send"
+        let manner = redrive.isInPlace ? ", in place" : ""
+        text += "\(verb) \(counted(total.sent, "record")) back from \(redrive.rest.topic)\(manner)\n"
         session.write(
             output.choose(
                 text, result: !isComplete ? "incomplete" : execute ? "sent" : "planned",
                 [
                     "group": .string(group), "count": .integer(total.sent), "looping": .integer(total.looping),
                     "gone": .strings(total.gone), "refused": total.json["refused"] ?? .null,
-                    "otherReaders": .strings(otherReaders),
+                    "otherReaders": .strings(otherReaders), "resolved": .integer(total.resolved),
+                    "inPlace": .bool(redrive.isInPlace),
                 ]))
         if let failure = total.failure { session.report(failure) }
-        if !execute, total.sent > 0 { session.terminal.writeError("nothing was written; add --execute to do it\n") }
+        if !execute, total.sent > 0 {
+            let verb = redrive.isInPlace ? "changed" : "written"
+            session.terminal.writeError("nothing was \(verb); add --execute to do it\n")
+        }
         session.finish(hasFailed ? .failure : isComplete ? .success : .interrupted)
     }
 }

@@ -2,47 +2,106 @@ import Admin
 import Bytes
 import CommandSession
 import KafkaClientCore
+import KafkaMessages
 import PlainText
 
 extension GroupReport {
-    /// The partitions of a share group, who holds what, and why dead letters wait.
+    private static let maximumShownKeys = 20
+
+    /// The partitions of a share group, who holds what, which keys are blocked, and why records wait.
     var shareText: String {
-        var partitions = TextTable(
-            ["topic", "partition", "start", "lag", "waiting", "in flight", "retrying", "dead", "oldest"], indentation: 2
-        )
-        var (held, problems) = ([String: [String]](), "")
+        let tables = [sharePartitionTable, holderTable, blockedKeyTable].filter { !$0.isEmpty }
+        let notes = [unshownKeysNote].compactMap(\.self) + rows.flatMap(shareNotes)
+        return tables.map(\.fitted).joined() + notes.map { "  \($0)\n" }.joined()
+    }
+
+    /// The table has the columns for scheduled records only if there are any.
+    private var sharePartitionTable: TextTable {
+        let hasScheduled = rows.contains { $0.share?.details?.deferral?.scheduled ?? 0 > 0 }
+        let headings = ["topic", "partition", "start", "lag", "waiting", "in flight", "retrying", "dead", "oldest"]
+        var table = TextTable(headings + (hasScheduled ? ["scheduled", "next due"] : []), indentation: 2)
         for row in rows {
             let details = row.share?.details
             let counts = [
                 row.committed?.offset, row.lag, row.share?.waiting, details?.inFlight, details?.retrying, details?.dead,
             ]
-            partitions.append(
-                [row.partition.topic, "\(row.partition.partition)"] + counts.map { $0.map(String.init) ?? "-" } + [
-                    row.lagMilliseconds(now: now).map(Waiting.text) ?? "-"
-                ])
-            for lock in details?.locks ?? [] {
-                held[lock.member, default: []].append(
-                    "\(row.partition)@\(Set([lock.offsets.lowerBound, lock.offsets.upperBound]).sorted().map(String.init).joined(separator: "-"))"
-                )
+            var cells: [String?] = [row.partition.topic, "\(row.partition.partition)"]
+            cells += counts.map { $0.map(String.init) }
+            cells.append(row.lagMilliseconds(now: now).map(Waiting.text))
+            if hasScheduled {
+                cells.append("\(details?.deferral?.scheduled ?? 0)")
+                cells.append(details?.deferral?.nextDueTime.map(dueText))
             }
-            if let rewound = details?.rewound, rewound > 0 {
-                problems +=
-                    "  \(row.partition): the log has lost records, so the group went back by \(counted(rewound, "offset"))\n"
-            }
-            if let details, details.dying > 0 {
-                problems +=
-                    "  \(row.partition): \(counted(details.dying, "dead letter")) not written yet\(details.problem.map { ": \($0.printable)" } ?? "")\n"
+            table.append(cells.map { $0 ?? "-" })
+        }
+        return table
+    }
+
+    private func dueText(_ time: Int64) -> String { time > now ? "in \(Waiting.text(time - now))" : "now" }
+
+    private var holderTable: TextTable {
+        var held: [String: [String]] = [:]
+        for row in rows {
+            for lock in row.share?.details?.locks ?? [] {
+                let records = RecordRange(partition: row.partition, offsets: lock.offsets)
+                held[lock.member, default: []].append(records.description)
             }
         }
-        var members = TextTable(["member", "client", "host", "partitions", "holds"], indentation: 2)
+        var table = TextTable(["member", "client", "host", "partitions", "holds"], indentation: 2)
         for id in Set(description.members.map(\.id) + held.keys).sorted() {
             let member = description.members.first { $0.id == id }
-            members.append(
-                [
-                    id, member?.clientId, member?.host, member.map { "\($0.assignment.count)" },
-                    held[id]?.joined(separator: ", "),
-                ].map { $0 ?? "-" })
+            let partitionCount = member.map { "\($0.assignment.count)" }
+            let cells = [id, member?.clientId, member?.host, partitionCount, held[id]?.joined(separator: ", ")]
+            table.append(cells.map { $0 ?? "-" })
         }
-        return [partitions, members].filter { !$0.isEmpty }.map(\.fitted).joined() + problems
+        return table
+    }
+
+    private var blockedKeyTable: TextTable {
+        var all: [(partition: TopicPartition, blocked: ShareProgress.BlockedKey)] = []
+        for row in rows {
+            for blocked in row.share?.details?.deferral?.blockedKeys ?? [] { all.append((row.partition, blocked)) }
+        }
+        all.sort { $0.blocked.isListed(before: $1.blocked) }
+        var table = TextTable(["blocked key", "by record", "which is", "waiting"], indentation: 2)
+        for (partition, blocked) in all.prefix(Self.maximumShownKeys) {
+            let key = blocked.key.map { String(decoding: $0, as: UTF8.self) } ?? "-"
+            table.append([key, "\(partition)@\(blocked.offset)", blocked.reason.text, "\(blocked.waiting)"])
+        }
+        return table
+    }
+
+    private var unshownKeysNote: String? {
+        let count = rows.reduce(0) { $0 + ($1.share?.details?.deferral?.blockedKeyCount ?? 0) }
+        guard count > Self.maximumShownKeys else { return nil }
+        return "and \(counted(count - Self.maximumShownKeys, "more blocked key"))"
+    }
+
+    private func shareNotes(of row: Row) -> [String] {
+        guard let details = row.share?.details else { return [] }
+        var notes: [String] = []
+        if details.rewound > 0 {
+            notes.append("the log has lost records, so the group went back by \(counted(details.rewound, "offset"))")
+        }
+        if details.deleted > 0 {
+            notes.append("the log has deleted \(counted(details.deleted, "record")) that the group had not finished")
+        }
+        if details.dying > 0 {
+            let reason = details.problem.map { ": \($0.printable)" } ?? ""
+            notes.append("\(counted(details.dying, "dead letter")) not written yet\(reason)")
+        }
+        if let problem = details.deliveryProblem { notes.append("later records wait: \(problem.printable)") }
+        return notes.map { "\(row.partition): \($0)" }
+    }
+}
+
+extension BlockedKeyReason {
+    fileprivate var text: String {
+        switch self {
+        case .dead: "dead"
+        case .pendingDeadLetter: "waiting for its dead letter"
+        case .retrying: "retrying"
+        case .scheduled: "scheduled"
+        }
     }
 }

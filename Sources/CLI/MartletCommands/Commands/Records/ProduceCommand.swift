@@ -21,7 +21,8 @@ struct ProduceCommand: ParsableCommand {
                 disk, are retried until --delivery-timeout. --timeout limits only the wait for the cluster's first \
                 response.
                 A JSON line is an object with "value", and optionally "key", "partition", "timestamp" and "headers", \
-                as printed by 'martlet consume --json'. Bytes that are not text are given as "valueBase64" and \
+                as printed by 'martlet consume --json'. "deliverAt" (milliseconds since 1970) or "delayMs" give it a time \
+                of its own, as --delay does. Bytes that are not text are given as "valueBase64" and \
                 "keyBase64". A value that is not a string is written as its JSON text. What 'martlet consume \
                 --decode' has marked with "valueSchema" or "keySchema" is encoded with its schema again.
                 With --transactional-id all input is one transaction: it is committed when the input ends, and aborted \
@@ -75,6 +76,13 @@ struct ProduceCommand: ParsableCommand {
     @Option(
         valueName: "TIME", help: "The time of every record: milliseconds since 1970, or like 2026-11-25T20:45:56Z.")
     var timestamp: TimeArgument?
+    @Option(
+        valueName: "DURATION",
+        help: """
+            Delay the delivery by this duration, like 5s or 10m. It works only for share groups that set \
+            martlet.share.delay.max.ms, and a longer delay makes the record dead there. Consumer groups ignore it.
+            """)
+    var delay: DurationArgument?
     @Option(valueName: "TEXT", help: "A value that is this text is written as a tombstone (null).")
     var null: String?
     @Option(name: .long(short: "z"), valueName: "CODEC", help: "Compression.")
@@ -116,6 +124,7 @@ struct ProduceCommand: ParsableCommand {
         guard (1...Int(Int32.max)).contains(deliveryTimeout) else {
             throw ValidationError("--delivery-timeout must be from 1 to \(Int32.max)")
         }
+        guard (0..<1 << 50).contains(delay?.milliseconds ?? 0) else { throw ValidationError("--delay is out of range") }
         guard linger >= 0 else { throw ValidationError("--linger must be 0 or more") }
         guard (1...1 << 20).contains(batchSize) else { throw ValidationError("--batch-size must be from 1 to 1048576") }
         if let level, !codec.compression.allows(level: level) {
@@ -127,6 +136,12 @@ struct ProduceCommand: ParsableCommand {
 
     func run() throws {
         var parser = parser
+        parser.delayMs = delay?.milliseconds
+        if delay != nil, !quiet {
+            Terminal.current().writeError(
+                "note: the delay is for share groups with martlet.share.delay.max.ms; consumer groups ignore it\n"
+            )
+        }
         if schema != nil || keySchema != nil {
             let client = try registry.client(connection)
             parser.encoders[.key] = try keySchema.map {

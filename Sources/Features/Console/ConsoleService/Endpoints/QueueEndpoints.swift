@@ -10,7 +10,7 @@ import TopicRecords
 
 /// Share groups for languages without a share consumer, and redrives.
 enum QueueEndpoints {
-    private typealias Acknowledgement = (type: AcknowledgeType, token: String)
+    private typealias Acknowledgement = (outcome: ShareAcknowledgement, token: String)
     private typealias FailedReceipt = (token: String, error: ClientError)
 
     fileprivate static let maximumJobs = 100
@@ -24,12 +24,17 @@ enum QueueEndpoints {
                 .post, path: "/topics/{topic}/jobs", kind: .take, parameters: ["group", "limit", "waitMs", "encoding"],
                 handler: take),
             Endpoint(
-                .post, path: "/topics/{topic}/acknowledgements", kind: .acknowledge, parameters: types.map(\.name),
+                .post, path: "/topics/{topic}/acknowledgements", kind: .acknowledge,
+                parameters: types.map(\.name) + ["delayMs"],
                 handler: acknowledge),
             Endpoint(
                 .post, path: "/groups/{group}/redrive",
-                parameters: ["key", "text", "header", "maxRedrives", "again", "dryRun", "force", "cursor"],
+                parameters: [
+                    "key", "text", "header", "time", "until", "records", "inPlace", "maxRedrives", "again", "dryRun",
+                    "force", "cursor",
+                ],
                 handler: RedriveCall.start),
+            Endpoint(.post, path: "/groups/{group}/skip", parameters: ["topic", "partition", "offset"], handler: skip),
         ]
     }
 
@@ -61,7 +66,7 @@ enum QueueEndpoints {
             }
             for (index, (holder, jobs)) in byHolder.enumerated() {
                 let member = SessionlessMember(client: call.client, group: holder.group, id: holder.member)
-                member.acknowledge(jobs.mapValues(\.type), in: holder.partition) { errors in
+                member.acknowledge(jobs.mapValues(\.outcome), in: holder.partition) { errors in
                     var failed: [FailedReceipt] = []
                     for (offset, job) in jobs {
                         if let error = errors[offset] { failed.append((job.token, error)) }
@@ -72,12 +77,32 @@ enum QueueEndpoints {
         }
     }
 
+    /// Lets the key of a dead record go on.
+    private static func skip(_ call: APICall, parameters: Parameters) throws {
+        let topic = try parameters.requiredText("topic")
+        let index = try parameters.integer("partition", in: 0...Int32.max) ?? parameters.missing("partition")
+        let offset = try parameters.integer("offset", in: 0...Int64.max - 1) ?? parameters.missing("offset")
+        let partition = TopicPartition(topic: topic, partition: index)
+        let skipped = call.onSuccess { (_: Void) in call.respond(.noContent) }
+        call.admin.groups.resolve(recordAt: offset, of: partition, in: call[path: "group"], by: .skip) { result in
+            guard case .failure(let error) = result, error.isAboutEndedLock else { return skipped(result) }
+            call.fail(Problem(.conflict, detail: error.message, code: .invalidRecordState))
+        }
+    }
+
     /// Verifies all receipts of a request, and returns them by holder and offset.
     private static func acknowledgements(
         in parameters: Parameters, for call: APICall
     ) throws -> [Receipt.Holder: [Int64: Acknowledgement]] {
         var byHolder: [Receipt.Holder: [Int64: Acknowledgement]] = [:]
+        let delayMs = try parameters.integer("delayMs", in: 0...maximumReleaseDelayMs)
+        let releases = try parameters.list("release", of: "receipts", atMost: maximumJobs, read: \.stringValue)
+        guard delayMs == nil || releases != nil else {
+            throw Problem(.badRequest, detail: "'delayMs' needs 'release'; nothing was acknowledged")
+        }
         for (name, type) in types {
+            var outcome = ShareAcknowledgement.standard(type)
+            if type == .release, let delayMs { outcome = .delayedRelease(milliseconds: delayMs) }
             let tokens = try parameters.list(name, of: "receipts", atMost: maximumJobs, read: \.stringValue) ?? []
             for token in tokens {
                 guard let receipt = Receipt.verify(token, for: call), byHolder[receipt.holder]?[receipt.offset] == nil
@@ -85,7 +110,7 @@ enum QueueEndpoints {
                     throw Problem(
                         .badRequest, detail: "a receipt is not valid, or is given twice; nothing was acknowledged")
                 }
-                byHolder[receipt.holder, default: [:]][receipt.offset] = (type, token)
+                byHolder[receipt.holder, default: [:]][receipt.offset] = (outcome, token)
             }
         }
         return byHolder
@@ -93,7 +118,8 @@ enum QueueEndpoints {
 
     private static func respond(to call: APICall, failed: [FailedReceipt]) {
         guard let first = failed.first else { return call.respond(.noContent) }
-        var problem = Problem(.conflict, detail: "the lock has ended: \(first.error)", code: .invalidRecordState)
+        var problem = Problem(
+            .conflict, detail: "the lock has ended, or the job is finished: \(first.error)", code: .invalidRecordState)
         // A worker does not repeat a request after 409, so any other error takes precedence.
         if let other = failed.first(where: { !$0.error.isAboutEndedLock }) { problem = Problem(other.error) }
         problem.records = .array(

@@ -11,7 +11,7 @@ struct RedriveCall {
     private let isDryRun: Bool
 
     static func start(_ call: APICall, parameters: Parameters) throws {
-        let options = try options(from: parameters)
+        let options = try options(from: parameters, nowMs: call.nowMs)
         let isDryRun = try parameters.flag("dryRun")
         let isForced = try parameters.flag("force")
         let cursor = try parameters.text("cursor")
@@ -32,12 +32,21 @@ struct RedriveCall {
         Redrive.open(call[path: "group"], options, client: call.client, completion: opened)
     }
 
-    private static func options(from parameters: Parameters) throws -> RedriveOptions {
+    private static func options(from parameters: Parameters, nowMs: Int64) throws -> RedriveOptions {
         var options = RedriveOptions()
         let headers = try parameters.headerConditions()
         options.filter = try RecordFilter(key: parameters.recordKey(), text: parameters.text("text"), headers: headers)
         if let maximum = try parameters.integer("maxRedrives", in: 1...1_000_000) { options.maximumRedrives = maximum }
         options.includesSent = try parameters.flag("again")
+        options.isInPlace = try parameters.flag("inPlace")
+        let start = try parameters.time("time", nowMs: nowMs) ?? .min
+        let end = try parameters.time("until", nowMs: nowMs) ?? .max
+        options.times = start..<max(start, end)
+        let records = try parameters.list("records", of: "records like jobs-0@17 or jobs-0@17-42", atMost: 1_000) {
+            $0.stringValue.flatMap(RecordRange.init)
+        }
+        if records?.isEmpty == true { throw Problem(.badRequest, detail: "'records' is empty: leave it out for all") }
+        options.records = records ?? []
         return options
     }
 
@@ -73,6 +82,7 @@ struct RedriveCall {
             if let failure = tally.failure { throw failure }
             let details = JSON(members: [
                 "topic": .string(topic),
+                "inPlace": .bool(redrive.isInPlace),
                 "otherReaders": .strings(otherReaders),
                 "warnings": .strings(warnings),
                 "cursor": redrive.rest.nextCursor(for: call),

@@ -27,6 +27,8 @@ struct RecordEncoding: Sendable {
     private let request: APIRequest
     private let topic: String
     private let partitionCount: Int
+    /// When the request came, in milliseconds since 1970.
+    private let nowMs: Int64
     /// The records for later steps; nil before the first. They wait as text, since parsed JSON is many times as large.
     private var remaining: ArraySlice<[UInt8]>?
 
@@ -35,6 +37,7 @@ struct RecordEncoding: Sendable {
         caller = call.caller
         encoders = call.user.encoders
         request = call.request
+        nowMs = call.nowMs
         self.topic = topic
         partitionCount = call.client.metadata.topics[topic]?.partitions.count ?? 0
     }
@@ -69,6 +72,7 @@ struct RecordEncoding: Sendable {
     private func makeParser() throws -> RecordParser {
         var parser = RecordParser(topic: topic, input: .json, encoders: encoders.mapValues(\.encoder))
         parser.adviceOnUnknownMember = ""
+        parser.nowMs = nowMs
         parser.namedSchemas = NamedSchemas(
             registry: try caller.availableSchemas(), maximumCount: Self.maximumNamedSchemas, cache: namedSchemas)
         parser.prefersNamedSchemas = true

@@ -63,11 +63,13 @@ extension GroupLag {
             return
         }
         // The committed offset and the log's end were read at different times, and clients may commit any number.
-        let lag = max(0, bounds.end - max(0, committed))
+        let backlog = measured.backlog
+        let position = max(0, backlog?.nextOffset ?? committed)
+        let lag = max(0, bounds.end - position) &+ (backlog?.earlierCount ?? 0)
         self.lag = lag
         // Records before the log's start are deleted and will not be read.
-        let place = Place(
-            topic: bounds.topic, partition: measured.partition, offset: max(committed, bounds.start))
+        let oldest = max(backlog?.firstOffset ?? committed, bounds.start)
+        let place = Place(topic: bounds.topic, partition: measured.partition, offset: oldest)
         unread = lag > 0 && place.offset < bounds.end ? Unread(place: place, end: bounds.end, shard: shard) : nil
     }
 }

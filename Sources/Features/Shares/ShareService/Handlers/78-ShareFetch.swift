@@ -7,7 +7,6 @@ import Runtime
 import ShareDelivery
 
 /// ShareFetch, versions 1 and 2 (KIP-932). Version 2 added the acquire mode (KIP-1206) and renewing locks (KIP-1222).
-/// MinBytes is taken as 1.
 enum ShareFetchHandler {
     private typealias Response = ShareFetchResponse
 
@@ -59,7 +58,8 @@ enum ShareFetchHandler {
         let demand = Acquisition.Demand(
             maxRecords: body.maxRecords, batchSize: body.batchSize, splitsBatches: mode == .recordLimit)
         let fetch = ShareRequest.Fetch(
-            demand: demand, maxBytes: FetchingClient(context).largestFetch(of: body.maxBytes),
+            demand: demand, minBytes: Int(body.minBytes),
+            maxBytes: FetchingClient(context).largestFetch(of: body.maxBytes),
             maxWait: .milliseconds(Int64(body.maxWaitMs)), forgotten: forgotten, skipsGaps: body.skipsGaps)
         return ShareRequest(
             group: Name(group), member: Name(body.memberId ?? ""), sessionEpoch: body.shareSessionEpoch,
@@ -89,7 +89,7 @@ enum ShareFetchHandler {
         -> Response.PartitionData
     {
         let leader = hints.currentLeader(of: row.key.partition, in: topic, after: row.records.error)
-        let ranges = row.records.acquisition?.ranges ?? []
+        let ranges = row.records.acquisitions.flatMap(\.ranges)
         let acquired = ranges.map {
             Response.AcquiredRecords(
                 firstOffset: $0.offsets.lowerBound, lastOffset: $0.offsets.upperBound - 1, deliveryCount: $0.deliveries)

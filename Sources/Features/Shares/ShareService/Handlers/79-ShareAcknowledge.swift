@@ -25,7 +25,7 @@ enum ShareAcknowledgeHandler {
     }
 
     /// `ShareFetchHandler` has a similar loop over generated types of its own. Only the batches here have
-    /// `isUndelivered`, by which a consumer withdraws records that have reached no application.
+    /// Martlet's own fields.
     private static func makeRequest(from body: ShareAcknowledgeRequest) -> ShareRequest {
         var partitions: [ShareRequest.Partition] = []
         for topic in body.topics {
@@ -34,7 +34,7 @@ enum ShareAcknowledgeHandler {
                 let batches = partition.acknowledgementBatches.map {
                     AcknowledgementRun.Batch(
                         first: $0.firstOffset, last: $0.lastOffset, types: $0.acknowledgeTypes,
-                        isUndelivered: $0.isUndelivered)
+                        isUndelivered: $0.isUndelivered, releaseDelayMs: $0.releaseDelayMs)
                 }
                 partitions.append(ShareRequest.Partition(key: key, acknowledgements: batches))
             }

@@ -19,6 +19,9 @@ struct DescribeShareGroupOffsetsHandler {
     private typealias Topic = Response.DescribeShareGroupOffsetsResponseTopic
     private typealias Row = Response.DescribeShareGroupOffsetsResponsePartition
 
+    /// Of the keys whose blocking record is not dead, a partition lists only so many.
+    private static let maximumListedKeys = 20
+
     private let context: RequestContext
     private let router: ShareRouter
     private let group: String
@@ -117,12 +120,13 @@ struct DescribeShareGroupOffsetsHandler {
 
         // If the leader has not loaded the state yet, the row shows what the leader will make of it.
         let hasDiverged = leader.divergingOffset >= 0
-        let isOutdated = hasDiverged || state.startOffset < leader.logStartOffset
-        if !isLive, isOutdated, var records = try? InFlightRecords(state, now: 0, wall: 0) {
+        let isOutdated = hasDiverged || state.startOffset < leader.logStartOffset || state.scheduledCount > 0
+        let wall = context.shard.loop.wallClockMs
+        if !isLive, isOutdated, var records = try? InFlightRecords(state, now: 0, wall: wall) {
             if hasDiverged { records.rewind(to: leader.divergingOffset) }
             row.startOffset = records.startOffset
-            records.skip(0..<max(leader.logStartOffset, 0))
-            records.store(in: &state, now: 0, wall: 0)
+            records.skipDeleted(below: leader.logStartOffset)
+            records.store(in: &state, now: 0, wall: wall)
         }
         if leader.errorCode == .none {
             let neverDelivered = max(leader.highWatermark &- state.nextOffset, 0)
@@ -132,8 +136,10 @@ struct DescribeShareGroupOffsetsHandler {
 
         var details = Response.Details(
             retryCount: state.retryCount, archivingCount: state.archivingCount, deadCount: state.deadCount,
-            rewoundCount: state.rewoundCount)
+            rewoundCount: state.rewoundCount, deletedCount: state.deletedCount)
+        details.deferral = describeDeferral(in: state, wall: wall)
         if isLive {
+            details.deliveryProblem = leader.deliveryProblem
             details.deadLetterProblem = leader.deadLetterProblem
             details.holders = leader.holders.map {
                 Response.Holder(memberId: $0.memberId, firstOffset: $0.firstOffset, lastOffset: $0.lastOffset)
@@ -141,5 +147,25 @@ struct DescribeShareGroupOffsetsHandler {
         }
         row.details = details
         return row
+    }
+
+    /// Returns nil if no record is deferred.
+    private func describeDeferral(in state: SharePartitionValue, wall: Int64) -> Response.Deferral? {
+        guard state.lagStartOffset >= 0, let records = try? InFlightRecords(state, now: 0, wall: wall) else {
+            return nil
+        }
+        let blocked = records.blockedKeys(wall: wall).sorted { left, right in
+            left.waitingCount != right.waitingCount
+                ? left.waitingCount > right.waitingCount : left.offset < right.offset
+        }
+        // A redrive has to know all dead records that block.
+        let dead = blocked.filter { $0.reason == .dead }
+        let others = blocked.filter { $0.reason != .dead }.prefix(Self.maximumListedKeys)
+        let listed = (dead + others).map {
+            Response.BlockedKey(offset: $0.offset, reason: $0.reason.rawValue, waitingCount: $0.waitingCount)
+        }
+        return Response.Deferral(
+            scheduledCount: state.scheduledCount, nextDueTime: records.deferralReport(wall: wall).nextDueTime ?? -1,
+            lagStartOffset: state.lagStartOffset, blockedKeyCount: Int32(clamping: blocked.count), blockedKeys: listed)
     }
 }

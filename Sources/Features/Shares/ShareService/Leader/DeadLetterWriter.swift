@@ -6,7 +6,6 @@ import KafkaMessages
 import KafkaProtocol
 import LogStorage
 import MartletConfiguration
-import MartletLogging
 import Partitions
 import Records
 import Replication
@@ -62,11 +61,7 @@ final class DeadLetterWriter {
         state = .backingOff
         if reason != problem {
             problem = reason
-            partition.environment.log.warning(
-                "dead letters cannot be written: their records wait", at: partition.now,
-                metadata: [
-                    "group": "\(partition.group)", "partition": "\(partition.hosted.id)", "reason": "\(reason)",
-                ])
+            partition.warn("dead letters cannot be written: their records wait", reason: reason)
         }
         partition.environment.loop.schedule(after: .seconds(1)) { [self] in
             state = .idle

@@ -50,7 +50,12 @@ final class ShareHost {
                 partition.claim(createsGroup: false)
                 return completion(ShareError(.coordinatorLoadInProgress))
             }
-            partition.acknowledge(newRuns, by: member.id, completion: completion)
+            RedeliveryCheck.run(on: newRuns, in: partition) { outcome in
+                switch outcome {
+                case .success(let checked): partition.acknowledge(checked, by: member.id, completion: completion)
+                case .failure(let error): completion(error)
+                }
+            }
         case .success:
             guard let partition = existing(key, of: member.group) else { return completion(SharePartition.noLocks) }
             partition.acknowledge(runs, by: member.id, completion: completion)

@@ -17,7 +17,7 @@ extension SharePartition {
     /// The stored form of the records as they are now, or nil if they are not loaded.
     var snapshot: SharePartitionValue? {
         guard let records else { return nil }
-        return storage.snapshot(of: records, log: leaderLog, now: now, wall: environment.loop.wallClockMs)
+        return storage.snapshot(of: records, log: leaderLog, now: now, wall: wall)
     }
 
     func claim(createsGroup: Bool) { perform(storage.claim(createsGroup: createsGroup)) }
@@ -93,7 +93,7 @@ extension SharePartition {
         case .latest:
             perform(storage.startOffsetFound(end))
         case .byDuration(let age):
-            let timestamp = max(environment.loop.wallClockMs - age, 0)
+            let timestamp = max(wall - age, 0)
             hosted.tiering.findRecord(atOrAfter: timestamp) { [self] outcome in
                 if case .success(let found) = outcome {
                     let offset = min(found?.offset ?? end, end)
@@ -111,7 +111,6 @@ extension SharePartition {
         proposed.leaderEpoch = leaderLog.leaderEpoch.rawValue
         let kind: ShareStateOperationKind = createsGroup ? .createAndClaim : .claim
         environment.router.send(kind, group: group, partition: hosted.key, payload: proposed.payload) { [self] result in
-            let wall = environment.loop.wallClockMs
             let effects = storage.claimEnded(
                 with: result.state, error: result.errorCode, log: leaderLog, now: now, wall: wall)
             perform(effects)
@@ -120,7 +119,7 @@ extension SharePartition {
 
     private func beginWrite() {
         guard let records else { return }
-        perform(storage.beginWrite(of: records, log: leaderLog, now: now, wall: environment.loop.wallClockMs))
+        perform(storage.beginWrite(of: records, log: leaderLog, now: now, wall: wall))
     }
 
     private func sendWrite(_ value: SharePartitionValue) {

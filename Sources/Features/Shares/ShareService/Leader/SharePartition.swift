@@ -4,6 +4,8 @@ import Bytes
 import KafkaMessages
 import KafkaProtocol
 import LogStorage
+import MartletConfiguration
+import MartletLogging
 import Metadata
 import Partitions
 import Replication
@@ -20,6 +22,9 @@ final class SharePartition: PartitionSubscriber {
         .invalidRecordState, message: "The locks of this partition have ended: it was idle, or has a new leader.")
     /// A fetch without a session checks the claim if the last write is older than this.
     private static let claimCheckIntervalMs: Int64 = 2_000
+    /// How often a state with delays is written while it has no members: while due records pile up, and otherwise.
+    private static let overdueWriteIntervalMs: Int64 = 10_000
+    private static let idleWriteIntervalMs: Int64 = 300_000
 
     let group: Name
     let hosted: HostedPartition
@@ -36,7 +41,10 @@ final class SharePartition: PartitionSubscriber {
     var awaitsDownload = false
     private var contenders = ShareContenders<ShareFetchID>()
     private let deadLetterWriter = DeadLetterWriter()
-    /// Runs until the next lock or pause ends.
+    private let scanners = LogScan.Purpose.allCases.map(LogScanner.init)
+    /// The part of `InFlightRecords.deletedCount` that the metrics have, or that an earlier leader has reported.
+    private var reportedDeletedCount: Int64 = 0
+    /// Runs until the next lock or pause ends, or the next record is due.
     private var timer: (deadline: Int64, token: DeadlineToken)?
 
     init(group: Name, hosted: HostedPartition, environment: ShareEnvironment) {
@@ -48,15 +56,18 @@ final class SharePartition: PartitionSubscriber {
     }
 
     var now: Int64 { environment.loop.nowMs }
+    /// In milliseconds since 1970.
+    var wall: Int64 { environment.loop.wallClockMs }
     var isClosed: Bool { storage.state == .closed }
     var hasMembers: Bool { !contenders.isEmpty }
     /// The offset below which the group may read.
     var readableEnd: Int64 { rules.readsCommitted ? hosted.replica.lastStableOffset : hosted.replica.highWatermark }
 
-    /// Returns the state, and what only the leader knows: who holds locks, and why dead letters wait.
+    /// Returns the state, and what only the leader knows: who holds locks, and why records or dead letters wait.
     func describe() -> ShareStateResult {
         var result = ShareStateResult(state: snapshot)
         result.deadLetterProblem = deadLetterWriter.problem
+        result.deliveryProblem = scanners.lazy.compactMap(\.problem).first ?? records?.reachedLimit(now: now)
         for range in records?.ranges ?? [] {
             guard let member = range.holder else { continue }
             let holder = ShareStateResponse.Holder(
@@ -104,10 +115,13 @@ final class SharePartition: PartitionSubscriber {
     ///
     /// The claim may have ended in two ways. Another replica may lead. Or the group was reset: that is allowed while it
     /// has no members, and a worker without a session is not a member.
+    ///
+    /// In an ordered group the check has another use. Its write has the outcomes of the records before these in their
+    /// keys. Without it a crash could bring such a record back after a worker has begun with the next.
     func confirm(_ acquisition: Acquisition, for member: ShareMember, completion: @escaping (Bool) -> Void) {
         let route = environment.topics[hosted.topicID]?.route(hosted.id.partition)
         let isOnlyReplica = route?.state.replicas.count == 1
-        if !isOnlyReplica || member.isSessionless { checkClaim() }
+        if !isOnlyReplica || member.isSessionless || rules.deferral.isOrdered { checkClaim() }
         waitUntilClaimIsChecked { [self] error in
             if error == .none {
                 environment.counts.addDeliveries(of: acquisition)
@@ -176,52 +190,106 @@ final class SharePartition: PartitionSubscriber {
 
     /// Changes the records, if they are loaded, and acts on the change.
     func changeRecords(_ change: (inout InFlightRecords) -> Void) {
+        guard records != nil else { return }
+        changeRecordsQuietly(change)
+        recordsDidChange()
+    }
+
+    /// Makes one of many changes, after the last of which the caller has to call `recordsDidChange`.
+    func changeRecordsQuietly(_ change: (inout InFlightRecords) -> Void) {
         // They are moved out and back, since a second reference would make the change copy all ranges.
         guard var changed = records.take() else { return }
         change(&changed)
         records = consume changed
-        recordsDidChange()
     }
 
     /// Lets each part that depends on the records look at them again. Each does nothing if nothing concerns it.
     func recordsDidChange() {
         // First, since it changes the records further.
-        finishUndeliverableRecords()
+        advanceRecords()
+        reportDeletedRecords()
+        writeDeadLetters()
         storeChanges()
         awaitsDownload = false
         wakeFetches()
+        scanIfNeeded()
         scheduleTimer()
     }
 
-    /// Finishes records that were deleted from the log, and those that were rejected or delivered too often.
+    /// Admits deferred records, and finishes those that were deleted from the log or are dead and need no letter.
     ///
     /// Any change can leave such records: one that was deleted while it was locked is skipped only after its release.
-    private func finishUndeliverableRecords() {
-        let deleted = records?.skipDeleted(below: hosted.log.logStartOffset) ?? 0
-        environment.counts.deleted += deleted
-
-        guard deadLetterWriter.state == .idle, records?.hasArchivingRecords == true else { return }
-        if let topic = rules.deadLetterTopic {
-            deadLetterWriter.writeNextBatch(of: self, to: topic)
-        } else {
-            deadLetterWriter.forgetProblem()
-            records?.archive(0..<Int64.max)
+    /// And each record that is finished may admit the next of its key.
+    private func advanceRecords() {
+        let logStartOffset = hosted.log.logStartOffset
+        let needsNoLetters = rules.deadLetterTopic == nil && deadLetterWriter.state == .idle
+        if needsNoLetters { deadLetterWriter.forgetProblem() }
+        let deferralRules = deferralRules
+        changeRecordsQuietly { records in
+            records.adopt(deferralRules)
+            var hasFinishedRecords = true
+            while hasFinishedRecords {
+                records.admitRecords(now: now, wall: wall, rules: rules)
+                let revision = records.revision
+                records.skipDeleted(below: logStartOffset)
+                if needsNoLetters, let reason = records.firstDeadReason {
+                    warnIfUndelivered(reason)
+                    records.archive(0..<Int64.max)
+                }
+                hasFinishedRecords = records.revision != revision
+            }
         }
     }
 
-    /// Sets the timer to the next end of a lock or a pause. A timer that is too early is left to run out.
+    private var deferralRules: DeferralRules {
+        guard rules.deferral.needsScan, let topic = environment.topics[hosted.topicID] else { return rules.deferral }
+        return rules.deferral.applied(to: topic.configuration)
+    }
+
+    /// No worker has seen such a record, so without a dead letter nobody else would know why it is gone.
+    private func warnIfUndelivered(_ reason: DeadReason) {
+        guard reason != .rejected, reason != .deliveryLimit else { return }
+        warn(
+            "a share group without a dead-letter topic gives up a record that it has not delivered",
+            reason: reason.message)
+    }
+
+    private func reportDeletedRecords() {
+        guard let count = records?.deletedCount, count != reportedDeletedCount else { return }
+        environment.counts.deleted &+= count &- reportedDeletedCount
+        reportedDeletedCount = count
+        warn("a share group has lost unfinished records", reason: "they were deleted from the log")
+    }
+
+    private func writeDeadLetters() {
+        guard deadLetterWriter.state == .idle, let topic = rules.deadLetterTopic else { return }
+        if records?.firstDeadReason != nil { deadLetterWriter.writeNextBatch(of: self, to: topic) }
+    }
+
+    private func scanIfNeeded() {
+        guard rules.deferral.needsScan || records?.hasDeferredRecords == true else { return }
+        for scanner in scanners { scanner.scanIfNeeded(self) }
+    }
+
+    /// Sets the timer to the next end of a lock or a pause, or to the next due time. A timer that is too early is left to
+    /// run out.
     private func scheduleTimer() {
-        guard let deadline = records?.nextDeadline(after: now) else { return }
+        var deadline = records?.nextDeadline(after: now)
+        // A later time is left to `sweep`, since the wall clock may jump meanwhile.
+        if let due = records?.nextDueTime(after: wall), due <= wall + 2_000 {
+            deadline = min(deadline ?? .max, now + due - wall)
+        }
+        guard let deadline else { return }
         if let timer {
             guard deadline < timer.deadline else { return }
             environment.loop.cancel(timer.token)
         }
         let delay = max(deadline - now, 1)
-        let token = environment.loop.schedule(after: .milliseconds(delay)) { [self] in expireLocks() }
+        let token = environment.loop.schedule(after: .milliseconds(delay)) { [self] in timerEnded() }
         timer = (deadline, token)
     }
 
-    private func expireLocks() {
+    private func timerEnded() {
         timer = nil
         changeRecords { records in
             let expired = records.expireLocks(now: now, rules: rules)
@@ -229,10 +297,16 @@ final class SharePartition: PartitionSubscriber {
         }
     }
 
+    func warn(_ message: String, reason: String) {
+        environment.log.warning(
+            message, at: now, metadata: ["group": "\(group)", "partition": "\(hosted.id)", "reason": "\(reason)"])
+    }
+
     // MARK: Lifecycle
 
     func beginDeliveries(of claimed: InFlightRecords) {
         records = claimed
+        reportedDeletedCount = claimed.deletedCount
         recordsDidChange()
     }
 
@@ -255,6 +329,7 @@ final class SharePartition: PartitionSubscriber {
         } else {
             awaitsDownload = false
             wakeFetches()
+            scanIfNeeded()
         }
     }
 
@@ -263,17 +338,28 @@ final class SharePartition: PartitionSubscriber {
     /// Expires waiters and silent members, and closes the partition if nothing needs it. It is called every second.
     func sweep() {
         // A download for which the cache had no room has not begun, so nothing would announce its end.
-        if awaitsDownload { recordsDidChange() }
+        if awaitsDownload || records?.hasDeferredRecords == true { recordsDidChange() }
         expireWaiters()
         contenders.removeSilentMembers(now: now)
         // The remaining members may hold more locks now.
         wakeFetches()
-        if isIdle { close() }
+        guard isIdle else { return }
+        if hasDelays, records != nil { refreshStoredState() } else { close() }
+    }
+
+    /// Such a partition stays loaded without members. Only its leader can tell the lag from the scheduled records.
+    private var hasDelays: Bool { rules.deferral.delays.isEnabled || records?.nextDueTime(after: .min) != nil }
+
+    /// Keeps the coordinator's metrics of the lag current. If the group was deleted, the write closes the partition.
+    private func refreshStoredState() {
+        let hasDueRecords = records?.nextDueTime(after: .min) ?? .max <= wall
+        let interval = hasDueRecords ? Self.overdueWriteIntervalMs : Self.idleWriteIntervalMs
+        if now - storage.lastWriteTime >= interval { checkClaim() }
     }
 
     private var isIdle: Bool {
         guard !hasMembers, storage.isIdle else { return false }
         guard let records else { return true }
-        return records.acquiredCount == 0 && !records.hasArchivingRecords
+        return records.acquiredCount == 0 && records.firstDeadReason == nil && scanners.allSatisfy(\.isIdle)
     }
 }

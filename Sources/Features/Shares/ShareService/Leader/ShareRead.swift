@@ -26,21 +26,35 @@ struct ShareFetchOrder: Sendable {
     /// Whether offsets that compaction has removed from a batch are passed over. Otherwise they are acquired, as in
     /// Kafka.
     let skipsGaps: Bool
+    /// For the partitions of which the fetch has records from earlier rounds: where its last batch ends.
+    var resumeOffsets: [PartitionKey: Int64] = [:]
 }
 
 /// The acquired records of one partition, or its error.
 struct SharedRecords: Sendable {
     let key: PartitionKey
     var error = ErrorCode.none
-    var acquisition: Acquisition?
+    /// One for each round of the fetch that has found records, in the order of their offsets.
+    var acquisitions: [Acquisition] = []
     var batches: [UInt8] = []
+    /// The offset behind the last batch.
+    var endOffset: Int64 = 0
+
+    /// Adds the records of a later round.
+    mutating func append(_ later: SharedRecords) {
+        acquisitions += later.acquisitions
+        batches = batches.isEmpty ? later.batches : batches + later.batches
+        endOffset = max(endOffset, later.endOffset)
+        // Clients ignore the records of a partition with an error. The next fetch gets it again.
+        if acquisitions.isEmpty { error = later.error }
+    }
 }
 
 /// One pass of a fetch over the partitions of a shard. Records are acquired only once their bytes are in hand.
 final class ShareRead {
-    /// Of a larger batch only the acquired records are sent, unless it is compressed.
+    /// Of a larger batch only the acquired records are sent, unless it is compressed. See `slice(of:keeping:)`.
     private static var largestUnslicedBatch: Int { Threshold.shareBatchSlicing.isSmall ? 64 : 32 << 10 }
-    /// The shard decompresses no more of a batch to find its gaps. Those of a larger one are left to the client.
+    /// The shard decompresses no more of a batch to find its gaps or to slice it. A larger one is left to the client.
     private static var maximumDecompressedBytes: Int { Threshold.shareBatchSlicing.isSmall ? 256 : 1 << 20 }
 
     /// What even the smallest read takes from `workBudget`.
@@ -51,6 +65,7 @@ final class ShareRead {
         let partition: SharePartition
         let acquisition: Acquisition
         let batches: [UInt8]
+        let endOffset: Int64
     }
 
     /// One read of a partition's log.
@@ -78,6 +93,9 @@ final class ShareRead {
     private var position: Int64? = 0
     private var acquisition: Acquisition?
     private var batches: [UInt8] = []
+    /// The offset behind the last of `batches`.
+    private var batchesEnd: Int64 = 0
+    private var hasChangedRecords = false
 
     private var partition: SharePartition { partitions[partitionIndex] }
 
@@ -94,9 +112,7 @@ final class ShareRead {
     /// Reads until the demand is met or no partition has more, and then completes.
     func readRemainingPartitions() {
         while partitionIndex < partitions.count, !order.demand.isMet {
-            if acquisition == nil {
-                acquisition = partition.beginAcquisition(by: order.member.id, demand: order.demand)
-            }
+            if acquisition == nil { beginPartition() }
             guard let plan = nextRead() else {
                 finishPartition()
                 continue
@@ -119,6 +135,21 @@ final class ShareRead {
             }
         }
         confirmAndComplete()
+    }
+
+    private func beginPartition() {
+        acquisition = partition.beginAcquisition(by: order.member.id, demand: order.demand)
+        let key = partition.hosted.key
+        guard let resumeOffset = order.resumeOffsets[key], let acquisition else { return }
+        position = resumeOffset
+        // A response has a partition's records in order, so this fetch cannot take earlier ones. It would be woken for
+        // them again and again. A result without records ends it instead.
+        let first = partition.records?.nextAvailable(
+            from: 0, for: acquisition, now: partition.now, rules: partition.rules)
+        if let first, first.lowerBound < min(resumeOffset, partition.readableEnd) {
+            failed.append(SharedRecords(key: key))
+            position = nil
+        }
     }
 
     /// Returns nil if there is nothing to read.
@@ -162,7 +193,8 @@ final class ShareRead {
             partition.changeRecords { $0.skip(offsets) }
         case .success(let read):
             workBudget -= max(read.bytes.count, Self.minimumReadCost)
-            partition.changeRecords { records in
+            hasChangedRecords = true
+            partition.changeRecordsQuietly { records in
                 // It is moved out and back, so that its ranges grow in place.
                 guard var acquisition = acquisition.take() else { return }
                 position = read.bytes.withUnsafeBytes { bytes in
@@ -218,10 +250,9 @@ final class ShareRead {
             } else {
                 records.acquire(batchOffsets, into: &acquisition, now: now, rules: rules)
             }
-            if let taken = acquisition.span(inLastBatch: batchOffsets) {
-                addToResponse(batch, taken: taken, expectedBytes: bytes.count)
-            }
-            if looksForGaps, workBudget <= 0 { break }
+            let taken = acquisition.offsets(inLastBatch: batchOffsets)
+            if !taken.isEmpty { addToResponse(batch, taken: taken, expectedBytes: bytes.count) }
+            if looksForGaps || rules.deferral.needsScan, workBudget <= 0 { break }
         }
         return position > offsets.lowerBound ? position : nil
     }
@@ -252,30 +283,51 @@ final class ShareRead {
         }
     }
 
-    /// Copies a batch for the response, or only the `taken` records if they are a small part of a large batch.
-    private func addToResponse(_ batch: RecordBatchView, taken: Range<Int64>, expectedBytes: Int) {
+    /// Copies a batch for the response, or only the `taken` records.
+    private func addToResponse(_ batch: RecordBatchView, taken: [Range<Int64>], expectedBytes: Int) {
         let before = batches.count
-        let isLarge = batch.bytes.count > Self.largestUnslicedBatch
-        let isMostlyUnused = taken.length < batch.header.recordCount / 2
-        // A slice gets a new checksum, which must not cover up damage.
-        if isLarge, isMostlyUnused, batch.isChecksumValid, let slice = batch.slice(taken) {
+        if let slice = slice(of: batch, keeping: taken) {
             slice.withUnsafeBytes { batches.append(contentsOf: $0) }
         } else {
             batches.reserveCapacity(expectedBytes)
             batches.append(contentsOf: batch.bytes)
         }
+        batchesEnd = batch.header.nextOffset
         order.remainingBytes -= batches.count - before
+    }
+
+    /// Returns a batch with only the `taken` records, if they are a small part of this one and that is worth the work.
+    ///
+    /// An order or delays scatter the records of a fetch, often to one for each batch. So such groups get slices of small
+    /// and of compressed batches too.
+    private func slice(of batch: RecordBatchView, keeping taken: [Range<Int64>]) -> Buffer? {
+        let header = batch.header
+        let takenCount = taken.reduce(0) { $0 + $1.length }
+        guard takenCount < header.recordCount / 2, let codec = header.attributes.compression else { return nil }
+        let isLargeAndPlain = batch.bytes.count > Self.largestUnslicedBatch && codec == .none
+        // A slice gets a new checksum, which must not cover up damage.
+        guard isLargeAndPlain || partition.rules.deferral.needsScan, batch.isChecksumValid else { return nil }
+        guard codec != .none else { return batch.slice(keeping: taken, of: batch.storedRecords) }
+
+        let limit = Self.maximumDecompressedBytes
+        let records = try? scratch.decompress(batch.storedRecords, codec, limit: limit)
+        workBudget -= records?.count ?? limit
+        guard let records, let slice = batch.slice(keeping: taken, of: records) else { return nil }
+        return slice.count < batch.bytes.count ? slice : nil
     }
 
     private func finishPartition() {
         if let acquisition, !acquisition.ranges.isEmpty {
             order.demand = acquisition.demand
-            acquired.append(Acquired(partition: partition, acquisition: acquisition, batches: batches))
+            acquired.append(
+                Acquired(partition: partition, acquisition: acquisition, batches: batches, endOffset: batchesEnd))
         }
+        if hasChangedRecords { partition.recordsDidChange() }
         partitionIndex += 1
         position = 0
         acquisition = nil
         batches = []
+        hasChangedRecords = false
     }
 
     private func confirmAndComplete() {
@@ -293,8 +345,9 @@ final class ShareRead {
             part.partition.confirm(part.acquisition, for: order.member) { isConfirmed in
                 var result = SharedRecords(key: part.partition.hosted.key)
                 if isConfirmed {
-                    result.acquisition = part.acquisition
+                    result.acquisitions = [part.acquisition]
                     result.batches = part.batches
+                    result.endOffset = part.endOffset
                 }
                 results.put(result, at: index)
             }
@@ -303,17 +356,16 @@ final class ShareRead {
 }
 
 extension Acquisition {
-    /// The offsets from the first to the last record that it has taken of the batch, or nil if it has taken none.
-    fileprivate func span(inLastBatch batch: Range<Int64>) -> Range<Int64>? {
+    /// The offsets that it has taken of the batch, in ascending order.
+    fileprivate func offsets(inLastBatch batch: Range<Int64>) -> [Range<Int64>] {
         let newestFirst = ranges.reversed().prefix { $0.offsets.upperBound > batch.lowerBound }
-        guard let newest = newestFirst.first, let oldest = newestFirst.last else { return nil }
-        return (oldest.offsets.lowerBound..<newest.offsets.upperBound).clamped(to: batch)
+        return newestFirst.reversed().map { $0.offsets.clamped(to: batch) }
     }
 }
 
 extension SharePartition {
     /// Record batches as the log has them, with the aborted transactions among them.
-    struct Batches {
+    struct Batches: Sendable {
         let bytes: [UInt8]
         let aborted: AbortedTransactionFilter
         /// Whether there are no bytes only because they are still on their way from the bucket.

@@ -11,9 +11,9 @@ import ShareDelivery
 
 /// Serves a `ShareRequest` on the shard of its connection.
 ///
-/// The acknowledgements go out first. Then the fetch visits the shards of its partitions in turn, until one has
-/// records; that is a *round*. After a round without records it waits until a partition wakes it for another. The
-/// response is sent when the fetch has ended and all acknowledgements have their outcome.
+/// The acknowledgements go out first. Then the fetch visits the shards of its partitions in turn, until it has
+/// enough records; that is a *round*. If a round ends without enough, it waits until a partition wakes it for another. Any
+/// record is enough, unless the request has a minimum of bytes. The response is sent when the fetch has ended and all acknowledgements have their outcome.
 final class ShareOperation {
     /// The outcome for one partition.
     struct Row {
@@ -53,6 +53,8 @@ final class ShareOperation {
     private let session: ShareSession
     private let respond: ([Row]) -> Void
     private var order: ShareFetchOrder?
+    /// How many more bytes of records the fetch waits for.
+    private var missingBytes = 0
     private var shards: [ShardPartitions] = []
     private var rows: [PartitionKey: Row] = [:]
     private var phase = Phase.fetched
@@ -143,7 +145,8 @@ final class ShareOperation {
             do throws(ShareError) {
                 let shard = try authorizedShard(of: key)
                 let batches = entries.flatMap(\.acknowledgements)
-                let runs = try AcknowledgementRun.runs(of: batches, mayRenew: request.mayRenew)
+                let runs = try AcknowledgementRun.runs(
+                    of: batches, mayRenew: request.mayRenew, isSessionless: request.isSessionless)
                 send(runs, of: key, to: shard)
             } catch {
                 self[key].acknowledgeError = error
@@ -169,6 +172,7 @@ final class ShareOperation {
         order = ShareFetchOrder(
             id: id, member: session.member, demand: fetch.demand, remainingBytes: fetch.maxBytes,
             hasNewPartitions: hasNewPartitions, skipsGaps: fetch.skipsGaps)
+        missingBytes = fetch.minBytes
         session.fetchesUnderWay += 1
 
         var mayWait = fetch.maxWait > .zero && !session.partitions.isEmpty
@@ -191,9 +195,16 @@ final class ShareOperation {
         service.operations[id.number] = self
         FetchingClient(context).onInterruption { [self] in endWait() }
         if mayWait {
-            timer = context.shard.loop.schedule(after: fetch.maxWait) { [self] in endWait() }
+            timer = context.shard.loop.schedule(after: longestWait(of: fetch)) { [self] in endWait() }
         }
         visitShard(at: 0)
+    }
+
+    /// The locks of the first records run while the fetch waits for more. Most of their time is left to the worker.
+    private func longestWait(of fetch: ShareRequest.Fetch) -> Interval {
+        guard fetch.minBytes > 1 else { return fetch.maxWait }
+        let lockMs = Int64(service.lockTimeoutMs(of: session.member.group))
+        return min(fetch.maxWait, .milliseconds(lockMs / 4))
     }
 
     private func visitShard(at index: Int) {
@@ -215,29 +226,50 @@ final class ShareOperation {
     }
 
     private func visitEnded(at index: Int, results: [SharedRecords]) {
-        for result in results { self[result.key].records = result }
-        let hasAcquired = results.contains { $0.error == .none }
+        for result in results { add(result) }
+        let hasAcquired = results.contains { !$0.acquisitions.isEmpty }
         shards[index].isWaiting = !hasAcquired
-        if hasAcquired {
+        let isFinal = results.contains { $0.error == .none && $0.acquisitions.isEmpty }
+        if isFinal || (hasAcquired && hasEnoughRecords) {
             finishFetch()
             return
         }
-        // All results are errors, which the client should get without waiting.
-        if !results.isEmpty { endWait() }
+        // The client should get an error without waiting.
+        if results.contains(where: { $0.error != .none }) { endWait() }
+        // The fetch waits only in partitions in which it has found nothing, so it has to visit these again.
+        if hasAcquired { wake() }
         visitShard(at: index + 1)
+    }
+
+    private func add(_ result: SharedRecords) {
+        self[result.key].records.append(result)
+        guard let acquisition = result.acquisitions.last else { return }
+        missingBytes -= result.batches.count
+        order?.remainingBytes -= result.batches.count
+        order?.resumeOffsets[result.key] = result.endOffset
+        if acquisition.demand.remaining < order?.demand.remaining ?? 0 { order?.demand = acquisition.demand }
+    }
+
+    private var hasEnoughRecords: Bool {
+        guard let order else { return true }
+        return missingBytes <= 0 || order.demand.isMet || order.remainingBytes <= 0
     }
 
     /// Returns false if a permission was revoked while the fetch waited. A topic's partitions then get their error. The
     /// refusal of the group is left to the next request: an error of the whole response would hide the outcome of this
     /// one's acknowledgements.
     private func checkPermissionsAgain() -> Bool {
-        guard context.sees(.read, on: .group(session.member.group.text)) else { return false }
+        guard context.sees(.read, on: .group(session.member.group.text)) else {
+            withdrawAcquisitions()
+            return false
+        }
         var revoked: Set<UUID> = []
         for (id, wasReadable) in readable where wasReadable {
             guard let topic = context.topics[id], !context.sees(.read, on: .topic(topic.name)) else { continue }
             revoked.insert(id)
         }
         guard !revoked.isEmpty else { return true }
+        withdrawAcquisitions()
         for key in shards.flatMap(\.keys) where revoked.contains(key.topicID) {
             self[key].records.error = .topicAuthorizationFailed
         }
@@ -287,10 +319,10 @@ final class ShareOperation {
         let group = session.member.group
         for partitions in shards {
             for key in partitions.keys {
-                guard let acquisition = rows[key]?.records.acquisition else { continue }
+                guard let acquisitions = rows[key]?.records.acquisitions, !acquisitions.isEmpty else { continue }
                 self[key].records = SharedRecords(key: key)
                 service.environment.run(on: partitions.shard) { leader in
-                    leader.host.withdraw(acquisition, of: group, in: key)
+                    for acquisition in acquisitions { leader.host.withdraw(acquisition, of: group, in: key) }
                 }
             }
         }

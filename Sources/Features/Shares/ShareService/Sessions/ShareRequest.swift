@@ -14,6 +14,7 @@ struct ShareRequest {
     /// What only a ShareFetch has.
     struct Fetch {
         let demand: Acquisition.Demand
+        let minBytes: Int
         let maxBytes: Int
         let maxWait: Interval
         /// The partitions that it removes from its session.

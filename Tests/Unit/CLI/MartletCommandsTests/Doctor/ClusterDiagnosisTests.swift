@@ -63,6 +63,8 @@ struct ClusterDiagnosisTests {
             { $0.nodes[0].directories = [directory(usable: 1, error: .kafkaStorageError)] }
         ),
         ("error queue.blocked", { $0.blockedQueues = [.init(group: "workers", pendingCount: 2, problem: "no topic")] }),
+        ("error queue.waiting", { $0.stalledQueues = [.init(group: "workers", problems: ["jobs-0: too many keys"])] }),
+        ("warning queue.keys", { $0.stalledQueues = [.init(group: "workers", blockingRecords: ["jobs-0@17"])] }),
         ("error broker.logs.closed", { $0.nodes[0].replicaCount = 3 }),
         ("error broker.logs.corrupt", { $0.nodes[0].directories[0].corruptOffsets = [(orders, 10...19)] }),
         ("warning broker.logs.uncleanable", { $0.nodes[0].directories[0].uncleanable = [orders] }),

@@ -15,7 +15,8 @@ struct DeadLettersTests {
             rules: rules)
         records.acquire(0..<1, into: &acquisition, now: 0, rules: rules)
         let runs = try AcknowledgementRun.runs(
-            of: [.init(first: 0, last: 0, types: [AcknowledgeType.reject.rawValue])], mayRenew: false)
+            of: [.init(first: 0, last: 0, types: [AcknowledgeType.reject.rawValue])], mayRenew: false,
+            isSessionless: false)
         try records.acknowledge(runs, by: "a", now: 0, rules: rules)
         var original = BatchBuilder()
         _ = original.append(timestamp: 1, key: nil, value: [UInt8](repeating: 0, count: valueBytes), headers: [])

@@ -37,7 +37,7 @@ private struct Queue {
                 AcknowledgementRun.Batch(
                     first: $0.lowerBound, last: $0.upperBound - 1, types: [type.rawValue], isUndelivered: isUndelivered)
             }
-            var runs = try AcknowledgementRun.runs(of: batches, mayRenew: true)
+            var runs = try AcknowledgementRun.runs(of: batches, mayRenew: true, isSessionless: mayRepeat)
             if mayRepeat { runs = records.removingRepetitions(from: runs) }
             try records.acknowledge(runs, by: member, now: now, rules: rules)
             return .none

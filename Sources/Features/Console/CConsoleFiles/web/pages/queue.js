@@ -4,15 +4,17 @@ import * as commands from "../commands.js";
 import { changeDialog } from "../dialogs.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
-import { field, input, row } from "../forms.js";
-import { column, numeric, prose, shortTable } from "../table.js";
-import { button, link, notice, right, section, stats } from "../widgets.js";
+import { checkbox, field, input, row } from "../forms.js";
+import { actions, column, numeric, prose, shortTable } from "../table.js";
+import { badge, button, link, muted, notice, right, section, stats } from "../widgets.js";
 
 const COUNTS = { Waiting: "waiting", "In flight": "inFlight", Retrying: "retrying", Dead: "dead" };
+const SHOWN_KEYS = 20;
 const LOCKS = [
   column("Topic", "topic", topic => link("topics", topic)), numeric("Partition", "partition"), numeric("First", "first"), numeric("Last", "last"),
   prose("Held by", "member", (member, { client }) => [h("code", member), client && h("small", client)]),
 ];
+const REASONS = { dead: "Dead", pendingDeadLetter: "Waiting for its dead letter", retrying: "Retrying", scheduled: "Scheduled" };
 
 export function queue({ group, partitions, members }) {
   const total = name => partitions.reduce((sum, { share }) => sum + (share?.[name] ?? 0), 0);
@@ -20,28 +22,77 @@ export function queue({ group, partitions, members }) {
   const locks = partitions.flatMap(({ topic, partition, share }) =>
     (share?.locks ?? []).map(lock => ({ topic, partition, ...lock, client: clients.get(lock.member) })));
   const problem = partitions.find(({ share }) => share?.problem)?.share.problem;
+  const counts = Object.fromEntries(Object.entries(COUNTS).map(([label, name]) => [label, format.number(total(name))]));
+  const stalled = partitions.filter(({ share }) => share?.deliveryProblem);
   return [
-    stats(Object.fromEntries(Object.entries(COUNTS).map(([label, name]) => [label, format.number(total(name))]))),
+    stats(counts),
+    total("scheduled") > 0 && stats({ Scheduled: format.number(total("scheduled")), "Next due": nextDue(partitions) }),
+    ...stalled.map(({ topic, partition, share }) => notice("warn", `Later records of ${topic}-${partition} wait: ${share.deliveryProblem}.`)),
+    total("deleted") > 0 && notice("warn", `The log has deleted ${format.count(total("deleted"), "record")} that the group had not finished.`),
     problem && notice("warn", `${format.count(total("pendingDeadLetters"), "dead letter")} cannot be written: ${problem}`),
     total("rewound") > 0 && notice("warn", `A log has lost records, so the group went back by ${format.count(total("rewound"), "offset")}.`),
     h("div", button("Redrive dead letters", () => redrive(group))),
+    total("blockedKeyCount") > 0 && section("Blocked keys", blockedKeys(group, partitions, total("blockedKeyCount"))),
     locks.length > 0 && section("In flight", shortTable("locks", LOCKS, locks)),
   ];
+}
+
+function nextDue(partitions) {
+  const times = partitions.map(({ share }) => share?.nextDueTime).filter(time => time != null);
+  const wait = Math.min(...times) - Date.now();
+  return wait > 0 ? `in ${format.duration(wait)}` : "now";
+}
+
+/** Shows the keys in the order in which the API has read them: dead records first, then the longest queues. */
+function blockedKeys(group, partitions, count) {
+  const keys = partitions.flatMap(({ topic, partition, share }) =>
+    (share?.blockedKeys ?? []).map(key => ({ record: `${topic}-${partition}@${key.offset}`, topic, partition, ...key })));
+  keys.sort((left, right) => (right.reason === "dead") - (left.reason === "dead") || right.waiting - left.waiting);
+  const shown = keys.slice(0, SHOWN_KEYS);
+  const columns = [
+    column("Blocked by", "record", record => h("code", record)),
+    prose("Key", "key", key => (key === null ? format.NONE : h("code", format.visible(key)))),
+    column("Which is", "reason", reason => badge(REASONS[reason], reason === "dead" && "warn")),
+    numeric("Waiting", "waiting"),
+    actions(key => key.reason === "dead" && button("Skip", () => skip(group, key))),
+  ];
+  return [shortTable("blocked keys", columns, shown), count > shown.length && muted(`and ${format.number(count - shown.length)} more`)];
+}
+
+function skip(group, { record, topic, partition, offset }) {
+  changeDialog({
+    title: `Skip ${record}`, verb: "Skip", isDestructive: true,
+    text: "The later records of its key are delivered without it. Its dead letter stays.",
+    command: () => commands.martlet("group skip", [group, record]),
+    needs: () => right("read", "group", group),
+    async run() {
+      await api.post(api.path`/groups/${group}/skip`, { topic, partition, offset });
+      return `Skipped ${record}.`;
+    },
+  });
 }
 
 function redrive(group) {
   const route = api.path`/groups/${group}/redrive`;
   changeDialog({
     title: `Redrive the dead letters of ${group}`, verb: "Redrive",
-    text: "Writes their records to their topics again. Letters that were sent back before are left out.",
-    fields: row(field("Key", input("key", { placeholder: "Any" })), field("Text", input("text", { placeholder: "Any" }))),
-    read: ({ key, text }) => ({ key: key || undefined, text: text || undefined }),
-    command: ({ key, text }) => commands.martlet("group redrive", [group], { key, grep: text, execute: true }),
+    text: "Has the group get their records again. Letters that were sent back before are left out.",
+    fields: [
+      row(field("Key", input("key", { placeholder: "Any" })), field("Text", input("text", { placeholder: "Any" }))),
+      row(field("Died since", input("time", { placeholder: "Any time, or like 15m" })), field("Record", input("record", { placeholder: "Any, or like jobs-0@17" }))),
+      checkbox("In place: write nothing, and deliver the originals to this group alone", { name: "inPlace" }),
+    ],
+    read: ({ key, text, time, record, inPlace }) => ({
+      key: key || undefined, text: text || undefined, time: time || undefined, records: record ? [record] : undefined, inPlace: Boolean(inPlace),
+    }),
+    command: ({ key, text, time, records, inPlace }) =>
+      commands.martlet("group redrive", [group], { key, grep: text, from: time, record: records, "in-place": inPlace, execute: true }),
     needs: () => right("read", "group", `${group}.redrive`),
     async preview(request, { signal, show }) {
       const plan = await steps(cursor => api.post(route, { ...request, cursor, dryRun: true }, signal), signal, show);
       show(
-        notice("info", `${format.count(plan.count, "record")} will be sent back.`),
+        notice("info", `${format.count(plan.count, "record")} will be sent back${plan.inPlace ? ", in place" : ""}.`),
+        plan.resolved > 0 && notice("info", `Left out, because they no longer block their keys: ${format.count(plan.resolved, "record")}`),
         plan.readers.length > 0 && notice("warn", `These groups get them too: ${plan.readers.join(", ")}`),
         ...plan.warnings.map(warning => notice("warn", warning)),
         plan.refused.length > 0 && notice("warn", refusals(plan.refused)),
@@ -63,10 +114,12 @@ function refusals(refused) {
 }
 
 async function steps(step, signal, show) {
-  const total = { count: 0, looping: 0, gone: [], refused: [], warnings: [], readers: [] };
+  const total = { count: 0, looping: 0, resolved: 0, gone: [], refused: [], warnings: [], readers: [] };
   for await (const page of api.pages(step)) {
     total.count += page.count;
     total.looping += page.looping;
+    total.resolved += page.resolved;
+    total.inPlace = page.inPlace;
     total.gone.push(...page.gone);
     total.refused.push(...page.refused);
     total.warnings.push(...page.warnings);

@@ -1,0 +1,73 @@
+import MartletConfiguration
+
+/// The settings by which a share group defers records: until their time, or until it is their turn in their key.
+public struct DeferralRules: Equatable, Sendable {
+    public var isOrdered = false
+    /// Whether a dead record blocks its key until somebody redrives or skips it.
+    public var blocksKeys = false
+    public var delays = DelayRules()
+    /// False for a topic that is only compacted. A record that is missing there was replaced by a newer one.
+    public var logDeletesRecords = true
+
+    /// Makes the rules of a group that defers nothing.
+    public init() {}
+
+    init(_ settings: GroupSettings) {
+        isOrdered = settings[.shareOrder] == "key"
+        blocksKeys = isOrdered && settings[.shareOrderOnDead] == "block"
+        delays.fixed = settings[.shareDelayMs]
+        delays.longest = settings[.shareDelayMaxMs]
+    }
+
+    /// Whether the leader has to look at each record before it can be delivered.
+    public var needsScan: Bool { isOrdered || delays.isEnabled }
+
+    /// Returns the rules for the partitions of a topic.
+    public func applied(to topic: TopicConfiguration) -> Self {
+        var rules = self
+        rules.logDeletesRecords = topic.cleanupPolicy.contains(.delete)
+        if rules.logDeletesRecords { rules.delays.retention = topic.retentionMilliseconds ?? .max }
+        return rules
+    }
+}
+
+/// Gives each record its time. All durations are in milliseconds, and count from the record's timestamp.
+///
+/// The result depends on the record alone, and not on a clock. So a later leader finds the same time in the log.
+public struct DelayRules: Equatable, Sendable {
+    /// The delay of every record.
+    public var fixed: Int64 = 0
+    /// The longest delay that a header may ask for. With 0, headers are ignored.
+    public var longest: Int64 = 0
+    /// The topic's `retention.ms`.
+    public var retention = Int64.max
+
+    public var isEnabled: Bool { fixed > 0 || longest > 0 }
+
+    func deliveryTime(of record: ScannedRecord) -> DeliveryTime {
+        var due = fixed > 0 ? record.timestamp + fixed : nil
+        switch record.requestedTime {
+        case .unreadable:
+            return .never(.unreadable)
+        case .invalid where longest > 0:
+            return .never(.invalidTime)
+        case .at(let requested) where longest > 0:
+            guard requested - record.timestamp <= longest else { return .never(.beyondLongestDelay) }
+            due = max(due ?? 0, requested)
+        case .absent, .invalid, .at:
+            break
+        }
+        guard let due else { return .immediately }
+        guard due - record.timestamp < retention else { return .never(.beyondRetention) }
+        return .at(due)
+    }
+}
+
+/// When a record may be delivered, apart from the order of its key.
+enum DeliveryTime: Equatable, Sendable {
+    case immediately
+    /// In milliseconds since 1970.
+    case at(Int64)
+    /// The record becomes a dead letter.
+    case never(DeadReason)
+}

@@ -1,0 +1,224 @@
+import KafkaMessages
+
+/// In a group with an order or with delays, a fetch takes no new records. The leader scans the log ahead of the fetches
+/// instead. It *admits* each record to `ranges` when it may be delivered, and *defers* it until then.
+///
+/// `now` is in milliseconds of a monotonic clock, and `wall` in milliseconds since 1970.
+extension InFlightRecords {
+    /// Takes the group's present settings. Call it before any other change of a loaded state.
+    public mutating func adopt(_ rules: DeferralRules) {
+        guard rules != adoptedRules else { return }
+        adoptedRules = rules
+        schedule.adopt(spanRules)
+        keys.adopt(isOrdered: rules.isOrdered, at: nextOffset)
+        if !rules.needsScan { unreached = nil }
+        if !rules.blocksKeys { update(0..<nextOffset) { $0.isBlocking ? nil : $0.state } }
+    }
+
+    /// Whether a record waits for its time or for its key.
+    public var hasDeferredRecords: Bool { !schedule.isEmpty || !keys.isEmpty }
+
+    /// The first time after `wall` at which a span or a key has its next record due.
+    public func nextDueTime(after wall: Int64) -> Int64? {
+        var next = keys.nextDueTime.flatMap { $0 > wall ? $0 : nil }
+        for span in schedule.spans where span.nextDueTime > wall { next = min(next ?? .max, span.nextDueTime) }
+        return next
+    }
+
+    private var spanRules: ScheduleSpan.Rules {
+        ScheduleSpan.Rules(delays: deferralRules.delays, excludesKeys: deferralRules.isOrdered)
+    }
+
+    // MARK: Scanning
+
+    /// The offset in `readable` from which on the log has to be scanned for this purpose, if there is any.
+    public func nextScanOffset(for purpose: LogScan.Purpose, in readable: Range<Int64>, wall: Int64) -> Int64? {
+        switch purpose {
+        case .newRecords:
+            let isNeeded = deferralRules.needsScan && unreached == nil && readable.contains(nextOffset)
+            return isNeeded ? nextOffset : nil
+        case .waitingRecords:
+            return keys.nextScanOffset(in: readable)
+        case .scheduledRecords:
+            return schedule.nextScanOffset(in: readable, wall: wall)
+        }
+    }
+
+    /// Takes a scan that begins at an offset from `nextScanOffset`. The state may have changed since.
+    public mutating func apply(_ scan: LogScan, for purpose: LogScan.Purpose) {
+        var missing: Int64 = 0
+        switch purpose {
+        case .newRecords:
+            precondition(scan.offsets.lowerBound <= nextOffset, "no record is passed over unseen")
+            if deferralRules.needsScan { unreached = scan }
+        case .waitingRecords:
+            missing = keys.apply(scan, delays: deferralRules.delays)
+        case .scheduledRecords:
+            missing = schedule.apply(scan)
+        }
+        guard missing > 0 else { return }
+        if deferralRules.logDeletesRecords { deletedCount &+= missing }
+        revision += 1
+    }
+
+    /// The offsets of the scan's records that are deferred, or that the group has not reached.
+    public func pendingOffsets(in scan: LogScan) -> [Int64] {
+        let pending = scan.records.filter { $0.offset >= nextOffset || schedule.contains($0) || keys.contains($0) }
+        return pending.map(\.offset)
+    }
+
+    // MARK: Admitting
+
+    /// Admits the deferred records whose turn or time has come, and then goes on with the scanned ones.
+    ///
+    /// It stops when about as many records are available as can be locked. More would only make the state larger.
+    public mutating func admitRecords(now: Int64, wall: Int64, rules: ShareRules) {
+        guard hasDeferredRecords || unreached != nil else { return }
+        admitNextRecordsOfKeys(wall: wall)
+        var room = rules.maximumLocks - count { $0.isAvailable(at: now) }
+        admitScheduledRecords(into: &room, wall: wall)
+        reachScannedRecords(admittingInto: &room, wall: wall)
+        // Scanned records that are due may have joined the schedule.
+        admitScheduledRecords(into: &room, wall: wall)
+    }
+
+    private mutating func admitScheduledRecords(into room: inout Int64, wall: Int64) {
+        while room > 0, hasRoomForRange, let offset = schedule.popFirst(dueBy: wall) {
+            admit(offset, as: .available(from: 0))
+            room -= 1
+        }
+    }
+
+    /// Returns how many records it has admitted.
+    @discardableResult
+    private mutating func admitNextRecordsOfKeys(wall: Int64) -> Int64 {
+        var admitted: Int64 = 0
+        while hasRoomForRange, let entry = keys.popNext(wall: wall) {
+            admit(entry)
+            admitted += 1
+        }
+        return admitted
+    }
+
+    private mutating func reachScannedRecords(admittingInto room: inout Int64, wall: Int64) {
+        guard var scan = unreached.take() else { return }
+        let previousNextOffset = nextOffset
+        // The log may have deleted records since the scan.
+        scan.records = scan.records.drop { $0.offset < previousNextOffset }
+        while room > 0, hasRoomForRange, let record = scan.records.first, let admitted = reach(record, wall: wall) {
+            scan.records.removeFirst()
+            nextOffset = record.offset + 1
+            room -= admitted
+        }
+        schedule.sort()
+        if scan.records.isEmpty {
+            nextOffset = max(nextOffset, scan.offsets.upperBound)
+        } else {
+            unreached = scan
+        }
+        if nextOffset != previousNextOffset { revision += 1 }
+    }
+
+    /// Admits or defers a new record. Returns how many records it has admitted, or nil if there are too many keys.
+    private mutating func reach(_ record: ScannedRecord, wall: Int64) -> Int64? {
+        let entry = KeyQueue.Entry(offset: record.offset, time: deferralRules.delays.deliveryTime(of: record))
+        if deferralRules.isOrdered, let key = record.key {
+            guard keys.append(entry, to: key) else { return nil }
+            return admitNextRecordsOfKeys(wall: wall)
+        }
+        if case .at(let due) = entry.time {
+            let isScheduled = schedule.add(
+                ScheduledRecord(due: due, offset: record.offset), under: spanRules, wall: wall)
+            if isScheduled { return 0 }
+        }
+        admit(entry)
+        return 1
+    }
+
+    private mutating func admit(_ entry: KeyQueue.Entry) {
+        switch entry.time {
+        case .immediately, .at: admit(entry.offset, as: .available(from: 0))
+        case .never(let reason): admit(entry.offset, as: .archiving(reason))
+        }
+    }
+
+    /// Adds a record to `ranges`, unless a redelivery has put it there already.
+    mutating func admit(_ offset: Int64, as state: InFlightRange.State) {
+        revision += 1
+        let isBehindAll = ranges.last?.offsets.upperBound ?? 0 <= offset
+        let overlapping = isBehindAll ? ranges.count..<ranges.count : indices(of: offset..<offset + 1)
+        guard overlapping.isEmpty else { return }
+        let previous = overlapping.lowerBound - 1
+        if previous >= 0, ranges[previous].offsets.upperBound == offset, ranges[previous].isUndelivered,
+            ranges[previous].state == state
+        {
+            ranges[previous].offsets = ranges[previous].offsets.lowerBound..<offset + 1
+        } else {
+            let range = InFlightRange(offsets: offset..<offset + 1, deliveries: 0, state: state, firstPortion: 0)
+            ranges.insert(range, at: overlapping.lowerBound)
+        }
+    }
+
+    // MARK: Reporting
+
+    /// Why the partition has nothing to deliver although it has new records, if one of its limits is the reason.
+    public func reachedLimit(now: Int64) -> String? {
+        guard unreached != nil, count(where: { $0.isAcquired || $0.isAvailable(at: now) }) == 0 else { return nil }
+        if keys.queues.count >= KeyQueues.maximumCount {
+            return "\(keys.queues.count) keys wait for a dead, retrying or scheduled record, which is the limit"
+        }
+        return hasRoomForRange ? nil : "\(ranges.count) ranges of records are dead or retrying, which is the limit"
+    }
+
+    /// Counts and lists the deferred records. Its cost grows with the number of keys.
+    public func deferralReport(wall: Int64) -> DeferralReport {
+        var report = DeferralReport()
+        report.scheduledCount = schedule.count(dueAfter: wall)
+        report.lagCount = schedule.count - report.scheduledCount
+        report.nextDueTime = schedule.nextDueTime
+        for queue in keys.queues.values {
+            if queue.current == nil, let due = queue.dueTime, due > wall {
+                report.scheduledCount &+= queue.waitingCount
+                report.nextDueTime = min(report.nextDueTime ?? due, due)
+            } else {
+                report.lagCount &+= queue.waitingCount
+            }
+        }
+        return report
+    }
+
+    /// The keys that cannot go on, in no particular order.
+    public func blockedKeys(wall: Int64) -> [BlockedKey] {
+        keys.queues.values.compactMap { queue in
+            guard let offset = queue.current else {
+                guard let due = queue.dueTime, due > wall, queue.waitingCount > 1 else { return nil }
+                guard let first = queue.waitingOffsets?.lowerBound else { return nil }
+                return BlockedKey(offset: first, reason: .scheduled, waitingCount: queue.waitingCount - 1)
+            }
+            guard let range = ranges[indices(of: offset..<offset + 1)].first else { return nil }
+            if range.isBlocking { return BlockedKey(offset: offset, reason: .dead, waitingCount: queue.waitingCount) }
+            guard queue.waitingCount > 0, range.isArchiving || range.endedDeliveries > 0 else { return nil }
+            let reason: BlockedKeyReason = range.isArchiving ? .pendingDeadLetter : .retrying
+            return BlockedKey(offset: offset, reason: reason, waitingCount: queue.waitingCount)
+        }
+    }
+}
+
+/// The deferred records of a partition.
+public struct DeferralReport {
+    /// The records that wait for their time, or behind a record of their key that does.
+    public var scheduledCount: Int64 = 0
+    /// The others, which wait for the workers.
+    public var lagCount: Int64 = 0
+    /// In milliseconds since 1970; nil if nothing is scheduled.
+    public var nextDueTime: Int64?
+}
+
+/// A key whose records wait for one of them. The group knows only the key's hash, but the log has the key itself.
+public struct BlockedKey: Equatable {
+    /// The record that blocks the key.
+    public let offset: Int64
+    public let reason: BlockedKeyReason
+    /// How many records wait behind it.
+    public let waitingCount: Int64
+}

@@ -1,0 +1,129 @@
+import BugInjection
+import Bytes
+
+/// The unfinished records of one key in an ordered group.
+///
+/// Its size does not depend on how many records wait. Memory has the first ones. For the others it has only a range of
+/// offsets, in which every record with this key waits.
+struct KeyQueue: Equatable, Sendable {
+    struct Entry: Equatable, Sendable {
+        let offset: Int64
+        let time: DeliveryTime
+    }
+
+    /// The offset of the record whose turn it is. `InFlightRecords.ranges` has its state.
+    var current: Int64?
+    /// The time of the first waiting record, while nothing else keeps that from its turn.
+    var dueTime: Int64?
+    /// How many records wait. It serves only reports, since the log may have lost some.
+    private(set) var waitingCount: Int64 = 0
+    /// The first waiting records.
+    private(set) var cached: ArraySlice<Entry> = []
+    /// The offsets among which the other waiting records are; nil if there are no others.
+    private(set) var uncached: Range<Int64>?
+
+    init() {}
+
+    var isEmpty: Bool { current == nil && cached.isEmpty && uncached == nil }
+    /// Whether records wait, and the first of them has to be found in the log.
+    var needsScan: Bool { cached.isEmpty && uncached != nil }
+
+    /// A range that has all waiting records.
+    var waitingOffsets: Range<Int64>? {
+        guard let first = cached.first, let last = cached.last else { return uncached }
+        return first.offset..<(uncached?.upperBound ?? last.offset + 1)
+    }
+
+    /// Adds a record that the group has just reached.
+    mutating func append(_ entry: Entry, cacheLimit: Int) {
+        waitingCount += 1
+        if uncached == nil, cached.count < cacheLimit {
+            cached.append(entry)
+        } else {
+            uncached = (uncached?.lowerBound ?? entry.offset)..<entry.offset + 1
+        }
+    }
+
+    /// Removes the first waiting record, which has to be in memory.
+    mutating func removeFirst() {
+        cached.removeFirst()
+        if cached.isEmpty { cached = [] }
+        waitingCount = max(waitingCount - 1, 0)
+        dueTime = nil
+    }
+
+    /// Forgets the records in memory, so that a scan finds them again.
+    mutating func dropCache() {
+        uncached = waitingOffsets
+        cached = []
+    }
+
+    /// Forgets the records from `end` on.
+    mutating func truncate(to end: Int64) {
+        if let offset = current, offset >= end { current = nil }
+        dropCache()
+        let kept = uncached?.clamped(to: 0..<end) ?? 0..<0
+        uncached = kept.isEmpty ? nil : kept
+        waitingCount = min(waitingCount, kept.length)
+    }
+
+    // MARK: Scanning
+
+    /// Takes a record of this key from a scan that begins at `scanStart`, if it is the next that is not in memory.
+    mutating func refill(with entry: Entry, scanStart: Int64, cacheLimit: Int) {
+        guard let offsets = uncached, scanStart <= offsets.lowerBound, offsets.contains(entry.offset) else { return }
+        if cached.count < cacheLimit {
+            cached.append(entry)
+            uncached = entry.offset + 1..<offsets.upperBound
+        }
+    }
+
+    /// Passes over the rest of a scan, after `refill` has seen all its records of this key.
+    ///
+    /// - Returns: how many records have turned out to be missing from the log.
+    mutating func finishRefill(from scanned: Range<Int64>, cacheLimit: Int) -> Int64 {
+        guard var offsets = uncached else { return 0 }
+        // A full cache may have refused records of the scan.
+        let hasTakenAll = cached.count < cacheLimit || PlantedBug.fullKeyCacheSkipsRecords.isOn
+        if hasTakenAll, scanned.contains(offsets.lowerBound) {
+            offsets = min(scanned.upperBound, offsets.upperBound)..<offsets.upperBound
+        }
+        guard offsets.isEmpty else {
+            uncached = offsets
+            return 0
+        }
+        uncached = nil
+        let missing = max(waitingCount - Int64(cached.count), 0)
+        waitingCount = Int64(cached.count)
+        return missing
+    }
+
+    // MARK: Storing
+
+    /// Reads the stored form, whose offsets are distances below `nextOffset`, since those are short.
+    init(from cursor: inout ByteCursor, below nextOffset: Int64) throws(DecodeError) {
+        let currentDistance = try cursor.varlong(atLeast: 0, atMost: nextOffset)
+        if currentDistance > 0 { current = nextOffset - currentDistance }
+        let waitingDistance = try cursor.varlong(atLeast: 0, atMost: nextOffset)
+        guard waitingDistance > 0 else { return }
+        let length = try cursor.varlong(atLeast: 1, atMost: waitingDistance)
+        let first = nextOffset - waitingDistance
+        uncached = first..<first + length
+        waitingCount = try cursor.varlong(atLeast: 0, atMost: length)
+        let time = try cursor.varlong(atLeast: 0, atMost: .max)
+        if time > 0 { dueTime = time }
+    }
+
+    func write(to writer: inout ByteWriter, below nextOffset: Int64) {
+        let storedCurrent = PlantedBug.currentRecordOfKeyNotStored.isOn ? nil : current
+        writer.writeVarlong(nextOffset - (storedCurrent ?? nextOffset))
+        guard let offsets = waitingOffsets else {
+            writer.writeVarlong(0)
+            return
+        }
+        writer.writeVarlong(nextOffset - offsets.lowerBound)
+        writer.writeVarlong(offsets.length)
+        writer.writeVarlong(min(waitingCount, offsets.length))
+        writer.writeVarlong(dueTime ?? 0)
+    }
+}

@@ -1,0 +1,138 @@
+import BugInjection
+import Bytes
+
+/// The records of a partition that wait for their time, apart from those that `KeyQueues` has.
+///
+/// There can be many millions, so they are not stored one by one: the log has their times already. The schedule divides
+/// the offsets into spans, and each `ScheduleSpan` stores only up to which time its records have left the schedule.
+/// `wall` is in milliseconds since 1970.
+struct Schedule: Equatable, Sendable {
+    /// In the order of their offsets.
+    private(set) var spans: [ScheduleSpan] = []
+    /// Whether the last span may grow. It may only while the group has judged all records behind it by its rules.
+    private var isLastSpanOpen = false
+
+    var isEmpty: Bool { spans.isEmpty }
+    /// No scheduled record has a lower offset.
+    var startOffset: Int64? { spans.first?.offsets.lowerBound }
+    var count: Int64 { spans.reduce(0) { $0 + $1.count } }
+    /// No scheduled record is due before this time.
+    var nextDueTime: Int64? { spans.lazy.map(\.nextDueTime).min() }
+
+    /// How many records are not due yet. While due records wait in large numbers, it may be too high.
+    func count(dueAfter wall: Int64) -> Int64 { spans.reduce(0) { $0 + $1.count(dueAfter: wall) } }
+
+    func contains(_ record: ScannedRecord) -> Bool {
+        spans.contains { $0.offsets.contains(record.offset) && $0.scheduledRecord(for: record) != nil }
+    }
+
+    /// Short spans are quick to scan again. Their length doubles with every 16, which keeps their number small.
+    private var longestSpan: Int64 {
+        let shortest: Int64 = Threshold.shareDeferral.isSmall ? 24 : 64 << 10
+        return shortest << min(spans.count / 16, 24)
+    }
+
+    /// Closes the last span if the group now judges records by other rules.
+    mutating func adopt(_ rules: ScheduleSpan.Rules) {
+        if spans.last?.rules != rules, !PlantedBug.scheduleSpanOutlivesRules.isOn { isLastSpanOpen = false }
+    }
+
+    // MARK: Adding and removing
+
+    /// Takes a record that the group has just reached. Call `sort()` before the next `popFirst`.
+    ///
+    /// - Returns: false if the record is due, and needs no place in the schedule.
+    mutating func add(_ record: ScheduledRecord, under rules: ScheduleSpan.Rules, wall: Int64) -> Bool {
+        if let start = spans.last?.offsets.lowerBound, record.offset - start >= longestSpan { isLastSpanOpen = false }
+        let last = spans.count - 1
+        // Even a due record has to join: the next scan of the span would take it for a scheduled one.
+        if isLastSpanOpen, record > spans[last].watermark {
+            spans[last].append(record)
+            return true
+        }
+        guard record.due > wall else { return false }
+        // If a span is open here, its watermark lies in the future, because the clock has gone back.
+        if isLastSpanOpen, PlantedBug.scheduleTrustsClock.isOn { return false }
+        sort()
+        spans.append(ScheduleSpan(first: record, rules: rules))
+        isLastSpanOpen = true
+        return true
+    }
+
+    mutating func sort() {
+        if !spans.isEmpty { spans[spans.count - 1].sort() }
+    }
+
+    /// Removes the earliest record that is due and in memory, and returns its offset.
+    mutating func popFirst(dueBy wall: Int64) -> Int64? {
+        var earliest: (index: Int, record: ScheduledRecord)?
+        for index in spans.indices {
+            guard let record = spans[index].first, record.due <= wall else { continue }
+            if let earliest, earliest.record < record { continue }
+            earliest = (index, record)
+        }
+        guard let earliest else { return nil }
+        spans[earliest.index].removeFirst()
+        removeSpanIfEmpty(at: earliest.index)
+        return earliest.record.offset
+    }
+
+    private mutating func removeSpanIfEmpty(at index: Int) {
+        guard spans[index].isEmpty else { return }
+        if index == spans.count - 1 { isLastSpanOpen = false }
+        spans.remove(at: index)
+    }
+
+    // MARK: Scanning
+
+    /// The offset at which the most urgent span has to be scanned, of those that lie in `readable`.
+    func nextScanOffset(in readable: Range<Int64>, wall: Int64) -> Int64? {
+        let candidates = spans.lazy.filter { $0.needsScan(wall: wall) && readable.contains($0.scanOffset) }
+        return candidates.min { $0.nextDueTime < $1.nextDueTime }?.scanOffset
+    }
+
+    /// Continues the scan of the span that has asked for it.
+    ///
+    /// - Returns: how many scheduled records have turned out to be missing from the log.
+    mutating func apply(_ scan: LogScan) -> Int64 {
+        guard let index = spans.firstIndex(where: { $0.scanOffset == scan.offsets.lowerBound }) else { return 0 }
+        let missing = spans[index].apply(scan)
+        removeSpanIfEmpty(at: index)
+        return missing
+    }
+
+    /// Has the spans counted again whose first records the log has deleted.
+    mutating func recount(below logStartOffset: Int64) {
+        for index in spans.indices where spans[index].offsets.lowerBound < logStartOffset { spans[index].recount() }
+    }
+
+    /// Forgets the records from `offset` on.
+    mutating func rewind(to offset: Int64) {
+        isLastSpanOpen = false
+        spans.removeAll { $0.offsets.lowerBound >= offset }
+        if let last = spans.indices.last { spans[last].truncate(to: offset) }
+    }
+
+    // MARK: Storing
+
+    init() {}
+
+    init(from cursor: inout ByteCursor, below nextOffset: Int64) throws(DecodeError) {
+        let count = try cursor.varlong(atLeast: 0, atMost: Int64(cursor.remaining))
+        for _ in 0..<count {
+            let previousEnd = spans.last?.offsets.upperBound ?? 0
+            spans.append(try ScheduleSpan(from: &cursor, within: previousEnd..<nextOffset))
+        }
+        isLastSpanOpen = try cursor.bool() && !spans.isEmpty
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.writeVarlong(Int64(spans.count))
+        var previousEnd: Int64 = 0
+        for span in spans {
+            span.write(to: &writer, after: previousEnd)
+            previousEnd = span.offsets.upperBound
+        }
+        writer.write(isLastSpanOpen)
+    }
+}

@@ -1,0 +1,217 @@
+import BugInjection
+import Bytes
+import MartletCollections
+
+/// A record that waits for its time. Records leave the schedule in this type's order.
+struct ScheduledRecord: Comparable, Sendable {
+    /// In milliseconds since 1970.
+    let due: Int64
+    let offset: Int64
+
+    static func < (left: Self, right: Self) -> Bool { (left.due, left.offset) < (right.due, right.offset) }
+}
+
+/// The scheduled records in a range of offsets.
+///
+/// A record of the range is scheduled if `rules` give it a time after the `watermark`. That is all that has to be
+/// stored. Memory has only the earliest records, and a scan of the range finds the next ones before they are needed.
+struct ScheduleSpan: Equatable, Sendable {
+    /// The settings at the time when the group reached the span's records. A later change must not give them other times:
+    /// one that moved below the watermark would be lost.
+    struct Rules: Equatable, Sendable {
+        let delays: DelayRules
+        /// Whether records with a key are in `KeyQueues` instead.
+        let excludesKeys: Bool
+    }
+
+    /// A scan of the whole span, which takes many reads.
+    private struct Rescan: Equatable, Sendable {
+        var position: Int64
+        var found = EarliestRecords()
+        /// The records before `position` that are still scheduled.
+        var count: Int64 = 0
+        var firstOffset: Int64?
+    }
+
+    /// Records are looked for so long before they are due.
+    private static let scanLeadMs: Int64 = 30_000
+
+    let rules: Rules
+    private(set) var offsets: Range<Int64>
+    /// The last record that has left the span.
+    private(set) var watermark = ScheduledRecord(due: -1, offset: 0)
+    /// How many records are scheduled. It serves only reports, since the log may have lost some.
+    private(set) var count: Int64 = 1
+    /// No record is due after this time.
+    private var lastDueTime: Int64
+    private var cached = EarliestRecords()
+    private var rescan: Rescan?
+
+    init(first record: ScheduledRecord, rules: Rules) {
+        self.rules = rules
+        offsets = record.offset..<record.offset + 1
+        lastDueTime = record.due
+        cached.insert(record)
+    }
+
+    var isEmpty: Bool { cached.records.isEmpty && cached.horizon == nil }
+    /// The earliest record, if it is in memory.
+    var first: ScheduledRecord? { cached.records.first }
+    /// No record is due before this time.
+    var nextDueTime: Int64 { (first ?? cached.horizon)?.due ?? lastDueTime }
+
+    /// Takes records that are not in memory as not due, unless all are due.
+    func count(dueAfter wall: Int64) -> Int64 {
+        guard lastDueTime > wall else { return 0 }
+        let dueCount = cached.records.partitionPoint { $0.due > wall } - cached.records.startIndex
+        return max(count - Int64(dueCount), 0)
+    }
+
+    /// With an eighth of the offsets in memory, a span is scanned about 16 times before it is empty.
+    private var cacheLimit: Int {
+        guard !Threshold.shareDeferral.isSmall else { return 4 }
+        return Int(min(max(offsets.length / 8, 8 << 10), 64 << 10))
+    }
+
+    // MARK: Adding and removing
+
+    mutating func append(_ record: ScheduledRecord) {
+        offsets = offsets.lowerBound..<record.offset + 1
+        count += 1
+        lastDueTime = max(lastDueTime, record.due)
+        cached.insert(record)
+    }
+
+    mutating func sort() { cached.sort(keeping: cacheLimit) }
+
+    mutating func removeFirst() {
+        guard let record = cached.popFirst() else { preconditionFailure("only a record in memory can be due") }
+        watermark = record
+        count = max(count - 1, 0)
+        if let position = rescan?.position, record.offset < position { rescan?.count -= 1 }
+    }
+
+    /// Forgets the records from `end` on. The span has to begin before that.
+    mutating func truncate(to end: Int64) {
+        guard end < offsets.upperBound else { return }
+        offsets = offsets.lowerBound..<end
+        count = min(count, offsets.length)
+        cached = EarliestRecords(noneDueBefore: nextDueTime)
+        recount()
+    }
+
+    // MARK: Scanning
+
+    /// Where the span's scan begins or goes on.
+    var scanOffset: Int64 { rescan?.position ?? offsets.lowerBound }
+
+    func needsScan(wall: Int64) -> Bool {
+        guard rescan == nil else { return true }
+        guard let horizon = cached.horizon else { return false }
+        return cached.records.count <= cacheLimit / 2 && horizon.due <= wall + Self.scanLeadMs
+    }
+
+    /// Begins a scan, although the next records may be known.
+    mutating func recount() { rescan = Rescan(position: offsets.lowerBound) }
+
+    /// Takes the next part of the span's scan, which begins at `scanOffset`.
+    ///
+    /// - Returns: how many records have turned out to be missing from the log.
+    mutating func apply(_ scan: LogScan) -> Int64 {
+        var progress = rescan.take() ?? Rescan(position: offsets.lowerBound)
+        for scanned in scan.records.prefix(while: { $0.offset < offsets.upperBound }) {
+            guard let record = scheduledRecord(for: scanned) else { continue }
+            progress.found.insert(record)
+            progress.count += 1
+            if progress.firstOffset == nil { progress.firstOffset = record.offset }
+        }
+        progress.found.sort(keeping: cacheLimit)
+        progress.position = scan.offsets.upperBound
+        guard progress.position >= offsets.upperBound else {
+            rescan = progress
+            return 0
+        }
+        return finish(progress)
+    }
+
+    /// Returns nil unless this record of the span is still scheduled.
+    func scheduledRecord(for scanned: ScannedRecord) -> ScheduledRecord? {
+        if rules.excludesKeys, scanned.key != nil { return nil }
+        guard case .at(let due) = rules.delays.deliveryTime(of: scanned) else { return nil }
+        let record = ScheduledRecord(due: due, offset: scanned.offset)
+        if PlantedBug.watermarkIgnoresOffset.isOn, record.due == watermark.due { return nil }
+        return record > watermark ? record : nil
+    }
+
+    private mutating func finish(_ rescan: Rescan) -> Int64 {
+        cached = rescan.found
+        // Records have left the span while the scan ran.
+        while let first, first <= watermark { _ = cached.popFirst() }
+        if let firstOffset = rescan.firstOffset { offsets = firstOffset..<offsets.upperBound }
+        let previousCount = count
+        count = max(rescan.count, Int64(cached.records.count))
+        return max(previousCount - count, 0)
+    }
+
+    // MARK: Storing
+
+    init(from cursor: inout ByteCursor, within limits: Range<Int64>) throws(DecodeError) {
+        offsets = try cursor.offsets(within: limits)
+        var delays = DelayRules()
+        delays.fixed = try cursor.varlong(atLeast: 0, atMost: ScannedRecord.latestTimestamp)
+        delays.longest = try cursor.varlong(atLeast: 0, atMost: ScannedRecord.latestTimestamp)
+        delays.retention = try cursor.varlong()
+        rules = Rules(delays: delays, excludesKeys: try cursor.bool())
+        watermark = ScheduledRecord(due: try cursor.varlong(), offset: try cursor.varlong())
+        count = try cursor.varlong(atLeast: 0, atMost: offsets.length)
+        cached = EarliestRecords(noneDueBefore: try cursor.varlong())
+        lastDueTime = try cursor.varlong()
+    }
+
+    func write(to writer: inout ByteWriter, after previousEnd: Int64) {
+        writer.write(offsets, after: previousEnd)
+        writer.writeVarlong(rules.delays.fixed)
+        writer.writeVarlong(rules.delays.longest)
+        writer.writeVarlong(rules.delays.retention)
+        writer.write(rules.excludesKeys)
+        writer.writeVarlong(watermark.due)
+        writer.writeVarlong(watermark.offset)
+        writer.writeVarlong(min(count, offsets.length))
+        writer.writeVarlong(nextDueTime)
+        writer.writeVarlong(lastDueTime)
+    }
+}
+
+/// The earliest records of a larger set.
+private struct EarliestRecords: Equatable, Sendable {
+    /// All records of the set that come before `horizon`. They are in order after `sort`.
+    private(set) var records: ArraySlice<ScheduledRecord> = []
+    /// No record that is left out comes before this one; nil if none is left out.
+    private(set) var horizon: ScheduledRecord?
+    private var isSorted = true
+
+    init() {}
+
+    /// Makes a cache that has none of the set's records.
+    init(noneDueBefore time: Int64) { horizon = ScheduledRecord(due: time, offset: -1) }
+
+    mutating func insert(_ record: ScheduledRecord) {
+        if let horizon, record >= horizon { return }
+        if let last = records.last, record < last { isSorted = false }
+        records.append(record)
+    }
+
+    mutating func sort(keeping limit: Int) {
+        if !isSorted { records.sort() }
+        isSorted = true
+        guard records.count > limit else { return }
+        horizon = records[records.startIndex + limit]
+        // The copy frees the memory of the others.
+        records = ArraySlice(Array(records.prefix(limit)))
+    }
+
+    mutating func popFirst() -> ScheduledRecord? {
+        precondition(isSorted, "the watermark must not pass a scheduled record")
+        return records.popFirst()
+    }
+}

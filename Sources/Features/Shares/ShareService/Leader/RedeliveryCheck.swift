@@ -1,0 +1,66 @@
+import KafkaProtocol
+import Runtime
+import ShareDelivery
+
+/// Removes the redeliveries of records that are still deferred, which would otherwise come early, out of order and twice.
+///
+/// Only a record's key and time tell whether it is deferred or finished, so the check reads the records.
+final class RedeliveryCheck {
+    private static let timeoutMs: Int64 = 3_000
+
+    private let runs: [AcknowledgementRun]
+    private let partition: SharePartition
+    private let completion: (Result<[AcknowledgementRun], ShareError>) -> Void
+    private let deadline: Int64
+    /// In ascending order.
+    private var unchecked: ArraySlice<Int64>
+    private var pending: Set<Int64> = []
+
+    /// Completes with the remaining acknowledgements: at once, unless a redelivery meets deferred records.
+    static func run(
+        on runs: [AcknowledgementRun], in partition: SharePartition,
+        completion: @escaping (Result<[AcknowledgementRun], ShareError>) -> Void
+    ) {
+        let offsets = runs.flatMap(\.redeliveredOffsets)
+        guard !offsets.isEmpty, partition.records?.hasDeferredRecords == true else { return completion(.success(runs)) }
+        RedeliveryCheck(runs, offsets: offsets, partition: partition, completion: completion).checkNext()
+    }
+
+    private init(
+        _ runs: [AcknowledgementRun], offsets: [Int64], partition: SharePartition,
+        completion: @escaping (Result<[AcknowledgementRun], ShareError>) -> Void
+    ) {
+        self.runs = runs
+        self.partition = partition
+        self.completion = completion
+        unchecked = offsets[...]
+        deadline = partition.now + Self.timeoutMs
+    }
+
+    private func checkNext() {
+        guard let first = unchecked.first, let nextOffset = partition.records?.nextOffset, first < nextOffset else {
+            pending.formUnion(unchecked)
+            return completion(.success(runs.flatMap { $0.removingRedeliveries(of: pending) }))
+        }
+        guard first < partition.readableEnd, partition.now < deadline else {
+            return completion(
+                .failure(ShareError(.throttlingQuotaExceeded, message: "The records cannot be read yet.")))
+        }
+        partition.scan(first..<partition.readableEnd) { [self] outcome in
+            let loop = partition.environment.loop
+            switch outcome {
+            case .scanned(let scan):
+                let found = Set(partition.records?.pendingOffsets(in: scan) ?? [])
+                while let offset = unchecked.first, offset < scan.offsets.upperBound {
+                    if found.contains(offset) { pending.insert(offset) }
+                    unchecked.removeFirst()
+                }
+                checkNext()
+            case .outdated, .downloading:
+                loop.schedule(after: LogScanner.downloadPollInterval) { [self] in checkNext() }
+            case .failed(let error):
+                completion(.failure(ShareError(error)))
+            }
+        }
+    }
+}

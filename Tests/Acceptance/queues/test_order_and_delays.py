@@ -1,0 +1,365 @@
+"""Share groups with an order by key and with delays. Tests that hold single jobs take them by HTTP."""
+
+import json
+import re
+import time
+
+import pytest
+
+from testkit import http_api, queues
+from testkit.cli import findings, martlet, run
+from testkit.http_api import Api, column, refusal
+from testkit.queues import (
+    ACCEPT,
+    DELIVER_AT,
+    ORDERED,
+    QUICK_CLEANING,
+    RELEASE,
+    acknowledge,
+    now_ms,
+    numbers,
+    offered,
+    redrive,
+    state,
+    take,
+)
+from testkit.waiting import wait_until
+
+pytestmark = pytest.mark.martlet
+nightly = pytest.mark.nightly
+
+BLOCKING = "martlet.share.order.on.dead=block"
+HOUR = 3_600_000
+DELAYS = f"martlet.share.delay.max.ms={24 * HOUR}"
+
+
+@pytest.fixture
+def broker(make_broker):
+    return make_broker(settings=queues.SETTINGS | QUICK_CLEANING).start()
+
+
+@pytest.fixture
+def queue(broker):
+    return queues.Queue(broker)
+
+
+def add(queue, *jobs):
+    """Each job is its number and its key, and perhaps the value of its header."""
+    records = []
+    for number, key, *times in jobs:
+        records.append({"value": str(number), "key": key, "headers": [(DELIVER_AT, str(each)) for each in times]})
+    http_api.send(queue.producer, "jobs", records)
+
+
+def restart(broker):
+    broker.kill()
+    broker.start()
+
+
+def blocked(queue):
+    return column(state(queue)["blockedKeys"], "key", "offset", "reason", "waiting")
+
+
+def reasons(queue):
+    """Why each dead job has died."""
+    return {int(each["value"]): dict(each["headers"])["__dlq.errors.message"].decode() for each in queue.letters()}
+
+
+def test_a_key_has_one_job_at_a_time_over_retries_and_crashes(broker, queue):
+    queue.set(ORDERED)
+    add(queue, (0, "ann"), (1, "ann"), (2, "bob"), (3, None), (4, None), (5, "ann"), (6, "bob"))
+    first, *others = take(broker, 4)
+    assert numbers([first, *others]) == [0, 2, 3, 4] and offered(broker) == []
+    acknowledge(broker, release=[first], accept=others)
+    restart(broker)
+    again, last = take(broker, 2)
+    assert column([again, last], "value", "deliveryCount") == [("0", 2), ("6", 1)] and offered(broker) == []
+    assert blocked(queue) == [("ann", 0, "retrying", 2)]
+
+    acknowledge(broker, reject=[again], accept=[last])
+    for number in (1, 5):
+        jobs = take(broker, 1)
+        assert numbers(jobs) == [number] and offered(broker) == []
+        acknowledge(broker, accept=jobs)
+    queue.await_end()
+    assert redrive(queue, "--in-place", "--execute")[0] == 1
+    assert numbers(take(broker, 1)) == [0]
+
+
+def test_the_accept_of_a_worker_whose_lock_has_ended_is_refused(broker, queue):
+    queue.set(ORDERED, "share.record.lock.duration.ms=1000")
+    add(queue, (0, "ann"))
+    late = take(broker, 1)
+    queue.set("share.record.lock.duration.ms=60000")
+    acknowledge(broker, accept=take(broker, 1))
+    assert refusal(acknowledge, broker, accept=late) == 409
+
+
+def test_a_dead_job_blocks_its_key_until_it_is_redriven_or_skipped(broker, queue):
+    queue.set(ORDERED, BLOCKING)
+    add(queue, (0, "ann"), (1, "bob"), (2, "ann"), (3, "bob"), (4, "ann"), (5, None))
+    acknowledge(broker, reject=take(broker, 3))
+    wait_until(lambda: state(queue)["dead"] == 3)
+    restart(broker)
+    assert offered(broker) == []
+    assert blocked(queue) == [("ann", 0, "dead", 2), ("bob", 1, "dead", 1)]
+    assert re.search(r"ann +jobs-0@0 +dead +2", queue.call("group", "describe", "workers"))
+    assert "martlet group skip workers jobs-0@0" in findings(run(broker, "doctor").stdout)["queue.keys"]
+
+    assert "blocks no key" in run(broker, "group", "skip", "workers", "jobs-0@2", status=1).stderr
+    queue.call("group", "skip", "workers", "jobs-0@1")
+    for options in [(), ("--execute",)]:
+        result = json.loads(queue.call("group", "redrive", "workers", "--json", *options))
+        assert (result["count"], result["resolved"], result["inPlace"]) == (2, 1, True)
+    jobs = take(broker, 3)
+    assert sorted(column(jobs, "offset", "deliveryCount")) == [(0, 1), (3, 1), (5, 1)] and offered(broker) == []
+    acknowledge(broker, accept=jobs)
+
+    acknowledge(broker, reject=take(broker, 1))
+    wait_until(lambda: blocked(queue) == [("ann", 2, "dead", 1)])
+    queue.call("group", "redeliver", "workers", "jobs-0@2")
+    acknowledge(broker, reject=take(broker, 1))
+    wait_until(lambda: blocked(queue) == [("ann", 2, "dead", 1)])
+    queue.set("martlet.share.order.on.dead=continue")
+    assert numbers(take(broker, 1)) == [4]
+    assert len(http_api.consume(broker, "jobs")) == 6
+
+
+@pytest.mark.parametrize("codec", ["none", "zstd"])
+def test_python_workers_get_each_key_in_order(broker, queue, codec):
+    queue.set(ORDERED)
+    queue.producer = http_api.producer(broker, **{"enable.idempotence": True, "compression.codec": codec})
+    # The frequent key has more waiting jobs than the broker remembers.
+    keys = ["frequent" if job % 2 else f"key-{job % 50}" for job in range(2_400)]
+    add(queue, *enumerate(keys))
+    accepted = {}
+    with queues.consumer(broker.address) as worker:
+
+        def poll():
+            messages = worker.poll(0.5)
+            assert len({each.key() for each in messages}) == len(messages)
+            for message in messages:
+                fails = int(message.value()) % 97 == 0 and message.delivery_count() == 1
+                worker.acknowledge(message, RELEASE if fails else ACCEPT)
+                if not fails:
+                    accepted.setdefault(message.key().decode(), []).append(int(message.value()))
+            assert not any(worker.commit_sync().values())
+            return sum(map(len, accepted.values())) == len(keys)
+
+        wait_until(poll, 120, interval=0)
+    assert accepted == {key: [job for job, own in enumerate(keys) if own == key] for key in set(keys)}
+
+
+def test_a_job_waits_for_its_time_over_a_crash(broker, queue):
+    queue.set(DELAYS)
+    soon, late = now_ms() + 3_000, now_ms() + HOUR
+    add(queue, (0, "ann", late), (1, "ann", soon), (2, "ann"), (3, None, 17))
+    seen = {}
+
+    def work():
+        jobs = offered(broker)
+        seen.update({int(job["value"]): (now_ms(), job["deliveryCount"]) for job in jobs})
+        acknowledge(broker, accept=jobs)
+        return seen
+
+    wait_until(lambda: work().keys() >= {2, 3})
+    restart(broker)
+    wait_until(lambda: 1 in work())
+    assert seen.keys() == {1, 2, 3} and seen[1][0] >= soon and seen[1][1] == 1
+    assert (queue.describe()["lag"], state(queue)["scheduled"], state(queue)["nextDueTime"]) == (0, 1, late)
+    assert re.search(r"scheduled +next due\n.* 1 +in 59 m", queue.call("group", "describe", "workers"))
+    metrics = queues.metrics(broker)
+    assert re.search(r'^martlet_sharegroup_scheduled_records\{consumergroup="workers"\} 1$', metrics, re.M)
+    assert re.search(r'^kafka_consumergroup_lag\{consumergroup="workers".*\} 0$', metrics, re.M)
+
+
+def test_a_job_that_falls_due_without_workers_becomes_lag(broker, queue):
+    queue.set(DELAYS)
+    add(queue, (0, None))
+    acknowledge(broker, accept=take(broker, 1))
+    add(queue, (1, None, now_ms() + 2_000), (2, None, now_ms() + HOUR))
+    wait_until(lambda: (queue.describe()["lag"], state(queue)["scheduled"]) == (1, 1))
+
+
+def test_a_delayed_job_holds_up_only_its_key(broker, queue):
+    queue.set(ORDERED, DELAYS)
+    add(queue, (0, "ann", now_ms() + HOUR), (1, "ann"), (2, "bob"))
+    acknowledge(broker, accept=take(broker, 1))
+    assert offered(broker) == [] and blocked(queue) == [("ann", 0, "scheduled", 1)]
+    assert (queue.describe()["lag"], state(queue)["scheduled"]) == (0, 2)
+    queue.set("martlet.share.order=none", "martlet.share.delay.max.ms=0")
+    assert sorted(numbers(take(broker, 2))) == [0, 1]
+
+
+def test_a_redelivery_does_not_hasten_a_deferred_job(broker, queue):
+    queue.set(ORDERED, DELAYS)
+    add(queue, (0, None, now_ms() + HOUR), (1, None), (2, "ann"), (3, "ann"), (4, None, now_ms() + HOUR))
+    acknowledge(broker, accept=take(broker, 2)[:1])
+    queue.call("group", "redeliver", "workers", *(f"jobs-0@{offset}" for offset in range(5)))
+    assert numbers(take(broker, 1)) == [1] and offered(broker) == []
+
+
+def test_a_fixed_delay_counts_from_the_timestamp_and_headers_need_a_longest_delay(broker, queue):
+    queue.set(f"martlet.share.delay.ms={HOUR}")
+    queue.add([0])
+    queue.add([1], timestamp=now_ms() - HOUR, headers=[(DELIVER_AT, "never")])
+    assert numbers(take(broker, 1)) == [1] and offered(broker) == []
+
+
+def test_each_way_to_name_a_time(broker, queue):
+    queue.set(DELAYS)
+    before = now_ms()
+    assert "consumer groups" in martlet("produce", "jobs", "--delay", "1h", input="0\n", broker=broker, status=0).stderr
+    api = Api(broker)
+    api.post(
+        "/topics/jobs/records", records=[{"value": "1", "delayMs": HOUR}, {"value": "2", "deliverAt": before + HOUR}]
+    )
+    for record in http_api.consume(broker, "jobs"):
+        assert before + HOUR <= int(dict(record["headers"])[DELIVER_AT]) <= now_ms() + HOUR
+    for fields in [{"delayMs": -1}, {"deliverAt": "soon"}, {"delayMs": 1, "deliverAt": 1}]:
+        assert refusal(api.post, "/topics/jobs/records", records=[{"value": "3"} | fields]) == 400
+    wait_until(lambda: offered(broker) == [] and state(queue)["scheduled"] == 3)
+
+
+def test_a_worker_releases_a_job_with_its_own_delay(broker, queue):
+    queue.add([0, 1])
+    late, soon = take(broker, 2)
+    released = now_ms()
+    assert refusal(Api(broker).post, "/topics/jobs/acknowledgements", accept=[late["receipt"]], delayMs=1) == 400
+    for job, delay in [(late, HOUR), (soon, 1_000)]:
+        Api(broker).post("/topics/jobs/acknowledgements", release=[job["receipt"]], delayMs=delay)
+    restart(broker)
+    assert numbers(take(broker, 1)) == [1] and now_ms() >= released + 1_000
+    assert offered(broker) == []
+
+
+def test_a_time_that_cannot_be_kept_makes_a_dead_letter(broker, queue):
+    queue.set(DELAYS)
+    queue.set(f"retention.ms={2 * HOUR}", topic="jobs")
+    add(
+        queue,
+        (0, None, "soon"),
+        (1, None, -5),
+        (2, None, now_ms() + 25 * HOUR),
+        (3, None, now_ms() + 3 * HOUR),
+        (4, None),
+    )
+    acknowledge(broker, accept=take(broker, 1))
+    queue.await_end()
+    expected = ["not a number", "not a number", "martlet.share.delay.max.ms", "retention.ms"]
+    found = reasons(queue)
+    assert sorted(found) == [0, 1, 2, 3] and all(text in found[job] for job, text in enumerate(expected))
+
+
+def test_deleted_jobs_are_reported(broker, queue):
+    queue.set(ORDERED, DELAYS)
+    late = now_ms() + HOUR
+    add(queue, (0, None, late), (1, "ann", late), (2, "ann"), (3, None, late), (4, "ann"))
+    wait_until(lambda: offered(broker) == [] and state(queue)["scheduled"] == 5)
+    queue.call("topic", "trim", "jobs", "--before-offset", "3", "--yes")
+    assert numbers(take(broker, 1)) == [4]
+    wait_until(lambda: (state(queue)["deleted"], state(queue)["scheduled"]) == (3, 1))
+    assert "has deleted 3 records" in queue.call("group", "describe", "workers")
+    assert "\nmartlet_share_deleted_records_total 3\n" in queues.metrics(broker)
+
+
+def test_aborted_and_compacted_jobs_free_their_keys(broker, queue):
+    queue.set(ORDERED, DELAYS, "share.isolation.level=read_committed")
+    headers = [(DELIVER_AT, str(now_ms() + HOUR))]
+    http_api.open_transaction(
+        broker, "t", "jobs", [{"value": "0", "key": "ann", "headers": headers}]
+    ).abort_transaction(60)
+    add(queue, (1, "ann"), (2, "ann"), (3, "ann"))
+    held = take(broker, 1)
+    assert numbers(held) == [1]
+    queue.set("cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01", topic="jobs")
+
+    def is_compacted():
+        add(queue, (9, "filler"))
+        return b"2" not in column(http_api.consume(broker, "jobs"), "value")
+
+    wait_until(is_compacted, interval=0.2)
+    acknowledge(broker, accept=held)
+    assert numbers(job for job in take(broker, 2) if job["key"] == "ann") == [3]
+
+
+def test_a_redrive_selects_by_time_and_record_and_reaches_one_group(broker, queue):
+    queue.add(range(5))
+    jobs = take(broker, 5)
+    acknowledge(broker, reject=jobs[:4])
+    wait_until(lambda: state(queue)["dead"] == 4)
+    boundary = max(column(queue.letters(), "timestamp"))[1] + 1
+    wait_until(lambda: now_ms() > boundary)
+    acknowledge(broker, reject=jobs[4:])
+    queue.await_end()
+    moment = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(boundary // 1000)) + f".{boundary % 1000:03}Z"
+    assert [redrive(queue, option, moment)[0] for option in ("--until", "--from")] == [4, 1]
+
+    assert redrive(queue, "--record", "jobs-0@1-2", "--in-place", "--execute")[0] == 2
+    result = Api(broker).post("/groups/workers/redrive", time=str(boundary), inPlace=True)
+    assert (result["count"], result["inPlace"]) == (1, True)
+    restart(broker)
+    assert column(take(broker, 3), "offset", "deliveryCount") == [(1, 1), (2, 1), (4, 1)]
+    assert len(http_api.consume(broker, "jobs")) == 5
+
+    # The offsets of a topic that was made anew have other records.
+    queues.recreate(queue, "jobs")
+    queue.add(range(10, 15))
+    acknowledge(broker, accept=take(broker, 5))
+    assert redrive(queue, "--in-place", "--execute") == (0, 0, ["jobs-0@0", "jobs-0@3"])
+
+
+def test_a_fetch_waits_for_its_minimum_of_bytes(broker):
+    queue = queues.Queue(broker, partitions=3)
+    queue.set("share.record.lock.duration.ms=60000")
+    queue.add([0], partition=0)
+    with queues.consumer(broker.address, **{"fetch.min.bytes": 1_000, "fetch.wait.max.ms": 15_000}) as worker:
+        for job in range(1, 4):
+            wait_until(lambda: not worker.poll(0.1) and queues.in_flight(queue) == job)
+            queue.add([job], partition=job % 2)
+        queue.add(["4" * 1_000], partition=2)
+        messages = []
+        wait_until(lambda: messages.extend(worker.poll(0.5)) or messages)
+        assert sorted(each.value()[:1] for each in messages) == [b"0", b"1", b"2", b"3", b"4"]
+
+
+@nightly
+def test_beyond_the_limit_of_keys_the_partition_waits_and_doctor_says_why(broker, queue):
+    queue.set(ORDERED, DELAYS)
+    late = now_ms() + HOUR
+    add(queue, *[(job, f"key-{job}", late) for job in range(10_000)], (10_000, "another"))
+    wait_until(lambda: offered(broker) == [] and state(queue)["deliveryProblem"])
+    assert "10000 keys wait" in findings(run(broker, "doctor").stdout)["queue.waiting"]
+    queue.call("topic", "trim", "jobs", "--before-offset", "1", "--yes")
+    assert numbers(take(broker, 1)) == [10_000]
+
+
+@nightly
+def test_a_stuck_key_with_a_million_jobs_costs_nothing_and_holds_up_nobody(broker, queue):
+    queue.set(ORDERED, BLOCKING)
+    add(queue, (0, "stuck"))
+    acknowledge(broker, reject=take(broker, 1))
+    for _ in range(20):
+        queue.add([1] * 50_000, key="stuck")
+    add(queue, (2, "free"))
+    before = broker.resident_bytes()
+    assert numbers(take(broker, 1)) == [2]
+    assert blocked(queue) == [("stuck", 0, "dead", 1_000_000)]
+    # One offset for each job would be 8 MB.
+    assert max(len(each["value"] or b"") for each in queues.stored_states(broker)) < 500
+    assert broker.resident_bytes() - before < 50 << 20
+
+
+@nightly
+def test_java_workers_get_each_key_in_order_and_in_time(broker, queue, kafka_tools, java_classes):
+    queue.set(ORDERED, DELAYS)
+    queue.producer = http_api.producer(broker, **{"enable.idempotence": True, "compression.codec": "lz4"})
+    start = now_ms()
+    times = [start + job % 7 * 1_000 for job in range(3_000)]
+    add(queue, *[(job, f"key-{job * job % 211}", due) for job, due in enumerate(times)])
+    with kafka_tools.start_class(java_classes, "ShareWorker", broker.address, str(len(times))) as worker:
+        worker.wait_for("^done")
+    accepted = [tuple(map(int, line.split()[1:])) for line in worker.lines if line.startswith("accepted ")]
+    assert [job for job, moment in accepted if moment < times[job]] == []
+    by_key = sorted((job for job, _ in accepted), key=lambda job: job * job % 211)
+    assert by_key == sorted(range(len(times)), key=lambda job: job * job % 211)
