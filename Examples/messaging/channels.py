@@ -13,6 +13,7 @@ DOMAIN = "shop.example"
 TIMEOUT_SECONDS = 10  # Well below the 30 seconds for which the broker locks a request.
 TEMPLATES = {
     "receipt": ("Thank you for order {order}", "We have received order {order} and will pack it today."),
+    "review": ("How was order {order}?", "Please tell us what you think of order {order}."),
     "pack": ("Pack order {order}", "Order {order} is paid for."),
 }
 
@@ -21,17 +22,17 @@ class Refused(Exception):
     """The receiver will never take the message."""
 
 
-def deliver(key, request):
+def deliver(identifier, request):
     """Makes one attempt. Raises an OSError if a later one may succeed."""
     subject, text = (part.format_map(request["data"]) for part in TEMPLATES[request["template"]])
     send = send_webhook if request["to"].startswith(("http://", "https://")) else send_mail
-    send(quote(key, safe=""), request["to"], subject, text)
+    send(quote(identifier, safe=""), request["to"], subject, text)
 
 
-def send_mail(key, to, subject, text):
+def send_mail(identifier, to, subject, text):
     mail = EmailMessage()
     mail["From"], mail["To"], mail["Subject"] = f"shop@{DOMAIN}", to, subject
-    mail["Date"], mail["Message-ID"] = formatdate(), f"<{key}@{DOMAIN}>"
+    mail["Date"], mail["Message-ID"] = formatdate(), f"<{identifier}@{DOMAIN}>"
     mail.set_content(text, cte="quoted-printable")
     try:
         with smtplib.SMTP("127.0.0.1", int(os.environ["SMTP_PORT"]), DOMAIN, TIMEOUT_SECONDS) as server:
@@ -42,12 +43,12 @@ def send_mail(key, to, subject, text):
         raise
 
 
-def send_webhook(key, to, subject, text):
+def send_webhook(identifier, to, subject, text):
     url = urlsplit(to)
     body = json.dumps({"subject": subject, "text": text}).encode()
     connection = HTTPSConnection if url.scheme == "https" else HTTPConnection
     with closing(connection(url.netloc, timeout=TIMEOUT_SECONDS)) as server:
-        headers = {"Content-Type": "application/json", "Idempotency-Key": key}
+        headers = {"Content-Type": "application/json", "Idempotency-Key": identifier}
         server.request("POST", urlunsplit(("", "", url.path, url.query, "")), body, headers)
         status = server.getresponse().status
     if status in (408, 429) or status >= 500:

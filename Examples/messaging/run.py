@@ -13,6 +13,10 @@ with Example(__file__) as example:
         "--group=senders",
         "share.auto.offset.reset=earliest",
         "share.delivery.count.limit=4",
+        # A request's key is its recipient, who so gets the messages in order.
+        "martlet.share.order=key",
+        # A request may ask to wait for up to three days. The topic keeps it for seven.
+        f"martlet.share.delay.max.ms={3 * 86_400_000}",
         # Short enough to watch. A real outage calls for minutes.
         "martlet.share.retry.backoff.ms=1000",
         "martlet.share.retry.backoff.max.ms=4000",

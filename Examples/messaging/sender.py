@@ -19,10 +19,10 @@ SETTINGS = {
 }
 
 
-def attempt(key, request):
+def attempt(identifier, request):
     """Returns the acknowledgement for the broker, and its reason."""
     try:
-        channels.deliver(key, json.loads(request))
+        channels.deliver(identifier, json.loads(request))
     except OSError as error:  # The receiver is down, busy or silent.
         return AcknowledgeType.RELEASE, error
     except Exception as error:  # The request is wrong, so a retry cannot help.
@@ -38,9 +38,10 @@ with ShareConsumer(SETTINGS) as consumer:
         for record in consumer.poll(0.5):
             if record.error():
                 raise KafkaException(record.error())
-            key = (record.key() or b"").decode(errors="replace") or f"offset-{record.offset()}"
-            acknowledgement, reason = attempt(key, record.value())
-            print(f"{key}, attempt {record.delivery_count()}: {acknowledgement.name}, {reason}")
+            header = dict(record.headers() or []).get("id") or b""
+            identifier = header.decode(errors="replace") or f"offset-{record.offset()}"
+            acknowledgement, reason = attempt(identifier, record.value())
+            print(f"{identifier}, attempt {record.delivery_count()}: {acknowledgement.name}, {reason}")
             consumer.acknowledge(record, acknowledgement)
             if any(consumer.commit_sync().values()):
-                print(f"{key} may come again: the broker has not confirmed the acknowledgement")
+                print(f"{identifier} may come again: the broker has not confirmed the acknowledgement")

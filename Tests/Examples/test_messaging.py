@@ -24,8 +24,12 @@ class Messaging(Running):
     def url(self, path="/warehouse"):
         return f"http://127.0.0.1:{self.variable('WEBHOOK_PORT')}{path}"
 
-    def call(self, requests):
-        lines = "\n".join(json.dumps({"key": key, "value": value}) for key, value in requests.items())
+    def call(self, requests, key=None):
+        """Asks for the requests, which are given by their ids. Each has its own key, unless there is a `key`."""
+        lines = "\n".join(
+            json.dumps({"key": key or name, "value": value, "headers": {"id": name}})
+            for name, value in requests.items()
+        )
         self.shell(f"martlet produce notifications --json <<< {shlex.quote(lines)}")
 
     def dead(self):
@@ -33,12 +37,8 @@ class Messaging(Running):
         letters = map(
             json.loads, self.shell("martlet consume dlq.notifications --from beginning --until-end --json").splitlines()
         )
-        return {
-            letter["key"]: int(header["value"])
-            for letter in letters
-            for header in letter["headers"]
-            if header["key"] == "__dlq.errors.delivery.count"
-        }
+        headers = ({header["key"]: header["value"] for header in letter["headers"]} for letter in letters)
+        return {each["id"]: int(each["__dlq.errors.delivery.count"]) for each in headers}
 
     def await_empty_queue(self):
         wait_until(
@@ -77,9 +77,10 @@ def example(tmp_path):
 def test_the_page(example):
     order, outage, redrive, kill = example.page_commands()
     example.shell(order)
-    wait_until(lambda: len(example.inbox()) == 2, seconds=120, what="the first order")
+    wait_until(lambda: len(example.inbox()) == 3, seconds=120, what="the first order")
     assert sorted(example.inbox()) == [
         "<receipt-1@shop.example> to ann@example.org: Thank you for order 1",
+        "<review-1@shop.example> to ann@example.org: How was order 1?",
         "pack-1 to /warehouse: Pack order 1",
     ]
 
@@ -90,7 +91,7 @@ def test_the_page(example):
 
     stalled = re.search(r"stalled-\d+", example.shell(kill))[0]
     example.await_empty_queue()
-    assert example.arrivals() == Counter(["receipt-1", "pack-1", "receipt-2", "pack-2", stalled, stalled])
+    assert example.arrivals() == Counter(["receipt-1", "pack-1", "review-1", "receipt-2", "pack-2", stalled, stalled])
 
 
 @pytest.mark.nightly
@@ -108,6 +109,18 @@ def test_wrong_requests_are_dead_without_retries(example):
     example.await_empty_queue()
     assert example.dead() == dict.fromkeys(wrong, 1) | {"closed": 4}
     assert example.arrivals() == {"right": 1}
+
+
+@pytest.mark.nightly
+def test_a_recipient_gets_its_mails_in_order_over_an_outage(example):
+    (example.data / "outage").touch()
+    mails = {f"mail-{number}": request() for number in range(10)}
+    example.call(mails, key=MAIL)
+    wait_until(lambda: "retrying  9" in example.shell("martlet group describe senders"), what="a blocked key")
+    (example.data / "outage").unlink()
+    example.await_empty_queue()
+    dead = example.dead()
+    assert list(example.arrivals()) == [name for name in mails if name not in dead]
 
 
 @pytest.mark.nightly
