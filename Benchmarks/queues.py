@@ -2,6 +2,7 @@
 """Share groups beside Apache Kafka: records a second, how busy many slow members are kept, and the time to delivery.
 
     Benchmarks/queues.py [--rounds N] [--seconds S] [--binary FILE] [--without-kafka] [--loads rate,work,latency]
+    Benchmarks/queues.py --loads order,schedule [--rounds N] [--seconds S] [--clients c,java]
 
 Both brokers have their defaults, so Martlet syncs and Kafka does not. Kafka is warmed; each round runs every load on
 both, in turn and then in reverse. The client is queues.c, with a new group each time. Topics have 6 partitions, values
@@ -10,6 +11,9 @@ both, in turn and then in reverse. The client is queues.c, with a new group each
 Loads: in *rate* 16 members accept a backlog of batches of 16 KiB without work. In *work* 100 members take 5 ms for each
 of its records. In *latency* 16 members wait for 1,000 records a second, which are produced with acks=all and without
 lingering.
+
+Two more loads run only on request, and only on Martlet. *order* is *work* over 10,000 keys, with and without an
+order by key. *schedule* has 10 million scheduled records. Both need KAFKA_HOME for Java's clients.
 """
 
 import argparse
@@ -24,6 +28,7 @@ import tempfile
 import time
 
 import producing
+import queues_deferral
 from run import HERE, use_martlet
 from testkit import brokers, wire
 from testkit.cli import martlet
@@ -153,10 +158,15 @@ def main():
     parser.add_argument("--seconds", type=float, default=4, help="of each measurement, unless the backlog ends before")
     parser.add_argument("--warm", type=float, default=50, help="seconds of load for Kafka before the first round")
     parser.add_argument("--records", type=int, default=20_000_000, help="in the backlog")
-    parser.add_argument("--loads", type=some_of(LOADS), default=list(LOADS))
+    parser.add_argument("--loads", type=some_of(LOADS | queues_deferral.LOADS), default=list(LOADS))
+    parser.add_argument("--clients", type=some_of(["c", "java"]), default=["c", "java"], help="of the load order")
     parser.add_argument("--binary", default=str(RELEASE_BINARY))
     parser.add_argument("--without-kafka", action="store_true")
     options = parser.parse_args()
+    own_loads = [queues_deferral.LOADS[load] for load in options.loads if load not in LOADS]
+    options.loads = [load for load in options.loads if load in LOADS]
+    if own_loads and not brokers.KAFKA_HOME:
+        parser.error("set KAFKA_HOME")
     if not options.without_kafka and not brokers.KAFKA_HOME:
         parser.error("set KAFKA_HOME, or pass --without-kafka")
     use_martlet(options.binary)
@@ -177,6 +187,11 @@ def main():
             ],
             check=True,
         )
+        for measure_load in own_loads:
+            with contextlib.ExitStack() as own_stack:
+                measure_load(queues_deferral.Server(folder, measure_load.__name__, own_stack), options)
+        if not options.loads:
+            return
         kinds = [brokers.Martlet] if options.without_kafka else [brokers.Kafka, brokers.Martlet]
         servers = [Server(kind, folder, options.records, stack) for kind in kinds]
         # Or the backlog would be written back during a measurement.

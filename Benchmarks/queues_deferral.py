@@ -1,0 +1,159 @@
+"""The loads *order* and *schedule* of queues.py. Kafka has neither feature, so Martlet is compared with itself."""
+
+import collections
+import json
+import os
+import pathlib
+import re
+import statistics
+import subprocess
+import sys
+
+from run import HERE
+from testkit import brokers, queues
+from testkit.cli import call, martlet
+
+PARTITIONS = 6
+KEYS = 10_000
+KEYED_JOBS = 1_500_000
+SCHEDULED_JOBS = 10_000_000
+OTHER_JOBS = 5_000_000
+# The scheduled jobs fall due at this rate.
+DUE_PER_SECOND = 1_000
+DELAYS = "martlet.share.delay.max.ms=172800000"
+ORDERED = [queues.ORDERED, DELAYS]
+Figures = collections.namedtuple("Figures", "rate sent_bytes cpu")
+
+
+class Server:
+    """A broker, the generator in C, and Java's clients."""
+
+    def __init__(self, folder, name, stack):
+        self.folder, self.groups = folder, 0
+        self.broker = stack.enter_context(brokers.Martlet(folder / name))
+        self.libraries = f"{brokers.KAFKA_HOME}/libs/*"
+        subprocess.run(["javac", "-proc:none", "-cp", self.libraries, "-d", folder, HERE / "Jobs.java"], check=True)
+
+    def java(self, command, topic, *words):
+        logging = f"-Dlog4j2.configurationFile={brokers.KAFKA_HOME}/config/tools-log4j2.yaml"
+        program = ["java", "-Xmx2G", logging, "-cp", f"{self.libraries}:{self.folder}", "Jobs"]
+        output = subprocess.check_output([*program, command, str(self.broker.port), topic, *map(str, words)])
+        return list(map(float, output.split()))
+
+    def create(self, topic):
+        call(self.broker, "topic", "create", topic, "--partitions", str(PARTITIONS))
+
+    def new_group(self, settings):
+        self.groups += 1
+        group = f"group-{self.groups}"
+        call(self.broker, "config", "set", "--group", group, "share.auto.offset.reset=earliest", *settings)
+        return group
+
+    def counter(self, pattern):
+        return sum(map(float, re.findall(rf"^{pattern} (\S+)$", queues.metrics(self.broker), re.M)))
+
+    def counters(self, topic):
+        """The jobs delivered, the bytes of records sent, and the broker's seconds of CPU."""
+        ticks = pathlib.Path(f"/proc/{self.broker.pid}/stat").read_text().split()[13:15]
+        sent = self.counter(rf'kafka_server_brokertopicmetrics_bytesout_total\{{topic="{topic}"\}}')
+        return self.counter("martlet_share_deliveries_total"), sent, sum(map(int, ticks)) / 100
+
+    def work(self, client, topic, settings, seconds):
+        """100 members take 5 ms for each job."""
+        group, before = self.new_group(settings), self.counters(topic)
+        if client == "java":
+            rate = self.java("share", topic, group, 100, 5, 15, seconds)[0]
+        else:
+            rate = self.generate(group, topic, KEYED_JOBS, members=100, work=0.005, lead_in=4, seconds=seconds)
+        jobs, sent_bytes, cpu = (after - earlier for after, earlier in zip(self.counters(topic), before))
+        return Figures(rate, sent_bytes / jobs, cpu / jobs)
+
+    def generate(self, group, topic, backlog, *, members, work, lead_in, seconds):
+        words = [
+            self.broker.port,
+            self.broker.pid,
+            group,
+            topic,
+            PARTITIONS,
+            backlog,
+            members,
+            work,
+            0,
+            lead_in,
+            seconds,
+        ]
+        measured, accepted, *_ = subprocess.check_output([self.folder / "queues", *map(str, words)]).split()
+        return float(accepted) / float(measured)
+
+    def shortest_partition(self, topic):
+        partitions = json.loads(call(self.broker, "topic", "describe", topic, "--json"))["partitions"]
+        return min(partition["end"] for partition in partitions)
+
+    def scheduled(self, group):
+        described = martlet("group", "describe", group, "--json", broker=self.broker, status=0).stdout
+        return sum(row["share"]["scheduled"] for row in json.loads(described)["partitions"])
+
+
+def measure_order(server, options):
+    for topic, codec, stuck_percent in [("keyed", "none", 0), ("compressed", "zstd", 0), ("stuck", "none", 10)]:
+        server.create(topic)
+        server.java("keyed", topic, KEYED_JOBS, KEYS, codec, stuck_percent)
+    cells = {
+        "no order": ("keyed", []),
+        "ordered": ("keyed", ORDERED),
+        "ordered, a stuck key has 10 % of the jobs": ("stuck", ORDERED),
+        "no order, zstd": ("compressed", []),
+        "ordered, zstd": ("compressed", ORDERED),
+    }
+    results = collections.defaultdict(list)
+    for _ in range(options.rounds):
+        for client in options.clients:
+            for title, (topic, settings) in cells.items():
+                results[client, title].append(server.work(client, topic, settings, options.seconds))
+                print(f"{client}, {title}: {results[client, title][-1]}", file=sys.stderr, flush=True)
+    consumers = server.java("consumer", "keyed", "consumers", PARTITIONS, 5, 3, 20)[0]
+
+    print("| 100 members, 5 ms a job | client | jobs a second | to no order | bytes a job | broker's CPU a job, µs |")
+    print("|---|---|--:|--:|--:|--:|")
+    for (client, title), rounds in results.items():
+        rate, sent_bytes, cpu = map(statistics.median, zip(*rounds))
+        unordered = results[client, "no order, zstd" if title.endswith("zstd") else "no order"]
+        ratio = statistics.median(own.rate / other.rate for own, other in zip(rounds, unordered))
+        print(f"| {title} | {client} | {rate:,.0f} | {ratio:.2f} × | {sent_bytes:,.0f} | {cpu * 1e6:.1f} |")
+    print(f"| a consumer group of {PARTITIONS} | java | {consumers:,.0f} | | | |\n")
+
+
+def measure_schedule(server, options):
+    span_ms = SCHEDULED_JOBS * 1000 // DUE_PER_SECOND
+    for topic in ("none", "idle", "scheduled"):
+        server.create(topic)
+    server.java("delayed", "scheduled", SCHEDULED_JOBS, queues.now_ms() + 60_000, span_ms)
+
+    before = server.broker.resident_bytes()
+    group = server.new_group([DELAYS])
+    due_rate, lateness = server.java("share", "scheduled", group, 4, 0, 40, 30)
+    scheduled = server.scheduled(group)
+    memory = server.broker.resident_bytes() - before
+
+    groups = {"none": server.new_group([]), "idle": server.new_group([DELAYS]), "full": group}
+    rates = collections.defaultdict(list)
+    for _ in range(options.rounds):
+        for title, group in groups.items():
+            topic = "scheduled" if title == "full" else title
+            server.java("delayed", topic, OTHER_JOBS, 0, 0)
+            os.sync()
+            backlog = server.shortest_partition(topic)
+            rates[title].append(server.generate(group, topic, backlog, members=16, work=0, lead_in=0.05, seconds=2))
+            print(f"{title}: {rates[title][-1]:,.0f} jobs a second", file=sys.stderr, flush=True)
+
+    def ratio(own, other):
+        return statistics.median(first / second for first, second in zip(rates[own], rates[other]))
+
+    print(f"| {scheduled:,} scheduled jobs | measured | wanted |\n|---|--:|--:|")
+    print(f"| added resident memory | {memory / 1e6:.0f} MB | ≤ 200 MB |")
+    print(f"| p99 of the lateness, with {due_rate:,.0f} jobs due a second | {lateness:.0f} ms | ≤ 100 ms |")
+    print(f"| rate of other jobs, to the same group without scheduled ones | {ratio('full', 'idle'):.2f} × | ≥ 0.9 × |")
+    print(f"| rate of a group with a longest delay, to one without | {ratio('idle', 'none'):.2f} × | |\n")
+
+
+LOADS = {"order": measure_order, "schedule": measure_schedule}
