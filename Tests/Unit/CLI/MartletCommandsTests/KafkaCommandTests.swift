@@ -40,7 +40,8 @@ import Testing
         let lines = (1...20_000).map { "line \($0) ÄÖÜ \($0 % 7)" }.joined(separator: "\n") + "\n"
         let written = try martlet("produce", topic, "--codec", codec, input: lines)
         #expect(written.status == 0)
-        #expect(written.errors == "20,000 records written to \(topic) (partition 0: 0–19999)\n")
+        // On a slow machine, a notice about the wait for a producer id may come first.
+        #expect(written.errors.hasSuffix("20,000 records written to \(topic) (partition 0: 0–19999)\n"))
         let read = try martlet("consume", topic, "--from", "beginning", "--until-end")
         #expect(read.status == 0)
         #expect(read.output == lines)

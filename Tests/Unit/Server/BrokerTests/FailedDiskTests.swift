@@ -79,6 +79,9 @@ import Testing
         disk.withFaults { $0.script(.syncFileSystem, .broken) }
         let other = try disk.volume(of: "/")
         #expect(throws: FileError.self) { try other.sync() }
+        // A slow broker may spread the writes over rounds so small that each syncs its files one by one.
+        let isErrorMet = try (0..<100).contains { _ in try produce(client, partitions: 8).contains(.kafkaStorageError) }
+        #expect(isErrorMet)
         #expect(try produce(client, partitions: 8).allSatisfy { $0 == .kafkaStorageError })
     }
 
