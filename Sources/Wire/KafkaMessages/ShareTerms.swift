@@ -35,6 +35,8 @@ public enum DeadRecordAction: Int8, Sendable {
     case redeliver = 100
     /// The record, which has to block its key, is finished.
     case skip = 101
+    /// A redelivery that is refused unless the record blocks its key.
+    case unblock = 102
 
     /// How many records of a partition one request may name.
     public static let maximumRecords = 1_000

@@ -251,6 +251,27 @@ def test_a_time_that_cannot_be_kept_makes_a_dead_letter(broker, queue):
     assert sorted(found) == [0, 1, 2, 3] and all(text in found[job] for job, text in enumerate(expected))
 
 
+def test_a_redrive_in_place_is_not_early(broker, queue):
+    queue.set(DELAYS)
+    add(queue, (0, None, now_ms() + 25 * HOUR), (1, None, "soon"))
+    wait_until(lambda: offered(broker) == [] and state(queue)["dead"] == 2)
+    result = Api(broker).post("/groups/workers/redrive", inPlace=True)
+    assert (result["count"], column(result["refused"], "record")) == (1, ["jobs-0@0"])
+    assert numbers(take(broker, 1)) == [1] and offered(broker) == []
+
+
+def test_a_frequent_key_does_not_starve_another(broker, queue):
+    queue.set(ORDERED)
+    queue.add([0] * 5_000, key="frequent")
+    add(queue, (1, "rare"))
+    for _ in range(2_500):
+        jobs = take(broker, 1)
+        if numbers(jobs) == [1]:
+            return
+        acknowledge(broker, accept=jobs)
+    pytest.fail("a worker that takes one job at a time has got only the frequent key")
+
+
 def test_deleted_jobs_are_reported(broker, queue):
     queue.set(ORDERED, DELAYS)
     late = now_ms() + HOUR
@@ -321,6 +342,18 @@ def test_a_fetch_waits_for_its_minimum_of_bytes(broker):
         messages = []
         wait_until(lambda: messages.extend(worker.poll(0.5)) or messages)
         assert sorted(each.value()[:1] for each in messages) == [b"0", b"1", b"2", b"3", b"4"]
+
+
+def test_a_record_that_a_waiting_fetch_cannot_add_ends_its_wait(broker, queue):
+    queue.set("share.record.lock.duration.ms=60000")
+    queue.add([0])
+    held = take(broker, 1)
+    queue.add([1])
+    with queues.consumer(broker.address, **{"fetch.min.bytes": 100_000, "fetch.wait.max.ms": 15_000}) as worker:
+        wait_until(lambda: not worker.poll(0.1) and queues.in_flight(queue) == 2)
+        acknowledge(broker, release=held)
+        # A fetch that went on waiting would be the first to be woken for it, again and again.
+        assert numbers(Api(broker).post("/topics/jobs/jobs", group="workers", waitMs=10_000)["records"]) == [0]
 
 
 @nightly

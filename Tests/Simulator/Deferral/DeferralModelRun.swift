@@ -125,7 +125,7 @@ package struct DeferralModelRun: ModelRun {
 
     private mutating func resolveBlockingRecords() throws {
         for range in records.ranges where range.state == .blocking {
-            let action = any([DeadRecordAction.redeliver, .skip])
+            let action = any([DeadRecordAction.unblock, .skip])
             try acknowledge(range.offsets.lowerBound, type: action.rawValue)
             if action == .skip { finish(range.offsets.lowerBound) }
         }
@@ -151,7 +151,7 @@ package struct DeferralModelRun: ModelRun {
         records.adopt(rules.deferral)
         var revision: Int
         repeat {
-            records.admitRecords(now: now, wall: wall, rules: rules)
+            records.admitRecords(now: now, wall: wall, localStartOffset: 0, rules: rules)
             for range in records.ranges {
                 for offset in range.offsets where !progress.admitted.contains(offset) {
                     try checkAdmission(of: offset, isRefused: range.isArchiving)
@@ -181,7 +181,7 @@ package struct DeferralModelRun: ModelRun {
             maxRecords: .random(in: 1...20, using: &generator), batchSize: 0, splitsBatches: true)
         var acquisition = ShareContenders<Int>().beginAcquisition(
             by: "worker", demand: demand, of: records, below: log.end, now: now, rules: rules)
-        var position: Int64 = 0
+        var position = records.firstOffsetToAcquire(now: now)
         while let next = records.nextAvailable(from: position, for: acquisition, now: now, rules: rules)?.lowerBound,
             next < log.end
         {

@@ -109,11 +109,17 @@ final class RedriveStep {
 
     /// Returns nil unless the letter is ready and is not to be sent.
     private func reasonToLeaveOut(_ letter: DeadLetter) -> DeadLetter.State? {
-        guard case .ready(let record, let redrives) = letter.state else { return nil }
+        guard case .ready(_, let redrives) = letter.state else { return nil }
         guard options.isInPlace else { return redrives >= options.maximumRedrives ? .looping : nil }
-        guard let blocking = group.blockingOffsets, record.key != nil, !options.includesSent else { return nil }
-        // Its key has gone on, so it would come out of order.
-        return blocking[letter.source]?.contains(letter.sourceOffset) == true ? nil : .resolved
+        let isBlocking = group.blockingOffsets?[letter.source]?.contains(letter.sourceOffset) == true
+        return action(for: letter) == .unblock && !isBlocking ? .resolved : nil
+    }
+
+    /// A record whose key has gone on would come out of order, and perhaps after its accept. Only the partition's leader
+    /// knows that for sure, since the key may go on during the redrive.
+    private func action(for letter: DeadLetter) -> DeadRecordAction {
+        let mustBlock = group.blockingOffsets != nil && letter.record?.key != nil && !options.includesSent
+        return mustBlock ? .unblock : .redeliver
     }
 
     private func sendAndCommit(completion: @escaping AdminCompletion<Void>) {
@@ -166,12 +172,16 @@ final class RedriveStep {
         let ends = ResultCollector<Void>(count: byPartition.count) { _ in completion() }
         for (position, (partition, indices)) in byPartition.enumerated() {
             var actions: [Int64: ShareAcknowledgement] = [:]
-            for index in indices { actions[letters[index].sourceOffset] = .resolution(.redeliver) }
+            for index in indices { actions[letters[index].sourceOffset] = .resolution(action(for: letters[index])) }
             let topicID = client.metadata.topics[partition.topic]?.id ?? .zero
             member.acknowledge(actions, in: PartitionKey(topicID: topicID, partition: partition.partition)) {
                 [self] errors in
                 for index in indices {
-                    letters[index].state = errors[letters[index].sourceOffset].map(DeadLetter.State.failed) ?? .sent
+                    switch errors[letters[index].sourceOffset] {
+                    case nil: letters[index].state = .sent
+                    case let error? where error.code == .broker(.invalidRecordState): letters[index].state = .resolved
+                    case let error?: letters[index].state = .failed(error)
+                    }
                 }
                 ends.put((), at: position)
             }

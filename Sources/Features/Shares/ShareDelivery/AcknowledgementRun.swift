@@ -25,6 +25,8 @@ public struct AcknowledgementRun: Equatable, Sendable {
         case renew
         /// An operator's action, which needs no lock.
         case resolve(DeadRecordAction)
+
+        var isRedelivery: Bool { self == .resolve(.redeliver) || self == .resolve(.unblock) }
     }
 
     /// Acknowledgements as a request has them: with one type for all offsets, or with one for each.
@@ -66,10 +68,11 @@ public struct AcknowledgementRun: Equatable, Sendable {
     let action: Action
 
     /// The offsets that the run wants to be delivered again; empty for any other action.
-    public var redeliveredOffsets: Range<Int64> { action == .resolve(.redeliver) ? offsets : 0..<0 }
+    public var redeliveredOffsets: Range<Int64> { action.isRedelivery ? offsets : 0..<0 }
 
     /// Returns the run without the redeliveries of these offsets.
     public func removingRedeliveries(of removed: Set<Int64>) -> [Self] {
+        // An unblocking needs no help: it is refused for such a record.
         guard action == .resolve(.redeliver) else { return [self] }
         return offsets.filter { !removed.contains($0) }.map { Self(offsets: $0..<$0 + 1, action: action) }
     }

@@ -1,11 +1,29 @@
 import Bytes
 
 extension InFlightRecords {
+    /// A record that has been available for longer goes before those with lower offsets.
+    private static let starvationMs: Int64 = 100
+
     /// How many offsets below `end` can be acquired now.
-    func availableCount(below end: Int64, now: Int64) -> Int64 {
+    public func availableCount(below end: Int64, now: Int64) -> Int64 {
         let retries = count { $0.isAvailable(at: now) && $0.offsets.lowerBound < end }
         guard fetchesTakeNewRecords else { return retries }
         return retries + max(end - nextOffset, 0)
+    }
+
+    /// The offset at which a fetch begins to look for records.
+    ///
+    /// That is the start, except in a group with deferrals whose workers are behind. There it is the record that has been
+    /// available for the longest time. Otherwise a frequent key with a backlog would always have the lowest offset, and a
+    /// worker that takes one record at a time would get no other key.
+    public func firstOffsetToAcquire(now: Int64) -> Int64 {
+        guard deferralRules.needsScan else { return 0 }
+        var oldest = (offset: Int64(0), availableSince: now - Self.starvationMs)
+        for range in ranges {
+            guard case .available(let since) = range.state, since < oldest.availableSince else { continue }
+            oldest = (range.offsets.lowerBound, since)
+        }
+        return oldest.offset
     }
 
     /// The first offsets from `offset` on that the acquisition can take, if the log has them.

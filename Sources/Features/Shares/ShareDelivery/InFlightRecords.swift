@@ -108,6 +108,13 @@ public struct InFlightRecords: Equatable, Sendable {
         return total
     }
 
+    /// Whether the acquisition's member still has the locks of all its records.
+    public func holds(_ acquisition: Acquisition) -> Bool {
+        acquisition.ranges.allSatisfy { range in
+            count(in: range.offsets) { $0.holder == acquisition.member } == range.offsets.length
+        }
+    }
+
     /// When the next lock or pause ends.
     public func nextDeadline(after now: Int64) -> Int64? {
         var next: Int64?
@@ -127,7 +134,7 @@ public struct InFlightRecords: Equatable, Sendable {
     /// does any acknowledgement in an ordered group, so that a slow worker learns that another has done its job.
     ///
     /// - Throws: INVALID_REQUEST for a record that was never delivered; INVALID_RECORD_STATE for one that the member
-    ///   does not hold, or that is to be skipped and blocks no key; THROTTLING_QUOTA_EXCEEDED for a redelivery that has
+    ///   does not hold, or that has to block a key and does not; THROTTLING_QUOTA_EXCEEDED for a redelivery that has
     ///   to be repeated later.
     public mutating func acknowledge(_ runs: [AcknowledgementRun], by member: Name, now: Int64, rules: ShareRules)
         throws(ShareError)
@@ -135,7 +142,7 @@ public struct InFlightRecords: Equatable, Sendable {
         for run in runs {
             switch run.action {
             case .resolve(.redeliver): try checkRedelivery(of: run.offsets)
-            case .resolve(.skip): try checkIsBlocking(run.offsets)
+            case .resolve(.skip), .resolve(.unblock): try checkIsBlocking(run.offsets)
             default: try checkLocks(of: run, by: member, rules: rules)
             }
         }
@@ -151,8 +158,8 @@ public struct InFlightRecords: Equatable, Sendable {
                 update(run.offsets) { _ in .archiving(.rejected) }
             case .renew:
                 update(run.offsets) { _ in .acquired(by: member, until: now + rules.lockDuration) }
-            case .resolve(.redeliver):
-                for offset in run.offsets.clamped(to: 0..<nextOffset) { redeliver(offset) }
+            case .resolve(.redeliver), .resolve(.unblock):
+                for offset in run.offsets.clamped(to: 0..<nextOffset) { redeliver(offset, now: now) }
             }
         }
     }
@@ -166,7 +173,7 @@ public struct InFlightRecords: Equatable, Sendable {
         guard !deferralRules.isOrdered else { return runs }
         var remaining: [AcknowledgementRun] = []
         for run in runs {
-            let mayBeRepeated = ![.renew, .resolve(.redeliver), .resolve(.skip)].contains(run.action)
+            let mayBeRepeated = run.action != .renew && run.action != .resolve(.skip) && !run.action.isRedelivery
             guard mayBeRepeated, run.offsets.upperBound <= nextOffset else {
                 remaining.append(run)
                 continue
@@ -239,14 +246,14 @@ public struct InFlightRecords: Equatable, Sendable {
     /// Makes a dead or finished record available as if it were new. Any other record is on its way already.
     ///
     /// A deferred record looks like a finished one here. The caller has left those out, by `pendingOffsets(in:)`.
-    private mutating func redeliver(_ offset: Int64) {
+    private mutating func redeliver(_ offset: Int64, now: Int64) {
         let offsets = offset..<offset + 1
         guard let range = ranges[indices(of: offsets)].first else {
-            admit(offset, as: .available(from: 0))
+            admit(offset, as: .available(from: now))
             return
         }
         guard range.isBlocking else { return }
-        update(offsets, addingDeliveries: -Int(range.deliveries)) { _ in .available(from: 0) }
+        update(offsets, addingDeliveries: -Int(range.deliveries)) { _ in .available(from: now) }
     }
 
     /// Finishes offsets at which the log has nothing to deliver. Records that are held, wait for their dead letters or

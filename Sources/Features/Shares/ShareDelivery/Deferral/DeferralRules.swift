@@ -8,6 +8,8 @@ public struct DeferralRules: Equatable, Sendable {
     public var delays = DelayRules()
     /// False for a topic that is only compacted. A record that is missing there was replaced by a newer one.
     public var logDeletesRecords = true
+    /// It decides which records a scan finds, so a change has the keys look for theirs again.
+    var readsCommitted = false
 
     /// Makes the rules of a group that defers nothing.
     public init() {}
@@ -17,6 +19,7 @@ public struct DeferralRules: Equatable, Sendable {
         blocksKeys = isOrdered && settings[.shareOrderOnDead] == "block"
         delays.fixed = settings[.shareDelayMs]
         delays.longest = settings[.shareDelayMaxMs]
+        readsCommitted = settings[.shareIsolationLevel] == "read_committed"
     }
 
     /// Whether the leader has to look at each record before it can be delivered.

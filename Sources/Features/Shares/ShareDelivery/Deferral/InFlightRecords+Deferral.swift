@@ -62,53 +62,57 @@ extension InFlightRecords {
     }
 
     /// The offsets of the scan's records that are deferred, or that the group has not reached.
-    public func pendingOffsets(in scan: LogScan) -> [Int64] {
+    public func pendingOffsets(in scan: LogScan) -> Set<Int64> {
         let pending = scan.records.filter { $0.offset >= nextOffset || schedule.contains($0) || keys.contains($0) }
-        return pending.map(\.offset)
+        return Set(pending.map(\.offset))
+    }
+
+    /// The offsets of the scan's records whose headers ask for a later time, even if that is later than the group allows.
+    public func earlyOffsets(in scan: LogScan, wall: Int64) -> Set<Int64> {
+        guard deferralRules.delays.longest > 0 else { return [] }
+        var early: Set<Int64> = []
+        for record in scan.records {
+            if case .at(let time) = record.requestedTime, time > wall { early.insert(record.offset) }
+        }
+        return early
     }
 
     // MARK: Admitting
 
     /// Admits the deferred records whose turn or time has come, and then goes on with the scanned ones.
     ///
-    /// It stops when about as many records are available as can be locked. More would only make the state larger.
-    public mutating func admitRecords(now: Int64, wall: Int64, rules: ShareRules) {
+    /// - Parameter localStartOffset: the records below it are only in the bucket of a tiered topic.
+    public mutating func admitRecords(now: Int64, wall: Int64, localStartOffset: Int64, rules: ShareRules) {
         guard hasDeferredRecords || unreached != nil else { return }
-        admitNextRecordsOfKeys(wall: wall)
-        var room = rules.maximumLocks - count { $0.isAvailable(at: now) }
-        admitScheduledRecords(into: &room, wall: wall)
-        reachScannedRecords(admittingInto: &room, wall: wall)
+        var admission = Admission(now: now, wall: wall, localStartOffset: localStartOffset, limit: rules.maximumLocks)
+        for range in ranges where range.isAvailable(at: now) { admission.add(range.offsets) }
+        admitNextRecordsOfKeys(&admission)
+        admitScheduledRecords(&admission)
+        reachScannedRecords(&admission)
         // Scanned records that are due may have joined the schedule.
-        admitScheduledRecords(into: &room, wall: wall)
+        admitScheduledRecords(&admission)
     }
 
-    private mutating func admitScheduledRecords(into room: inout Int64, wall: Int64) {
-        while room > 0, hasRoomForRange, let offset = schedule.popFirst(dueBy: wall) {
-            admit(offset, as: .available(from: 0))
-            room -= 1
+    /// The limit of keys bounds these records, so they need no room in the admission.
+    private mutating func admitNextRecordsOfKeys(_ admission: inout Admission) {
+        while hasRoomForRange, let entry = keys.popNext(wall: admission.wall) { admit(entry, into: &admission) }
+    }
+
+    private mutating func admitScheduledRecords(_ admission: inout Admission) {
+        while hasRoomForRange, let offset = schedule.popFirst(dueBy: admission.wall, where: admission.hasRoom) {
+            admit(KeyQueue.Entry(offset: offset, time: .immediately), into: &admission)
         }
     }
 
-    /// Returns how many records it has admitted.
-    @discardableResult
-    private mutating func admitNextRecordsOfKeys(wall: Int64) -> Int64 {
-        var admitted: Int64 = 0
-        while hasRoomForRange, let entry = keys.popNext(wall: wall) {
-            admit(entry)
-            admitted += 1
-        }
-        return admitted
-    }
-
-    private mutating func reachScannedRecords(admittingInto room: inout Int64, wall: Int64) {
+    private mutating func reachScannedRecords(_ admission: inout Admission) {
         guard var scan = unreached.take() else { return }
         let previousNextOffset = nextOffset
         // The log may have deleted records since the scan.
         scan.records = scan.records.drop { $0.offset < previousNextOffset }
-        while room > 0, hasRoomForRange, let record = scan.records.first, let admitted = reach(record, wall: wall) {
+        while hasRoomForRange, let record = scan.records.first, admission.hasRoom(for: record.offset) {
+            guard reach(record, &admission) else { break }
             scan.records.removeFirst()
             nextOffset = record.offset + 1
-            room -= admitted
         }
         schedule.sort()
         if scan.records.isEmpty {
@@ -119,25 +123,26 @@ extension InFlightRecords {
         if nextOffset != previousNextOffset { revision += 1 }
     }
 
-    /// Admits or defers a new record. Returns how many records it has admitted, or nil if there are too many keys.
-    private mutating func reach(_ record: ScannedRecord, wall: Int64) -> Int64? {
+    /// Admits or defers a new record. Returns false if its key is one too many.
+    private mutating func reach(_ record: ScannedRecord, _ admission: inout Admission) -> Bool {
         let entry = KeyQueue.Entry(offset: record.offset, time: deferralRules.delays.deliveryTime(of: record))
         if deferralRules.isOrdered, let key = record.key {
-            guard keys.append(entry, to: key) else { return nil }
-            return admitNextRecordsOfKeys(wall: wall)
+            guard keys.append(entry, to: key) else { return false }
+            admitNextRecordsOfKeys(&admission)
+            return true
         }
         if case .at(let due) = entry.time {
-            let isScheduled = schedule.add(
-                ScheduledRecord(due: due, offset: record.offset), under: spanRules, wall: wall)
-            if isScheduled { return 0 }
+            let scheduled = ScheduledRecord(due: due, offset: record.offset)
+            if schedule.add(scheduled, under: spanRules, wall: admission.wall) { return true }
         }
-        admit(entry)
-        return 1
+        admit(entry, into: &admission)
+        return true
     }
 
-    private mutating func admit(_ entry: KeyQueue.Entry) {
+    private mutating func admit(_ entry: KeyQueue.Entry, into admission: inout Admission) {
+        admission.add(entry.offset..<entry.offset + 1)
         switch entry.time {
-        case .immediately, .at: admit(entry.offset, as: .available(from: 0))
+        case .immediately, .at: admit(entry.offset, as: .available(from: admission.now))
         case .never(let reason): admit(entry.offset, as: .archiving(reason))
         }
     }
@@ -145,7 +150,7 @@ extension InFlightRecords {
     /// Adds a record to `ranges`, unless a redelivery has put it there already.
     mutating func admit(_ offset: Int64, as state: InFlightRange.State) {
         revision += 1
-        let isBehindAll = ranges.last?.offsets.upperBound ?? 0 <= offset
+        let isBehindAll = (ranges.last?.offsets.upperBound ?? 0) <= offset
         let overlapping = isBehindAll ? ranges.count..<ranges.count : indices(of: offset..<offset + 1)
         guard overlapping.isEmpty else { return }
         let previous = overlapping.lowerBound - 1
@@ -201,6 +206,26 @@ extension InFlightRecords {
             let reason: BlockedKeyReason = range.isArchiving ? .pendingDeadLetter : .retrying
             return BlockedKey(offset: offset, reason: reason, waitingCount: queue.waitingCount)
         }
+    }
+}
+
+/// Counts the available records while more are admitted. More than can be locked would only make the state larger.
+///
+/// Those in the bucket are counted apart. While it is away, they would otherwise take the room of those on the disk.
+private struct Admission {
+    let now: Int64
+    let wall: Int64
+    let localStartOffset: Int64
+    let limit: Int64
+    var localCount: Int64 = 0
+    var remoteCount: Int64 = 0
+
+    func hasRoom(for offset: Int64) -> Bool { (offset < localStartOffset ? remoteCount : localCount) < limit }
+
+    mutating func add(_ offsets: Range<Int64>) {
+        let remote = offsets.clamped(to: 0..<localStartOffset).length
+        remoteCount += remote
+        localCount += offsets.length - remote
     }
 }
 

@@ -61,10 +61,12 @@ struct KeyQueue: Equatable, Sendable {
     /// Forgets the records from `end` on.
     mutating func truncate(to end: Int64) {
         if let offset = current, offset >= end { current = nil }
+        guard let offsets = waitingOffsets, offsets.upperBound > end else { return }
         dropCache()
-        let kept = uncached?.clamped(to: 0..<end) ?? 0..<0
-        uncached = kept.isEmpty ? nil : kept
-        waitingCount = min(waitingCount, kept.length)
+        uncached = offsets.lowerBound < end ? offsets.lowerBound..<end : nil
+        // How many are left is not known. With too high a count a scan would report the rest as deleted.
+        waitingCount = uncached == nil ? 0 : 1
+        dueTime = nil
     }
 
     // MARK: Scanning

@@ -63,11 +63,12 @@ struct Schedule: Equatable, Sendable {
         if !spans.isEmpty { spans[spans.count - 1].sort() }
     }
 
-    /// Removes the earliest record that is due and in memory, and returns its offset.
-    mutating func popFirst(dueBy wall: Int64) -> Int64? {
+    /// Removes the earliest record that is due, in memory and wanted, and returns its offset. A record that is not wanted
+    /// keeps the rest of its span waiting.
+    mutating func popFirst(dueBy wall: Int64, where isWanted: (_ offset: Int64) -> Bool) -> Int64? {
         var earliest: (index: Int, record: ScheduledRecord)?
         for index in spans.indices {
-            guard let record = spans[index].first, record.due <= wall else { continue }
+            guard let record = spans[index].first, record.due <= wall, isWanted(record.offset) else { continue }
             if let earliest, earliest.record < record { continue }
             earliest = (index, record)
         }

@@ -95,7 +95,8 @@ struct ScheduleSpan: Equatable, Sendable {
     mutating func truncate(to end: Int64) {
         guard end < offsets.upperBound else { return }
         offsets = offsets.lowerBound..<end
-        count = min(count, offsets.length)
+        // The scan counts them anew. With too high a count it would report the rest as deleted.
+        count = 0
         cached = EarliestRecords(noneDueBefore: nextDueTime)
         recount()
     }

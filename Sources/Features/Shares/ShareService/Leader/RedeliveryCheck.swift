@@ -3,6 +3,7 @@ import Runtime
 import ShareDelivery
 
 /// Removes the redeliveries of records that are still deferred, which would otherwise come early, out of order and twice.
+/// It refuses those of dead records whose time has not come.
 ///
 /// Only a record's key and time tell whether it is deferred or finished, so the check reads the records.
 final class RedeliveryCheck {
@@ -16,13 +17,14 @@ final class RedeliveryCheck {
     private var unchecked: ArraySlice<Int64>
     private var pending: Set<Int64> = []
 
-    /// Completes with the remaining acknowledgements: at once, unless a redelivery meets deferred records.
+    /// Completes with the remaining acknowledgements: at once, unless a redelivery meets an order or delays.
     static func run(
         on runs: [AcknowledgementRun], in partition: SharePartition,
         completion: @escaping (Result<[AcknowledgementRun], ShareError>) -> Void
     ) {
         let offsets = runs.flatMap(\.redeliveredOffsets)
-        guard !offsets.isEmpty, partition.records?.hasDeferredRecords == true else { return completion(.success(runs)) }
+        let defersRecords = partition.rules.deferral.needsScan || partition.records?.hasDeferredRecords == true
+        guard !offsets.isEmpty, defersRecords else { return completion(.success(runs)) }
         RedeliveryCheck(runs, offsets: offsets, partition: partition, completion: completion).checkNext()
     }
 
@@ -50,17 +52,27 @@ final class RedeliveryCheck {
             let loop = partition.environment.loop
             switch outcome {
             case .scanned(let scan):
-                let found = Set(partition.records?.pendingOffsets(in: scan) ?? [])
-                while let offset = unchecked.first, offset < scan.offsets.upperBound {
-                    if found.contains(offset) { pending.insert(offset) }
-                    unchecked.removeFirst()
-                }
-                checkNext()
+                check(scan)
             case .outdated, .downloading:
                 loop.schedule(after: LogScanner.downloadPollInterval) { [self] in checkNext() }
             case .failed(let error):
                 completion(.failure(ShareError(error)))
             }
         }
+    }
+
+    private func check(_ scan: LogScan) {
+        let deferred = partition.records?.pendingOffsets(in: scan) ?? []
+        let early = partition.records?.earlyOffsets(in: scan, wall: partition.wall) ?? []
+        while let offset = unchecked.first, offset < scan.offsets.upperBound {
+            if deferred.contains(offset) {
+                pending.insert(offset)
+            } else if early.contains(offset) {
+                let message = "The time in the record's header martlet-deliver-at has not come."
+                return completion(.failure(ShareError(.invalidRequest, message: message)))
+            }
+            unchecked.removeFirst()
+        }
+        checkNext()
     }
 }

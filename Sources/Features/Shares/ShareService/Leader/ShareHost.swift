@@ -94,6 +94,13 @@ final class ShareHost {
         existing(key, of: group)?.withdraw(acquisition)
     }
 
+    func confirmAgain(
+        _ acquisitions: [Acquisition], of group: Name, in key: PartitionKey, completion: @escaping (Bool) -> Void
+    ) {
+        guard let partition = existing(key, of: group) else { return completion(false) }
+        partition.confirmAgain(acquisitions, completion: completion)
+    }
+
     func release(heldBy member: ShareMember, in keys: [PartitionKey]) {
         for key in keys { existing(key, of: member.group)?.release(heldBy: member) }
     }

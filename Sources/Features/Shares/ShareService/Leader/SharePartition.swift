@@ -132,6 +132,23 @@ final class SharePartition: PartitionSubscriber {
         }
     }
 
+    /// Checks the locks and the claim once more, for records that a fetch has kept while it waited for others. Meanwhile
+    /// another leader may have delivered and finished them. If it completes with false, they are withdrawn.
+    func confirmAgain(_ acquisitions: [Acquisition], completion: @escaping (Bool) -> Void) {
+        checkClaim()
+        waitUntilClaimIsChecked { [self] error in
+            let isConfirmed = error == .none && acquisitions.allSatisfy { records?.holds($0) == true }
+            if !isConfirmed { acquisitions.forEach(withdraw) }
+            completion(isConfirmed)
+        }
+    }
+
+    /// Whether a fetch that waited here would be woken at once.
+    var hasAvailableRecords: Bool {
+        guard let records, !awaitsDownload else { return false }
+        return records.availableCount(below: readableEnd, now: now) > 0
+    }
+
     /// Lets a fetch wait for records. A closed partition wakes it, so that it finds the successor or an error.
     func wait(_ fetch: ShareFetchID, of member: Name) {
         guard !isClosed else {
@@ -229,7 +246,7 @@ final class SharePartition: PartitionSubscriber {
             records.adopt(deferralRules)
             var hasFinishedRecords = true
             while hasFinishedRecords {
-                records.admitRecords(now: now, wall: wall, rules: rules)
+                records.admitRecords(now: now, wall: wall, localStartOffset: hosted.log.localStartOffset, rules: rules)
                 let revision = records.revision
                 records.skipDeleted(below: logStartOffset)
                 if needsNoLetters, let reason = records.firstDeadReason {

@@ -139,17 +139,9 @@ final class ShareRead {
 
     private func beginPartition() {
         acquisition = partition.beginAcquisition(by: order.member.id, demand: order.demand)
-        let key = partition.hosted.key
-        guard let resumeOffset = order.resumeOffsets[key], let acquisition else { return }
-        position = resumeOffset
-        // A response has a partition's records in order, so this fetch cannot take earlier ones. It would be woken for
-        // them again and again. A result without records ends it instead.
-        let first = partition.records?.nextAvailable(
-            from: 0, for: acquisition, now: partition.now, rules: partition.rules)
-        if let first, first.lowerBound < min(resumeOffset, partition.readableEnd) {
-            failed.append(SharedRecords(key: key))
-            position = nil
-        }
+        // A response has a partition's records in order, so a later round cannot take earlier ones.
+        position =
+            order.resumeOffsets[partition.hosted.key] ?? partition.records?.firstOffsetToAcquire(now: partition.now)
     }
 
     /// Returns nil if there is nothing to read.
@@ -177,9 +169,7 @@ final class ShareRead {
             partition.recordsDidChange()
             return
         }
-        // The pass may go on behind retries, but never behind records that have not been delivered yet.
-        let areRetries = plan.availableEnd <= partition.records?.nextOffset ?? 0
-        let nextRun = areRetries && plan.availableEnd < offsets.upperBound ? plan.availableEnd : nil
+        let nextRun = nextRun(behindRemoteRecordsOf: plan)
         switch outcome {
         case .success(let read) where read.isDownloading && !PlantedBug.shareSkipsRemoteRecords.isOn:
             leaveRemoteRecords(goingOnAt: nextRun)
@@ -203,6 +193,17 @@ final class ShareRead {
                 self.acquisition = acquisition
             }
         }
+    }
+
+    /// Where the pass goes on if the bucket does not deliver a read's records; nil if nowhere.
+    private func nextRun(behindRemoteRecordsOf plan: PlannedRead) -> Int64? {
+        // It may go on behind retries and admitted records, but never behind records that the group has not reached.
+        guard let nextOffset = partition.records?.nextOffset, plan.availableEnd <= nextOffset else { return nil }
+        // Admitted records can form thousands of runs in the bucket, or one that reaches to the disk.
+        let localStart = min(partition.hosted.log.localStartOffset, nextOffset)
+        let skipsBucket = partition.rules.deferral.needsScan && localStart > plan.offsets.lowerBound
+        let next = skipsBucket ? localStart : plan.availableEnd
+        return next < plan.offsets.upperBound ? next : nil
     }
 
     /// Leaves records available that the bucket has not delivered. They must not hold up the newer ones on the disk.
@@ -331,6 +332,11 @@ final class ShareRead {
     }
 
     private func confirmAndComplete() {
+        // A fetch with records from earlier rounds cannot take every record: one may be too large for the rest of its
+        // response. It would be woken for that record again and again, so a result without records ends it.
+        if acquired.isEmpty, order.demand.hasRecords, let partition = partitions.first(where: \.hasAvailableRecords) {
+            failed.append(SharedRecords(key: partition.hosted.key))
+        }
         for partition in partitions {
             if acquired.isEmpty {
                 partition.wait(order.id, of: order.member.id)

@@ -55,10 +55,12 @@ final class ShareOperation {
     private var order: ShareFetchOrder?
     /// How many more bytes of records the fetch waits for.
     private var missingBytes = 0
+    /// Whether the fetch has gone on although it had records.
+    private var hasKeptRecords = false
     private var shards: [ShardPartitions] = []
     private var rows: [PartitionKey: Row] = [:]
     private var phase = Phase.fetched
-    /// One for the fetch, even if there is none, and one for each partition's acknowledgements.
+    /// One for the fetch, even if there is none, and one for each partition's acknowledgements or kept records.
     private var unfinishedParts = 1
     private var timer: DeadlineToken?
     /// Whether the client may read a topic, so that each is audited only once.
@@ -237,7 +239,10 @@ final class ShareOperation {
         // The client should get an error without waiting.
         if results.contains(where: { $0.error != .none }) { endWait() }
         // The fetch waits only in partitions in which it has found nothing, so it has to visit these again.
-        if hasAcquired { wake() }
+        if hasAcquired {
+            hasKeptRecords = true
+            wake()
+        }
         visitShard(at: index + 1)
     }
 
@@ -296,7 +301,24 @@ final class ShareOperation {
                 leader.host.endWait(order.id, of: order.member.group, in: partitions.keys)
             }
         }
+        if hasKeptRecords, checkPermissionsAgain() { confirmKeptRecords() }
         finishPart()
+    }
+
+    private func confirmKeptRecords() {
+        let group = session.member.group
+        for partitions in shards {
+            for key in partitions.keys {
+                guard let acquisitions = rows[key]?.records.acquisitions, !acquisitions.isEmpty else { continue }
+                unfinishedParts += 1
+                service.peers.call(partitions.shard) { leader, reply in
+                    leader.host.confirmAgain(acquisitions, of: group, in: key, completion: reply)
+                } completion: { [self] (isConfirmed: Bool) in
+                    if !isConfirmed { self[key].records = SharedRecords(key: key) }
+                    finishPart()
+                }
+            }
+        }
     }
 
     // MARK: Responding
