@@ -116,7 +116,8 @@ def test_a_recipient_gets_its_mails_in_order_over_an_outage(example):
     (example.data / "outage").touch()
     mails = {f"mail-{number}": request() for number in range(10)}
     example.call(mails, key=MAIL)
-    wait_until(lambda: "retrying  9" in example.shell("martlet group describe senders"), what="a blocked key")
+    # The group does not exist until a sender has started.
+    wait_until(lambda: "retrying" in example.shell(f"martlet group describe senders | grep {MAIL} || true"), 120)
     (example.data / "outage").unlink()
     example.await_empty_queue()
     dead = example.dead()

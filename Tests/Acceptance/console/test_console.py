@@ -7,7 +7,6 @@ import json
 import re
 import shutil
 import subprocess
-import time
 
 import pytest
 from confluent_kafka import Consumer, Producer, ShareConsumer
@@ -690,8 +689,7 @@ def test_scheduled_records_and_blocked_keys_are_shown(console, site, name, both_
     site.create(name, [])
     settings = ["martlet.share.order=key", "martlet.share.order.on.dead=block", "martlet.share.delay.max.ms=86400000"]
     site.call("config", "set", "--group", name, "share.auto.offset.reset=earliest", *settings)
-    later = [("martlet-deliver-at", str(int(time.time() * 1000) + 7_200_000))]
-    site.produce(name, [{"key": MARKUP, "value": "job"}] * 3 + [{"value": "later", "headers": later}])
+    site.produce(name, [{"key": MARKUP, "value": "job"}] * 3 + [{"value": "later", "delayMs": 7_200_000}])
     site.call("consume", name, "--share", "--group", name, "--count", "1", "--acknowledge", "reject")
     console.open("groups", name)
     for label, text in {"Scheduled": "1", "Waiting": "2", "Next due": re.compile("^in [12]")}.items():

@@ -1,13 +1,16 @@
 """Share groups with an order by key and with delays. Tests that hold single jobs take them by HTTP."""
 
+import contextlib
 import json
 import re
+import signal
 import time
 
 import pytest
 
 from testkit import http_api, queues
 from testkit.cli import findings, martlet, run
+from testkit.clusters import Cluster
 from testkit.http_api import Api, column, refusal
 from testkit.queues import (
     ACCEPT,
@@ -23,6 +26,7 @@ from testkit.queues import (
     state,
     take,
 )
+from testkit.raw import Raw
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
@@ -354,6 +358,112 @@ def test_a_record_that_a_waiting_fetch_cannot_add_ends_its_wait(broker, queue):
         acknowledge(broker, release=held)
         # A fetch that went on waiting would be the first to be woken for it, again and again.
         assert numbers(Api(broker).post("/topics/jobs/jobs", group="workers", waitMs=10_000)["records"]) == [0]
+
+
+def begin_waiting_fetch(queue, leader, wait_ms):
+    """Returns a connection whose fetch has the only job, and waits for more."""
+    connection = Raw(leader, 90)
+    topic = connection.call("Metadata", 12, topics=[{"name": "jobs"}])["topics"][0]["topicId"]
+    limits = {"maxWaitMs": wait_ms, "minBytes": 10_000, "maxBytes": 1 << 20, "maxRecords": 10}
+    topics = [{"topicId": topic, "partitions": [{}]}]
+    connection.send("ShareFetch", 1, groupId="workers", memberId="A" * 21 + "Q", topics=topics, **limits)
+    wait_until(lambda: queues.in_flight(queue) == 1)
+    return connection
+
+
+def acquired_records(connection):
+    return connection.receive()[1]["responses"][0]["partitions"][0]["acquiredRecords"]
+
+
+@nightly
+def test_a_waiting_fetch_loses_its_jobs_with_its_permission(make_broker):
+    settings = {
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found": "true",
+    }
+    broker = make_broker(settings=queues.SETTINGS | settings).start()
+    queue = queues.Queue(broker)
+    queue.set("share.record.lock.duration.ms=60000")
+    queue.add([0])
+    acknowledge(broker, release=take(broker, 1))
+    connection = begin_waiting_fetch(queue, broker, wait_ms=15_000)
+    queue.call("acl", "grant", "bob", "reader", "jobs")
+    assert acquired_records(connection) == []
+
+
+@nightly
+def test_a_fetch_that_has_waited_at_a_deposed_leader_gets_no_finished_job(request, tmp_path):
+    with Cluster(tmp_path, queues.REPLICATED) as cluster:
+        request.node.brokers = cluster.brokers
+        queue = queues.Queue(cluster, replicas=3)
+        queue.set("share.record.lock.duration.ms=60000")
+        leader = cluster.brokers[Api(cluster.brokers[0]).get("/topics/jobs")["partitions"][0]["leader"] - 1]
+        other = next(broker for broker in cluster.brokers if broker is not leader)
+        queue.add([0])
+        acknowledge(leader, release=take(leader, 1))
+        connection = begin_waiting_fetch(queue, leader, wait_ms=15_000)
+
+        def finish_job():
+            with contextlib.suppress(http_api.Problem):
+                jobs = offered(other)
+                acknowledge(other, accept=jobs)
+                return jobs
+
+        leader.suspend()
+        try:
+            cluster.await_fence(leader)
+            wait_until(finish_job, 90)
+        finally:
+            leader.process.send_signal(signal.SIGCONT)
+        assert acquired_records(connection) == []
+
+
+@nightly
+def test_due_jobs_in_a_bucket_that_is_away_hold_up_no_local_job(make_broker, tmp_path):
+    bucket = tmp_path / "bucket"
+    (bucket / ".martlet-store").mkdir(parents=True)
+    broker = make_broker(settings=queues.SETTINGS | QUICK_CLEANING | {"martlet.remote.url": f"file://{bucket}"}).start()
+    queue = queues.Queue(broker)
+    queue.set("remote.storage.enable=true", "local.retention.bytes=0", topic="jobs")
+    queue.set(DELAYS)
+    # More jobs than the group admits at a time.
+    due, count = now_ms() + 20_000, 2_500
+    add(queue, *[(job, None, due) for job in range(count)])
+    wait_until(lambda: offered(broker) == [] and state(queue)["scheduled"] == count)
+    queue.call("remote", "checkpoint")
+    wait_until(
+        lambda: (
+            json.loads(queue.call("topic", "describe", "jobs", "--json"))["partitions"][0].get("localStartOffset")
+            == count
+        )
+    )
+    bucket.rename(tmp_path / "away")
+    wait_until(lambda: state(queue)["scheduled"] == 0)
+
+    queue.add([count])
+    local = take(broker, 1)
+    assert numbers(local) == [count]
+    acknowledge(broker, accept=local)
+    (tmp_path / "away").rename(bucket)
+    for _ in range(count // 100):
+        acknowledge(broker, accept=take(broker, 100))
+    queue.await_end()
+
+
+@nightly
+def test_a_redrive_does_not_repeat_a_job_whose_key_goes_on_meanwhile(broker, queue):
+    queue.set(ORDERED, BLOCKING)
+    add(queue, (0, "ann"))
+    # The job gets two letters, with so many between them that they are in different steps of a redrive.
+    acknowledge(broker, reject=take(broker, 1))
+    queue.add(range(1, 1_501))
+    for _ in range(15):
+        acknowledge(broker, reject=take(broker, 100))
+    wait_until(lambda: state(queue)["dead"] == 1_501)
+    queue.call("group", "redeliver", "workers", "jobs-0@0")
+    acknowledge(broker, reject=take(broker, 1))
+    wait_until(lambda: state(queue)["dead"] == 1_502)
+    assert redrive(queue, "--execute")[0] == 1_501
 
 
 @nightly
