@@ -332,9 +332,9 @@ let featuresTargets: [Target] = [
         "Features/Shares/ShareService",
         [
             "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "GroupCoordinator",
-            "GroupService", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging",
-            "MartletMetrics", "Metadata", "Partitions", "Records", "Replication", "Runtime", "ShareDelivery",
-            "TextFormats",
+            "GroupService", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
+            "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Partitions", "Records",
+            "Replication", "Runtime", "ShareDelivery", "TextFormats",
         ]),
     tests("Features/Shares/ShareDelivery", ["Bytes", "KafkaMessages", "KafkaProtocol", "Records"]),
     library(

@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 from run import HERE
-from testkit import brokers, queues
+from testkit import brokers, http_api, queues
 from testkit.cli import call, martlet
 
 PARTITIONS = 6
@@ -30,7 +30,7 @@ class Server:
 
     def __init__(self, folder, name, stack):
         self.folder, self.groups = folder, 0
-        self.broker = stack.enter_context(brokers.Martlet(folder / name))
+        self.broker = stack.enter_context(brokers.Martlet(folder / name, http_api.SETTINGS))
         self.libraries = f"{brokers.KAFKA_HOME}/libs/*"
         subprocess.run(["javac", "-proc:none", "-cp", self.libraries, "-d", folder, HERE / "Jobs.java"], check=True)
 

@@ -39,6 +39,19 @@ extension InFlightRecords {
         return nextOffset..<Int64.max
     }
 
+    /// The offset behind the first `count` available records among `offsets`, or before a larger gap between them.
+    public func endOfCluster(in offsets: Range<Int64>, count: Int64, largestGap: Int64, now: Int64) -> Int64 {
+        var end = offsets.lowerBound
+        var remaining = count
+        for index in indices(of: offsets) where ranges[index].isAvailable(at: now) {
+            let available = ranges[index].offsets.clamped(to: offsets)
+            guard remaining > 0, available.lowerBound - end <= largestGap else { break }
+            end = available.lowerBound + min(available.length, remaining)
+            remaining -= available.length
+        }
+        return end
+    }
+
     /// Acquires what is available of the offsets of one batch.
     ///
     /// - Precondition: they begin at or before `nextOffset`.

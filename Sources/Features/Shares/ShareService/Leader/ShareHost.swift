@@ -17,11 +17,15 @@ final class ShareHost {
 
     let environment: ShareEnvironment
     private var partitions: [Name: [PartitionKey: SharePartition]] = [:]
+    private let readQueue: ReadQueue
     private var count = 0
     private var isSweepScheduled = false
     private var isStopped = false
 
-    init(_ environment: ShareEnvironment) { self.environment = environment }
+    init(_ environment: ShareEnvironment) {
+        self.environment = environment
+        readQueue = ReadQueue(loop: environment.loop)
+    }
 
     func settingsChanged() {
         environment.settings = ShareSettings(environment.view)
@@ -83,7 +87,11 @@ final class ShareHost {
             }
         }
         let read = ShareRead(order, partitions: opened, failed: failed, completion: completion)
-        read.readRemainingPartitions()
+        if opened.contains(where: \.rules.deferral.needsScan) {
+            readQueue.append(read)
+        } else {
+            read.readRemainingPartitions()
+        }
     }
 
     func endWait(_ fetch: ShareFetchID, of group: Name, in keys: [PartitionKey]) {

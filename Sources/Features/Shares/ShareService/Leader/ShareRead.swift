@@ -59,6 +59,11 @@ final class ShareRead {
 
     /// What even the smallest read takes from `workBudget`.
     private static let minimumReadCost = 16 << 10
+    private static let initialWorkBudget = 8 << 20
+    /// To find a place in the log takes about as long as to copy so many bytes. A read of scattered records therefore
+    /// goes on over such a gap, up to `largestScatteredRead` bytes.
+    private static let largestReadGap = 128 << 10
+    private static let largestScatteredRead = 256 << 10
 
     /// What was acquired in one partition, and is not confirmed yet.
     private struct Acquired {
@@ -84,7 +89,7 @@ final class ShareRead {
     private var acquired: [Acquired] = []
     /// The bytes that this pass may still read or decompress. Scattered retries and aborted transactions must not keep
     /// the shard busy for long.
-    private var workBudget = 8 << 20
+    private var workBudget = ShareRead.initialWorkBudget
     private lazy var scratch = CodecScratch()
 
     /// The partition that is being read. The properties below belong to it.
@@ -96,6 +101,9 @@ final class ShareRead {
     /// The offset behind the last of `batches`.
     private var batchesEnd: Int64 = 0
     private var hasChangedRecords = false
+
+    /// The bytes that the pass has read or decompressed so far.
+    var spentBytes: Int { Self.initialWorkBudget - workBudget }
 
     private var partition: SharePartition { partitions[partitionIndex] }
 
@@ -153,8 +161,17 @@ final class ShareRead {
             from: position, for: acquisition, now: partition.now, rules: partition.rules)
         guard let available, available.lowerBound < end else { return nil }
 
-        let recordCount = Int(min(available.length, acquisition.allowance.remaining))
+        var recordCount = Int(min(available.length, acquisition.allowance.remaining))
         let sample = partition.lastBatch
+        if partition.rules.deferral.needsScan {
+            let recordBytes = max(sample.bytes / sample.records, 1)
+            let nearby = available.lowerBound..<available.lowerBound + Int64(Self.largestScatteredRead / recordBytes)
+            let clusterEnd = records.endOfCluster(
+                in: nearby, count: acquisition.allowance.remaining,
+                largestGap: Int64(Self.largestReadGap / recordBytes),
+                now: partition.now)
+            recordCount = max(recordCount, Int(clusterEnd - available.lowerBound))
+        }
         // One batch more, since the first record may be in the middle of one.
         let estimatedBytes = recordCount * sample.bytes / sample.records + sample.bytes
         let maxBytes = min(order.remainingBytes, workBudget, estimatedBytes)

@@ -51,8 +51,8 @@ function blockedKeys(group, partitions, count) {
   const shown = keys.slice(0, SHOWN_KEYS);
   const columns = [
     column("Blocked by", "record", record => h("code", record)),
-    prose("Key", "key", key => (key === null ? format.NONE : h("code", format.visible(key)))),
     column("Which is", "reason", reason => badge(REASONS[reason], reason === "dead" && "warn")),
+    prose("Key", "key", key => (key === null ? format.NONE : h("code", format.visible(key)))),
     numeric("Waiting", "waiting"),
     actions(key => key.reason === "dead" && button("Skip", () => skip(group, key))),
   ];
@@ -76,7 +76,7 @@ function redrive(group) {
   const route = api.path`/groups/${group}/redrive`;
   changeDialog({
     title: `Redrive the dead letters of ${group}`, verb: "Redrive",
-    text: "Has the group get their records again. Letters that were sent back before are left out.",
+    text: "Delivers their records again. Letters that were sent back before are left out.",
     fields: [
       row(field("Key", input("key", { placeholder: "Any" })), field("Text", input("text", { placeholder: "Any" }))),
       row(field("Died since", input("time", { placeholder: "Any time, or like 15m" })), field("Record", input("record", { placeholder: "Any, or like jobs-0@17" }))),
