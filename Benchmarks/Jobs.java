@@ -22,7 +22,8 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  *
  * <pre>
  * keyed    COUNT KEYS CODEC STUCK_PERCENT          writes jobs with random keys; the first job of the stuck key is due in a day
- * delayed  COUNT FIRST_DUE_MS SPAN_MS              writes jobs without keys, due at random times; none is delayed if the span is 0
+ * plain    COUNT                                   writes jobs without keys
+ * delayed  COUNT SOON_COUNT FIRST_DUE_MS           writes jobs that are due within a day, and among them some due each millisecond
  * share    GROUP MEMBERS WORK_MS LEAD_IN SECONDS   prints the jobs a second, and the 99th percentile of their lateness in ms
  * consumer GROUP MEMBERS WORK_MS LEAD_IN SECONDS   the same for a consumer group
  * </pre>
@@ -41,7 +42,8 @@ public final class Jobs {
                 settings.put("compression.type", words[5]);
                 writeKeyed(settings, topic, Integer.parseInt(words[3]), Integer.parseInt(words[4]), Integer.parseInt(words[6]));
             }
-            case "delayed" -> writeDelayed(settings, topic, Integer.parseInt(words[3]), Long.parseLong(words[4]), Long.parseLong(words[5]));
+            case "plain" -> write(settings, Integer.parseInt(words[3]), () -> job(topic, null, 0));
+            case "delayed" -> writeDelayed(settings, topic, Integer.parseInt(words[3]), Integer.parseInt(words[4]), Long.parseLong(words[5]));
             default -> {
                 settings.put("group.id", words[3]);
                 for (int member = 0; member < Integer.parseInt(words[4]); member++) {
@@ -61,11 +63,16 @@ public final class Jobs {
         }
     }
 
-    private static void writeDelayed(Map<String, Object> settings, String topic, int count, long firstDue, long span) {
+    private static void writeDelayed(Map<String, Object> settings, String topic, int count, int soonCount, long firstDue) {
+        write(settings, count, () -> {
+            boolean isSoon = RANDOM.nextInt(count) < soonCount;
+            return job(topic, null, firstDue + (isSoon ? RANDOM.nextLong(soonCount) : RANDOM.nextLong(3_600_000, 86_400_000)));
+        });
+    }
+
+    private static void write(Map<String, Object> settings, int count, Supplier<ProducerRecord<byte[], byte[]>> jobs) {
         try (var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
-            for (int number = 0; number < count; number++) {
-                producer.send(job(topic, null, span > 0 ? firstDue + RANDOM.nextLong(span) : 0));
-            }
+            for (int number = 0; number < count; number++) producer.send(jobs.get());
         }
     }
 

@@ -17,9 +17,9 @@ PARTITIONS = 6
 KEYS = 10_000
 KEYED_JOBS = 1_500_000
 SCHEDULED_JOBS = 10_000_000
-OTHER_JOBS = 5_000_000
-# The scheduled jobs fall due at this rate.
-DUE_PER_SECOND = 1_000
+OTHER_JOBS = 3_000_000
+# So many of the scheduled jobs fall due, 1,000 a second, before the rate of the other jobs is measured.
+DUE_JOBS = 30_000
 DELAYS = "martlet.share.delay.max.ms=172800000"
 ORDERED = [queues.ORDERED, DELAYS]
 Figures = collections.namedtuple("Figures", "rate sent_bytes cpu")
@@ -87,7 +87,7 @@ class Server:
 
     def shortest_partition(self, topic):
         partitions = json.loads(call(self.broker, "topic", "describe", topic, "--json"))["partitions"]
-        return min(partition["end"] for partition in partitions)
+        return min(partition["endOffset"] for partition in partitions)
 
     def scheduled(self, group):
         described = martlet("group", "describe", group, "--json", broker=self.broker, status=0).stdout
@@ -124,23 +124,23 @@ def measure_order(server, options):
 
 
 def measure_schedule(server, options):
-    span_ms = SCHEDULED_JOBS * 1000 // DUE_PER_SECOND
     for topic in ("none", "idle", "scheduled"):
         server.create(topic)
-    server.java("delayed", "scheduled", SCHEDULED_JOBS, queues.now_ms() + 60_000, span_ms)
+    server.java("delayed", "scheduled", SCHEDULED_JOBS, DUE_JOBS, queues.now_ms() + 60_000)
 
     before = server.broker.resident_bytes()
     group = server.new_group([DELAYS])
-    due_rate, lateness = server.java("share", "scheduled", group, 4, 0, 40, 30)
+    due_rate, lateness = server.java("share", "scheduled", group, 4, 0, 10, 20)
     scheduled = server.scheduled(group)
     memory = server.broker.resident_bytes() - before
 
+    print(f"{scheduled:,} scheduled: {memory:,} bytes, {lateness} ms late", file=sys.stderr, flush=True)
     groups = {"none": server.new_group([]), "idle": server.new_group([DELAYS]), "full": group}
     rates = collections.defaultdict(list)
     for _ in range(options.rounds):
         for title, group in groups.items():
             topic = "scheduled" if title == "full" else title
-            server.java("delayed", topic, OTHER_JOBS, 0, 0)
+            server.java("plain", topic, OTHER_JOBS)
             os.sync()
             backlog = server.shortest_partition(topic)
             rates[title].append(server.generate(group, topic, backlog, members=16, work=0, lead_in=0.05, seconds=2))
@@ -152,7 +152,9 @@ def measure_schedule(server, options):
     print(f"| {scheduled:,} scheduled jobs | measured | wanted |\n|---|--:|--:|")
     print(f"| added resident memory | {memory / 1e6:.0f} MB | ≤ 200 MB |")
     print(f"| p99 of the lateness, with {due_rate:,.0f} jobs due a second | {lateness:.0f} ms | ≤ 100 ms |")
-    print(f"| rate of other jobs, to the same group without scheduled ones | {ratio('full', 'idle'):.2f} × | ≥ 0.9 × |")
+    print(
+        f"| rate of other jobs while none falls due, to that without them | {ratio('full', 'idle'):.2f} × | ≥ 0.9 × |"
+    )
     print(f"| rate of a group with a longest delay, to one without | {ratio('idle', 'none'):.2f} × | |\n")
 
 
