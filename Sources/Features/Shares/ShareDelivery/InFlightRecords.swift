@@ -75,7 +75,8 @@ public struct InFlightRecords: Equatable, Sendable {
     var unreached: LogScan?
     /// nil until the first `adopt`.
     var adoptedRules: DeferralRules?
-    private var knownLogStartOffset: Int64 = 0
+    /// As of the last `skipDeleted`.
+    private(set) var knownLogStartOffset: Int64 = 0
 
     public init(startingAt offset: Int64) { nextOffset = offset }
 

@@ -46,6 +46,9 @@ extension InFlightRecords {
 
     /// Takes a scan that begins at an offset from `nextScanOffset`. The state may have changed since.
     public mutating func apply(_ scan: LogScan, for purpose: LogScan.Purpose) {
+        // A scheduled record that was deleted during the scan would hold up its key until its time.
+        var scan = scan
+        scan.records = scan.records.drop { $0.offset < knownLogStartOffset }
         var missing: Int64 = 0
         switch purpose {
         case .newRecords:

@@ -111,7 +111,7 @@ struct KeyQueue: Equatable, Sendable {
         let length = try cursor.varlong(atLeast: 1, atMost: waitingDistance)
         let first = nextOffset - waitingDistance
         uncached = first..<first + length
-        waitingCount = try cursor.varlong(atLeast: 0, atMost: length)
+        waitingCount = try cursor.varlong(atLeast: 0, atMost: nextOffset)
         let time = try cursor.varlong(atLeast: 0, atMost: .max)
         if time > 0 { dueTime = time }
     }
@@ -125,7 +125,8 @@ struct KeyQueue: Equatable, Sendable {
         }
         writer.writeVarlong(nextOffset - offsets.lowerBound)
         writer.writeVarlong(offsets.length)
-        writer.writeVarlong(min(waitingCount, offsets.length))
+        // It can exceed the offsets, since deleted records leave the count only when they are reported.
+        writer.writeVarlong(min(waitingCount, nextOffset))
         writer.writeVarlong(dueTime ?? 0)
     }
 }

@@ -31,6 +31,9 @@ struct ScheduleSpan: Equatable, Sendable {
         /// The records before `position` that are still scheduled.
         var count: Int64 = 0
         var firstOffset: Int64?
+
+        /// False for a record that the scan has passed in vain, because the log has lost it.
+        func hasCounted(_ record: ScheduledRecord) -> Bool { record.offset < position && found.mayContain(record) }
     }
 
     /// Records are looked for so long before they are due.
@@ -88,7 +91,7 @@ struct ScheduleSpan: Equatable, Sendable {
         guard let record = cached.popFirst() else { preconditionFailure("only a record in memory can be due") }
         watermark = record
         count = max(count - 1, 0)
-        if let position = rescan?.position, record.offset < position { rescan?.count -= 1 }
+        if rescan?.hasCounted(record) == true { rescan?.count -= 1 }
     }
 
     /// Forgets the records from `end` on. The span has to begin before that.
@@ -195,6 +198,13 @@ private struct EarliestRecords: Equatable, Sendable {
 
     /// Makes a cache that has none of the set's records.
     init(noneDueBefore time: Int64) { horizon = ScheduledRecord(due: time, offset: -1) }
+
+    /// Whether the set may have the record. The cache has to be sorted.
+    func mayContain(_ record: ScheduledRecord) -> Bool {
+        if let horizon, record >= horizon { return true }
+        let index = records.partitionPoint { $0 >= record }
+        return index < records.endIndex && records[index] == record
+    }
 
     mutating func insert(_ record: ScheduledRecord) {
         if let horizon, record >= horizon { return }
