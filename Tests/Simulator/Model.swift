@@ -19,6 +19,7 @@ package enum Model: String, CaseIterable, Sendable {
     case combined
     case slowMirrors
     case orderedQueues
+    case returningReplicas
     case deferral
     case backup
     case tiering
@@ -45,6 +46,7 @@ package enum Model: String, CaseIterable, Sendable {
         case .combined: try outcome(in: CombinedModelRun(seed: seed))
         case .slowMirrors: try outcome(in: CombinedModelRun(seed: seed, focus: .slowMirrors))
         case .orderedQueues: try outcome(in: CombinedModelRun(seed: seed, focus: .orderedQueues))
+        case .returningReplicas: try outcome(in: CombinedModelRun(seed: seed, focus: .returningReplicas))
         case .deferral: try outcome(in: DeferralModelRun(seed: seed))
         case .backup: try outcome(in: BackupModelRun(seed: seed))
         case .tiering: try outcome(in: BackupModelRun(seed: seed, isTiered: true))

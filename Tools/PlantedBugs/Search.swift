@@ -27,7 +27,10 @@ struct Search {
     let firstSeed: UInt64
 
     /// Seconds of the processor. A seed of `combined` takes about twenty, and only one in thirty finds its rarest bug.
-    var limit: Double { [.combined, .slowMirrors, .orderedQueues, .backup, .tiering].contains(model) ? 1_800 : 300 }
+    var limit: Double {
+        let slowModels: [Model] = [.combined, .slowMirrors, .orderedQueues, .returningReplicas, .backup, .tiering]
+        return slowModels.contains(model) ? 1_800 : 300
+    }
 
     /// Looks for the bug in a child process.
     ///
@@ -128,13 +131,14 @@ extension PlantedBug {
             [.transactions]
         case .followerAppendsAfterRevert: [.combined]
         case .slowMirrorDoesNotProbe: [.slowMirrors]
+        case .returningReplicaKeepsLog: [.returningReplicas]
         case .currentRecordOfKeyNotStored, .fullKeyCacheSkipsRecords, .nextRecordOfKeyIgnoresItsTime,
             .watermarkIgnoresOffset:
             [.deferral, .orderedQueues]
         case .scheduleSpanOutlivesRules, .scheduleTrustsClock: [.deferral]
         case .markersBeforeDecisionIsStored: [.crashPoints]
         case .sharePositionOutlivesLog, .resetForgetsAddedPartitions: [.combined]
-        case .compactionOvertakesRoll, .returningReplicaKeepsLog, .mirrorKeepsEligibleReplicas,
+        case .compactionOvertakesRoll, .mirrorKeepsEligibleReplicas,
             .shareStartChosenAgain, .shareDeliversAbortedRecords, .acceptAcknowledgedBeforeStored,
             .acquiredRecordsNotStored, .archivingRecordsNotStored, .failedDeadLetterTakenForWritten:
             [.combined]

@@ -22,6 +22,8 @@ package final class CombinedModelRun: ModelRun {
         case slowMirrors
         /// The only workload is the `OrderedQueueWorkload`.
         case orderedQueues
+        /// The only operation moves a compacted partition off a broker and back, so that the broker misses tombstones.
+        case returningReplicas
     }
 
     package static let lives = 4
@@ -33,6 +35,7 @@ package final class CombinedModelRun: ModelRun {
         "connections.max.idle.ms": "60000", "log.cleaner.backoff.ms": "1000",
     ]
 
+    private let focus: Focus?
     private let driver: SimulationDriver
     private let sites: [Site]
     /// The mirror in `target` has the name of its source.
@@ -71,6 +74,7 @@ package final class CombinedModelRun: ModelRun {
     package convenience init(seed: UInt64) throws { try self.init(seed: seed, focus: nil) }
 
     package init(seed: UInt64, focus: Focus?) throws {
+        self.focus = focus
         var generator = SeededGenerator(seed: seed)
         smallThresholds = Threshold.small(withSeed: seed)
         driver = SimulationDriver(seed: generator.next())
@@ -103,7 +107,11 @@ package final class CombinedModelRun: ModelRun {
         mirrors = Array([(east, west), (west, east)].shuffled(using: &generator).prefix(generator.chance(0.5) ? 1 : 2))
         catalogs = sites.map(Catalog.init)
         let mixture = Operation.allCases.filter { _ in generator.chance(0.5) } + [.slowDisk, .addToCatalog]
-        operations = focus == .slowMirrors ? [.throttleMirror] : mixture
+        switch focus {
+        case .slowMirrors: operations = [.throttleMirror]
+        case .returningReplicas: operations = [.moveAwayAndBack]
+        case .orderedQueues, nil: operations = mixture
+        }
         self.generator = generator
         if let backup, (seed / 16).isMultiple(of: 2) {
             tiering = TieringWorkload(in: sites[backup.site], history: history, driver, seed: ~seed)
@@ -296,6 +304,10 @@ extension CombinedModelRun {
             case .catchUpOnNearlyFullDisk: try catchUpOnNearlyFullDisk(member)
             case .failingDisk: trouble(member, .failing)
             case .move: try move(anyPartition(in: site), in: site)
+            case .moveAwayAndBack where focus == .returningReplicas:
+                try moveAwayAndBack(TopicPartition(topic: site.topics.compacted, partition: 0), from: member, in: site)
+                // With a second broker down, the next move would meet no writes.
+                try repair()
             case .moveAwayAndBack: try moveAwayAndBack(anyPartition(in: site), from: member, in: site)
             case .deleteRecords: try site.deleteSomeRecords(noting: history, using: &generator)
             case .changeSetting: try changeSetting(in: site)
