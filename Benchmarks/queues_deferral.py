@@ -137,8 +137,12 @@ def measure_schedule(server, options):
     print(f"{scheduled:,} scheduled: {memory:,} bytes, {lateness} ms late", file=sys.stderr, flush=True)
     groups = {"none": server.new_group([]), "idle": server.new_group([DELAYS]), "full": group}
     rates = collections.defaultdict(list)
+    titles = collections.deque(groups)
     for _ in range(options.rounds):
-        for title, group in groups.items():
+        # The disk is busier in the later runs of a round, so the groups take turns in going first.
+        titles.rotate()
+        for title in titles:
+            group = groups[title]
             topic = "scheduled" if title == "full" else title
             server.java("plain", topic, OTHER_JOBS)
             os.sync()
