@@ -22,6 +22,9 @@ extension SharePartitionValue {
         self.logHistory = logHistory
     }
 
+    /// Whether records wait for their time or for their key. Only then does the state have a `lagStartOffset`.
+    public var hasDeferredRecords: Bool { lagStartOffset >= 0 }
+
     /// The stored history. Earlier builds stored none, but a state that a leader has claimed names that leader's epoch.
     public var effectiveLogHistory: ShareLogHistory {
         if let logHistory { return logHistory }

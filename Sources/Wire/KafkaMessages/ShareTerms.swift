@@ -56,6 +56,8 @@ public enum BlockedKeyReason: Int8, Sendable {
 /// Martlet's own header, by which a record names the time before which a share group does not get it.
 public enum DeliverAtHeader {
     public static let name = "martlet-deliver-at"
+    /// Why a record is not delivered again in place.
+    public static let notDueMessage = "The record is not due, by its header \(name) or by the group's fixed delay."
 
     /// Returns the header's value for a time in milliseconds since 1970: its decimal digits.
     public static func value(for time: Int64) -> [UInt8] { Array(String(max(time, 0)).utf8) }

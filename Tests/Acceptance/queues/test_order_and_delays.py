@@ -36,6 +36,11 @@ BLOCKING = "martlet.share.order.on.dead=block"
 HOUR = 3_600_000
 DELAYS = f"martlet.share.delay.max.ms={24 * HOUR}"
 
+OPEN_AUTHORIZER = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": "true",
+}
+
 
 @pytest.fixture
 def broker(make_broker):
@@ -58,6 +63,17 @@ def add(queue, *jobs):
 def restart(broker):
     broker.kill()
     broker.start()
+
+
+def compact_away(queue, number):
+    """Turns compaction on, and writes other jobs until it has removed this one."""
+    queue.set("cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01", topic="jobs")
+
+    def is_removed():
+        add(queue, (9, "filler"))
+        return str(number).encode() not in column(http_api.consume(queue.servers, "jobs"), "value")
+
+    wait_until(is_removed, interval=0.2)
 
 
 def blocked(queue):
@@ -259,9 +275,21 @@ def test_a_redrive_in_place_is_not_early(broker, queue):
     queue.set(DELAYS)
     add(queue, (0, None, now_ms() + 25 * HOUR), (1, None, "soon"))
     wait_until(lambda: offered(broker) == [] and state(queue)["dead"] == 2)
-    result = Api(broker).post("/groups/workers/redrive", inPlace=True)
-    assert (result["count"], column(result["refused"], "record")) == (1, ["jobs-0@0"])
+    for is_dry_run in (True, False):
+        result = Api(broker).post("/groups/workers/redrive", inPlace=True, dryRun=is_dry_run)
+        assert (result["count"], column(result["refused"], "record")) == (1, ["jobs-0@0"])
     assert numbers(take(broker, 1)) == [1] and offered(broker) == []
+
+
+def test_a_redrive_in_place_waits_for_the_fixed_delay(broker, queue):
+    queue.set(f"retention.ms={HOUR}", topic="jobs")
+    queue.set(f"martlet.share.delay.ms={2 * HOUR}")
+    queue.add([0])
+    wait_until(lambda: offered(broker) == [] and state(queue)["dead"] == 1)
+    for is_dry_run in (True, False):
+        result = Api(broker).post("/groups/workers/redrive", inPlace=True, dryRun=is_dry_run)
+        assert (result["count"], column(result["refused"], "record")) == (0, ["jobs-0@0"])
+    assert offered(broker) == []
 
 
 def test_a_frequent_key_does_not_starve_another(broker, queue):
@@ -297,15 +325,53 @@ def test_aborted_and_compacted_jobs_free_their_keys(broker, queue):
     add(queue, (1, "ann"), (2, "ann"), (3, "ann"))
     held = take(broker, 1)
     assert numbers(held) == [1]
-    queue.set("cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01", topic="jobs")
-
-    def is_compacted():
-        add(queue, (9, "filler"))
-        return b"2" not in column(http_api.consume(broker, "jobs"), "value")
-
-    wait_until(is_compacted, interval=0.2)
+    compact_away(queue, 2)
     acknowledge(broker, accept=held)
     assert numbers(job for job in take(broker, 2) if job["key"] == "ann") == [3]
+
+
+def test_a_python_worker_is_not_given_a_job_that_compaction_has_removed_from_its_batch(broker, queue):
+    """librdkafka 2.16.0 does not acknowledge a response whose acquired offsets all lack a record."""
+    queue.set(ORDERED, "share.record.lock.duration.ms=60000")
+    queue.producer = http_api.producer(broker, **{"linger.ms": 1000})
+    add(queue, (0, "bob"), (1, "ann"), (2, "ann"), (3, "ann"))
+    bob, ann = take(broker, 2)
+    acknowledge(broker, accept=[bob])
+    queue.producer = http_api.producer(broker)
+    compact_away(queue, 2)
+    add(queue, (10, "filler"))
+    with queues.consumer(broker.address) as worker:
+        while (10, 1) not in queues.work(worker, 1):
+            pass
+        acknowledge(broker, accept=[ann])
+        assert queues.work(worker, 1) == [(3, 1)]
+    assert state(queue)["dead"] == 0
+
+
+def test_an_uncommitted_job_holds_up_no_earlier_one_after_a_change_of_the_isolation(broker, queue):
+    queue.set(ORDERED)
+    add(queue, (0, "ann"), (1, "ann"))
+    held = take(broker, 1)
+    transaction = http_api.open_transaction(broker, "t", "jobs", [{"value": "2", "key": "bob"}])
+    acknowledge(broker, release=take(broker, 1))
+    queue.set("share.isolation.level=read_committed")
+    # This wait also makes the uncommitted job the one that has been available for longest.
+    assert offered(broker) == []
+    acknowledge(broker, accept=held)
+    assert numbers(take(broker, 1)) == [1]
+    transaction.commit_transaction(60)
+    assert numbers(take(broker, 1)) == [2]
+
+
+@nightly
+def test_doctor_reports_a_state_that_is_too_large_to_store(broker, queue):
+    queue.set(ORDERED, DELAYS)
+    assert offered(broker) == []
+    queue.set("max.message.bytes=5000", topic="__consumer_offsets")
+    add(queue, *[(job, f"key-{job}", now_ms() + HOUR) for job in range(1_000)], (1_000, "ann"))
+    wait_until(lambda: "max.message.bytes of __consumer_offsets" in " ".join(run(broker, "doctor").stdout.split()))
+    queue.set("max.message.bytes=1000000", topic="__consumer_offsets")
+    assert numbers(take(broker, 1)) == [1_000]
 
 
 def test_a_redrive_selects_by_time_and_record_and_reaches_one_group(broker, queue):
@@ -376,12 +442,49 @@ def acquired_records(connection):
 
 
 @nightly
+@pytest.mark.parametrize("resource", [["--group", "workers"], ["jobs"]], ids=["group", "topic"])
+def test_skip_and_redeliver_need_the_permissions_of_a_worker(make_broker, resource):
+    broker = make_broker(settings=queues.SETTINGS | OPEN_AUTHORIZER).start()
+    queue = queues.Queue(broker)
+    queue.set(ORDERED, BLOCKING)
+    add(queue, (0, "ann"), (1, "ann"))
+    acknowledge(broker, reject=take(broker, 1))
+    wait_until(lambda: blocked(queue) == [("ann", 0, "dead", 1)])
+
+    queue.call("acl", "grant", "ANONYMOUS", "describe", *resource)
+    for command in ("skip", "redeliver"):
+        assert "AUTHORIZATION_FAILED" in run(broker, "group", command, "workers", "jobs-0@0", status=1).stderr
+    queue.call("acl", "grant", "ANONYMOUS", "read", *resource)
+    assert blocked(queue) == [("ann", 0, "dead", 1)] and offered(broker) == []
+
+
+@nightly
+def test_a_leader_that_cannot_load_the_state_does_not_say_that_a_key_is_free(request, tmp_path):
+    with Cluster(tmp_path, queues.REPLICATED) as cluster:
+        request.node.brokers = cluster.brokers
+        queue = queues.Queue(cluster, replicas=3)
+        queue.set(ORDERED, BLOCKING)
+        leader = cluster.brokers[Api(cluster.brokers[0]).get("/topics/jobs")["partitions"][0]["leader"] - 1]
+        other = next(broker for broker in cluster.brokers if broker is not leader)
+        add(queue, (0, "ann"), (1, "ann"))
+        acknowledge(other, reject=take(other, 1))
+        wait_until(lambda: blocked(queue) == [("ann", 0, "dead", 1)])
+
+        # With two brokers the state can still be described, but the next leader's claim cannot be written.
+        queue.set("min.insync.replicas=3", topic="__consumer_offsets")
+        leader.stop()
+        refused = run(other, "group", "skip", "workers", "jobs-0@0", status=1)
+        assert "cannot load the group's state" in refused.stderr
+
+        leader.start()
+        cluster.heal()
+        wait_until(lambda: run(other, "group", "skip", "workers", "jobs-0@0").returncode == 0)
+        assert numbers(take(other, 1)) == [1]
+
+
+@nightly
 def test_a_waiting_fetch_loses_its_jobs_with_its_permission(make_broker):
-    settings = {
-        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        "allow.everyone.if.no.acl.found": "true",
-    }
-    broker = make_broker(settings=queues.SETTINGS | settings).start()
+    broker = make_broker(settings=queues.SETTINGS | OPEN_AUTHORIZER).start()
     queue = queues.Queue(broker)
     queue.set("share.record.lock.duration.ms=60000")
     queue.add([0])

@@ -181,7 +181,7 @@ package struct DeferralModelRun: ModelRun {
             maxRecords: .random(in: 1...20, using: &generator), batchSize: 0, splitsBatches: true)
         var acquisition = ShareContenders<Int>().beginAcquisition(
             by: "worker", demand: demand, of: records, below: log.end, now: now, rules: rules)
-        var position = records.firstOffsetToAcquire(now: now)
+        var position = records.firstOffsetToAcquire(below: log.end, now: now)
         while let next = records.nextAvailable(from: position, for: acquisition, now: now, rules: rules)?.lowerBound,
             next < log.end
         {

@@ -36,8 +36,9 @@ package struct RecordRange: Equatable, CustomStringConvertible, Sendable {
 }
 
 extension GroupAdmin {
-    /// So many keys of a group are read for a report, and so many bytes of each are kept.
-    private static let maximumShownKeys = 20
+    /// So many blocked keys of a group are read for a report, in the order of `BlockedKey.isListed(before:)`.
+    package static let maximumShownKeys = 20
+    /// So many bytes of each are kept.
     private static let maximumKeyBytes = 200
 
     /// Has a share group skip or get again one record. It needs READ on the group and on the topic.

@@ -48,8 +48,9 @@ package struct SessionlessMember {
         send(acknowledgements, to: .leader(partition)) { error in
             guard let error else { return completion([:]) }
             if error.code == .broker(.coordinatorLoadInProgress) {
-                // The state of a deleted group never loads. A leader without the state has no locks.
-                guard client.loop.now < loadDeadline else { return failAll(with: .lockLost(partition.description)) }
+                guard client.loop.now < loadDeadline else {
+                    return completion(types.mapValues { .stateNotLoaded(for: $0, in: partition) })
+                }
                 _ = client.loop.schedule(after: Self.loadRetryDelay) {
                     acknowledge(types, in: key, loadDeadline: loadDeadline, completion: completion)
                 }
@@ -94,6 +95,16 @@ package struct SessionlessMember {
 }
 
 extension ClientError {
+    /// The state of a deleted group never loads. A leader without the state has no locks, so a worker has lost its own.
+    /// Which records block their keys is not known then.
+    fileprivate static func stateNotLoaded(for acknowledgement: ShareAcknowledgement, in partition: TopicPartition)
+        -> ClientError
+    {
+        guard case .resolution = acknowledgement else { return .lockLost(partition.description) }
+        return ClientError(
+            .broker(.coordinatorLoadInProgress), "the leader of \(partition) cannot load the group's state; try again")
+    }
+
     /// Whether an acknowledgement has failed because its member does not hold the record. A new leader that does not know
     /// of the delivery says INVALID_REQUEST.
     package var isAboutEndedLock: Bool { code == .broker(.invalidRecordState) || code == .broker(.invalidRequest) }

@@ -32,6 +32,8 @@ struct DeadLetter {
     var state = State.needsOriginal
     /// When the letter was written, in milliseconds since 1970.
     let timestamp: Int64
+    /// The timestamp of its record, once that has been read from its topic.
+    private(set) var originalTimestamp: Int64?
     /// The letter's copy, while the original has to be compared with it.
     private var copy: ProducerRecord?
     /// The fields of the header that Martlet gives each letter without a copy: the topic's id and, if the broker has read the
@@ -99,7 +101,9 @@ struct DeadLetter {
             } else {
                 found.starts(with: identity)
             }
-        if isSame { adopt(original) }
+        guard isSame else { return }
+        originalTimestamp = original.timestamp
+        adopt(original)
     }
 
     private mutating func adopt(_ content: ConsumedRecord) {

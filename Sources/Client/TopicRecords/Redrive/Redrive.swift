@@ -122,10 +122,12 @@ package final class Redrive {
             let copiesRecords = setting("errors.deadletterqueue.copy.record.enable").lowercased() == "true"
             let blocksKeys =
                 setting("martlet.share.order") == "key" && setting("martlet.share.order.on.dead") == "block"
+            let fixedDelayMs = Int64(setting("martlet.share.delay.ms")) ?? 0
+            let longestDelayMs = Int64(setting("martlet.share.delay.max.ms")) ?? 0
             let described = orFail(completion) { (shares: [TopicPartition: ShareProgress]) in
                 let group = RedrivenGroup(
-                    name: name, deadLetterTopic: topic, copiesRecords: copiesRecords,
-                    topics: Set(shares.keys.map(\.topic)),
+                    name: name, deadLetterTopic: topic, copiesRecords: copiesRecords, fixedDelayMs: fixedDelayMs,
+                    allowsDelayHeaders: longestDelayMs > 0, topics: Set(shares.keys.map(\.topic)),
                     blockingOffsets: blocksKeys ? shares.mapValues(\.blockingOffsets) : nil)
                 completion(.success(group))
             }

@@ -35,6 +35,10 @@ struct RedrivenGroup {
     let name: String
     let deadLetterTopic: String
     let copiesRecords: Bool
+    /// The delay of every record, in milliseconds.
+    let fixedDelayMs: Int64
+    /// Whether it has a longest delay, so that the header `martlet-deliver-at` counts.
+    let allowsDelayHeaders: Bool
     /// What it reads, as far as the user may see that. A forged letter must not direct a record anywhere else.
     let topics: Set<String>
     /// The offsets of the dead records that block their keys; nil for a group that lets such keys go on.

@@ -1,6 +1,7 @@
 import Admin
 import Bytes
 import KafkaClientCore
+import KafkaConnections
 import KafkaMessages
 import KafkaProtocol
 import Records
@@ -18,6 +19,8 @@ final class RedriveStep {
     private static let maximumBytes = 1 << 20
     /// What an original counts before it is read.
     private static let assumedOriginalBytes = 10 << 10
+    /// A leader may have to download each of these records from a bucket before it responds.
+    private static let redeliveriesInRequest = 32
 
     private(set) var letters: [DeadLetter] = []
     /// How many letters without a copy the filter has left out.
@@ -136,7 +139,7 @@ final class RedriveStep {
         }
         switch mode {
         case .dryRun where options.isInPlace:
-            for index in ready { letters[index].state = .sent }
+            for index in ready { letters[index].state = forecastInPlace(letters[index]) }
             commit(completion: completion)
         case .dryRun:
             forecast(ready, completion: orFail(completion) { [self] in commit(completion: completion) })
@@ -165,26 +168,48 @@ final class RedriveStep {
         RefusalForecast.load(for: topics.sorted(), client: client, completion: loaded)
     }
 
+    /// A leader refuses a record that is not due. It goes by its own clock, so the forecast may be a little off.
+    private func forecastInPlace(_ letter: DeadLetter) -> DeadLetter.State {
+        let now = client.loop.wallClockMs
+        let header = letter.record?.headers.last { $0.key.elementsEqual(DeliverAtHeader.name.utf8) }
+        let requestedTime = header?.value.flatMap(DeliverAtHeader.time) ?? 0
+        let waitsForHeader = group.allowsDelayHeaders && requestedTime > now
+        let waitsForFixedDelay = group.fixedDelayMs > 0 && (letter.originalTimestamp ?? 0) > now &- group.fixedDelayMs
+        guard waitsForHeader || waitsForFixedDelay else { return .sent }
+        return .failed(ClientError(.broker(.invalidRequest), DeliverAtHeader.notDueMessage))
+    }
+
     /// Has the leaders of the records' partitions deliver them to the group again.
     private func redeliver(_ indices: [Int], completion: @escaping () -> Void) {
         let byPartition = Dictionary(grouping: indices) { letters[$0].source }
-        let member = SessionlessMember(client: client, group: group.name)
         let ends = ResultCollector<Void>(count: byPartition.count) { _ in completion() }
         for (position, (partition, indices)) in byPartition.enumerated() {
-            var actions: [Int64: ShareAcknowledgement] = [:]
-            for index in indices { actions[letters[index].sourceOffset] = .resolution(action(for: letters[index])) }
-            let topicID = client.metadata.topics[partition.topic]?.id ?? .zero
-            member.acknowledge(actions, in: PartitionKey(topicID: topicID, partition: partition.partition)) {
-                [self] errors in
-                for index in indices {
-                    switch errors[letters[index].sourceOffset] {
-                    case nil: letters[index].state = .sent
-                    case let error? where error.code == .broker(.invalidRecordState): letters[index].state = .resolved
-                    case let error?: letters[index].state = .failed(error)
-                    }
+            redeliver(indices[...], in: partition) { ends.put((), at: position) }
+        }
+    }
+
+    private func redeliver(_ indices: ArraySlice<Int>, in partition: TopicPartition, completion: @escaping () -> Void) {
+        guard !indices.isEmpty else { return completion() }
+        let requested = indices.prefix(Self.redeliveriesInRequest)
+        let rest = indices.dropFirst(requested.count)
+        var actions: [Int64: ShareAcknowledgement] = [:]
+        for index in requested { actions[letters[index].sourceOffset] = .resolution(action(for: letters[index])) }
+        let topicID = client.metadata.topics[partition.topic]?.id ?? .zero
+        let key = PartitionKey(topicID: topicID, partition: partition.partition)
+        SessionlessMember(client: client, group: group.name).acknowledge(actions, in: key) { [self] errors in
+            for index in requested {
+                switch errors[letters[index].sourceOffset] {
+                case nil: letters[index].state = .sent
+                case let error? where error.code == .broker(.invalidRecordState): letters[index].state = .resolved
+                case let error?: letters[index].state = .failed(error)
                 }
-                ends.put((), at: position)
             }
+            // An error that is not about a single record would meet each further request, perhaps after a long wait.
+            guard let error = errors.values.first(where: { !$0.isAboutEndedLock }) else {
+                return redeliver(rest, in: partition, completion: completion)
+            }
+            for index in rest { letters[index].state = .failed(error) }
+            completion()
         }
     }
 

@@ -70,7 +70,7 @@ extension GroupMachine {
             guard let topic = store.image.topics[key.topic] else { continue }
             var partition = MeasuredGroup.Partition(
                 topic: Name(topic.name), partition: key.partition, committed: state.startOffset)
-            if state.lagStartOffset >= 0 {
+            if state.hasDeferredRecords {
                 partition.backlog = MeasuredGroup.ShareBacklog(
                     firstOffset: state.lagStartOffset, nextOffset: state.nextOffset, earlierCount: state.unfinishedCount
                 )

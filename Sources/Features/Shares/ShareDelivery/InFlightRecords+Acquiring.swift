@@ -11,15 +11,15 @@ extension InFlightRecords {
         return retries + max(end - nextOffset, 0)
     }
 
-    /// The offset at which a fetch begins to look for records.
+    /// The offset at which a fetch begins to look for records, of which it may read those below `end`.
     ///
     /// That is the start, except in a group with deferrals whose workers are behind. There it is the record that has been
     /// available for the longest time. Otherwise a frequent key with a backlog would always have the lowest offset, and a
     /// worker that takes one record at a time would get no other key.
-    public func firstOffsetToAcquire(now: Int64) -> Int64 {
+    public func firstOffsetToAcquire(below end: Int64, now: Int64) -> Int64 {
         guard deferralRules.needsScan else { return 0 }
         var oldest = (offset: Int64(0), availableSince: now - Self.starvationMs)
-        for range in ranges {
+        for range in ranges where range.offsets.lowerBound < end {
             guard case .available(let since) = range.state, since < oldest.availableSince else { continue }
             oldest = (range.offsets.lowerBound, since)
         }

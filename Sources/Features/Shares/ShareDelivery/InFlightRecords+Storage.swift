@@ -51,13 +51,13 @@ extension InFlightRecords {
         }
         value.ranges = writer.bytes
         value.writeTimestamp = wall
-        value.startOffset = startOffset
         value.nextOffset = nextOffset
         value.deadCount = deadCount
         value.rewoundCount = rewoundCount
         value.deletedCount = deletedCount
 
         let deferred = deferralReport(wall: wall)
+        value.startOffset = min(firstInFlightOffset, deferred.startOffset)
         value.unfinishedCount = count { !$0.isBlocking } &+ deferred.lagCount
         value.retryCount = count { $0.isWaitingForDelivery && !$0.isUndelivered }
         value.archivingCount = count { $0.isArchiving }

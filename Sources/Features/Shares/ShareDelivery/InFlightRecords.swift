@@ -85,11 +85,11 @@ public struct InFlightRecords: Equatable, Sendable {
 
     /// No unfinished record has a lower offset. Unless records are deferred, it is the first unfinished one.
     public var startOffset: Int64 {
-        let firstWaiting = keys.queues.values.lazy.compactMap(\.waitingOffsets?.lowerBound).min()
-        return min(firstInFlightOffset, schedule.startOffset ?? .max, firstWaiting ?? .max)
+        // The report's offset does not depend on the time.
+        min(firstInFlightOffset, deferralReport(wall: 0).startOffset)
     }
 
-    private var firstInFlightOffset: Int64 { ranges.first?.offsets.lowerBound ?? nextOffset }
+    var firstInFlightOffset: Int64 { ranges.first?.offsets.lowerBound ?? nextOffset }
 
     /// Why the first record has died that waits for its dead letter; nil if none does.
     public var firstDeadReason: DeadReason? {

@@ -6,8 +6,6 @@ import KafkaMessages
 import PlainText
 
 extension GroupReport {
-    private static let maximumShownKeys = 20
-
     /// The partitions of a share group, who holds what, which keys are blocked, and why records wait.
     var shareText: String {
         let tables = [sharePartitionTable, holderTable, blockedKeyTable].filter { !$0.isEmpty }
@@ -64,7 +62,7 @@ extension GroupReport {
         }
         all.sort { $0.blocked.isListed(before: $1.blocked) }
         var table = TextTable(["blocked key", "by record", "which is", "waiting"], indentation: 2)
-        for (partition, blocked) in all.prefix(Self.maximumShownKeys) {
+        for (partition, blocked) in all.prefix(GroupAdmin.maximumShownKeys) {
             let key = blocked.key.map { String(decoding: $0, as: UTF8.self) } ?? "-"
             table.append([key, "\(partition)@\(blocked.offset)", blocked.reason.text, "\(blocked.waiting)"])
         }
@@ -73,8 +71,8 @@ extension GroupReport {
 
     private var unshownKeysNote: String? {
         let count = rows.reduce(0) { $0 + ($1.share?.details?.deferral?.blockedKeyCount ?? 0) }
-        guard count > Self.maximumShownKeys else { return nil }
-        return "and \(counted(count - Self.maximumShownKeys, "more blocked key"))"
+        guard count > GroupAdmin.maximumShownKeys else { return nil }
+        return "and \(counted(count - GroupAdmin.maximumShownKeys, "more blocked key"))"
     }
 
     private func shareNotes(of row: Row) -> [String] {

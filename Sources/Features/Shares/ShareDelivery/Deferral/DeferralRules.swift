@@ -47,20 +47,25 @@ public struct DelayRules: Equatable, Sendable {
 
     public var isEnabled: Bool { fixed > 0 || longest > 0 }
 
+    /// The later of the fixed delay's end and the header's time, without any limit; nil for a record with neither.
+    func dueTime(of record: ScannedRecord) -> Int64? {
+        let fixedEnd = fixed > 0 ? record.timestamp + fixed : nil
+        guard longest > 0, case .at(let requested) = record.requestedTime else { return fixedEnd }
+        return max(fixedEnd ?? 0, requested)
+    }
+
     func deliveryTime(of record: ScannedRecord) -> DeliveryTime {
-        var due = fixed > 0 ? record.timestamp + fixed : nil
         switch record.requestedTime {
         case .unreadable:
             return .never(.unreadable)
         case .invalid where longest > 0:
             return .never(.invalidTime)
-        case .at(let requested) where longest > 0:
-            guard requested - record.timestamp <= longest else { return .never(.beyondLongestDelay) }
-            due = max(due ?? 0, requested)
+        case .at(let requested) where longest > 0 && requested - record.timestamp > longest:
+            return .never(.beyondLongestDelay)
         case .absent, .invalid, .at:
             break
         }
-        guard let due else { return .immediately }
+        guard let due = dueTime(of: record) else { return .immediately }
         guard due - record.timestamp < retention else { return .never(.beyondRetention) }
         return .at(due)
     }

@@ -18,6 +18,9 @@ extension InFlightRecords {
     /// Whether a record waits for its time or for its key.
     public var hasDeferredRecords: Bool { !schedule.isEmpty || !keys.isEmpty }
 
+    /// When the first scheduled record is due. The time has passed if that record waits for room among the admitted.
+    public var firstDueTime: Int64? { nextDueTime(after: .min) }
+
     /// The first time after `wall` at which a span or a key has its next record due.
     public func nextDueTime(after wall: Int64) -> Int64? {
         var next = keys.nextDueTime.flatMap { $0 > wall ? $0 : nil }
@@ -70,14 +73,10 @@ extension InFlightRecords {
         return Set(pending.map(\.offset))
     }
 
-    /// The offsets of the scan's records whose headers ask for a later time, even if that is later than the group allows.
+    /// The offsets of the scan's records whose time has not come, even if it is later than the group allows.
     public func earlyOffsets(in scan: LogScan, wall: Int64) -> Set<Int64> {
-        guard deferralRules.delays.longest > 0 else { return [] }
-        var early: Set<Int64> = []
-        for record in scan.records {
-            if case .at(let time) = record.requestedTime, time > wall { early.insert(record.offset) }
-        }
-        return early
+        let early = scan.records.filter { (deferralRules.delays.dueTime(of: $0) ?? wall) > wall }
+        return Set(early.map(\.offset))
     }
 
     // MARK: Admitting
@@ -178,13 +177,15 @@ extension InFlightRecords {
         return hasRoomForRange ? nil : "\(ranges.count) ranges of records are dead or retrying, which is the limit"
     }
 
-    /// Counts and lists the deferred records. Its cost grows with the number of keys.
+    /// Counts the deferred records. Its cost grows with the number of keys.
     public func deferralReport(wall: Int64) -> DeferralReport {
         var report = DeferralReport()
+        report.startOffset = schedule.startOffset ?? .max
         report.scheduledCount = schedule.count(dueAfter: wall)
         report.lagCount = schedule.count - report.scheduledCount
         report.nextDueTime = schedule.nextDueTime
-        for queue in keys.queues.values {
+        for queue in keys.queues.values where queue.hasWaitingRecords {
+            report.startOffset = min(report.startOffset, queue.waitingOffsets?.lowerBound ?? .max)
             if queue.current == nil, let due = queue.dueTime, due > wall {
                 report.scheduledCount &+= queue.waitingCount
                 report.nextDueTime = min(report.nextDueTime ?? due, due)
@@ -234,6 +235,8 @@ private struct Admission {
 
 /// The deferred records of a partition.
 public struct DeferralReport {
+    /// No deferred record has a lower offset.
+    var startOffset = Int64.max
     /// The records that wait for their time, or behind a record of their key that does.
     public var scheduledCount: Int64 = 0
     /// The others, which wait for the workers.

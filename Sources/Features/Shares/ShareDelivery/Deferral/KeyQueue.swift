@@ -24,7 +24,8 @@ struct KeyQueue: Equatable, Sendable {
 
     init() {}
 
-    var isEmpty: Bool { current == nil && cached.isEmpty && uncached == nil }
+    var isEmpty: Bool { current == nil && !hasWaitingRecords }
+    var hasWaitingRecords: Bool { !cached.isEmpty || uncached != nil }
     /// Whether records wait, and the first of them has to be found in the log.
     var needsScan: Bool { cached.isEmpty && uncached != nil }
 

@@ -59,7 +59,8 @@ struct KeyQueues: Equatable, Sendable {
         return min(Self.cacheBudget / max(queues.count, 1), 1_024)
     }
 
-    /// Takes changed settings. The waiting records get their times anew, and without an order they wait for nothing else.
+    /// Takes changed settings. The waiting records are scanned again, and get their times by the new settings. Without
+    /// an order they no longer wait for the current records of their keys.
     mutating func adopt(isOrdered becomesOrdered: Bool, at nextOffset: Int64) {
         let firstWaiting = queues.values.lazy.compactMap(\.waitingOffsets?.lowerBound).min() ?? nextOffset
         if isOrdered, !becomesOrdered {

@@ -74,7 +74,8 @@ public struct LogScan: Equatable, Sendable {
                 decompressedBytes += size
             } else {
                 addUnreadableRecords(from: header.baseOffset, below: end)
-                decompressedBytes = Self.maximumDecompressedBytes
+                // The attempt may have decompressed as much as a whole scan is allowed to.
+                break
             }
         }
         guard !offsets.isEmpty else { return nil }

@@ -151,7 +151,7 @@ struct DescribeShareGroupOffsetsHandler {
 
     /// Returns nil if no record is deferred.
     private func describeDeferral(in state: SharePartitionValue, wall: Int64) -> Response.Deferral? {
-        guard state.lagStartOffset >= 0, let records = try? InFlightRecords(state, now: 0, wall: wall) else {
+        guard state.hasDeferredRecords, let records = try? InFlightRecords(state, now: 0, wall: wall) else {
             return nil
         }
         let blocked = records.blockedKeys(wall: wall).sorted { left, right in

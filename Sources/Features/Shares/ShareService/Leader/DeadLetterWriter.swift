@@ -77,8 +77,6 @@ private struct DeadLetterAttempt {
         case failed(String)
     }
 
-    private static let downloadPollInterval = Interval.milliseconds(50)
-
     let partition: SharePartition
     let letters: DeadLetters
     let topic: String
@@ -121,7 +119,7 @@ private struct DeadLetterAttempt {
             switch outcome {
             case .success(let originals) where originals.isDownloading:
                 guard !partition.isClosed else { return completion(.failed("the partition is closed")) }
-                environment.loop.schedule(after: Self.downloadPollInterval) { readOriginals() }
+                environment.loop.schedule(after: SharePartition.downloadPollInterval) { readOriginals() }
             case .success(let originals):
                 encode(originals: originals.bytes, below: highWatermark)
             case .failure(let error) where error.code == .corruptMessage || !partition.rules.copiesRecords:

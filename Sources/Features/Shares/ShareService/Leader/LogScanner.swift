@@ -16,7 +16,6 @@ final class LogScanner {
         case backingOff
     }
 
-    static let downloadPollInterval = Interval.milliseconds(50)
     private static let backoff = Interval.seconds(1)
 
     /// Why the last read has failed.
@@ -49,7 +48,7 @@ final class LogScanner {
             switch outcome {
             case .scanned(let scan): finish(scan, in: partition)
             case .outdated: finish(nil, in: partition)
-            case .downloading: avoidBucket(for: Self.downloadPollInterval, in: partition)
+            case .downloading: avoidBucket(for: SharePartition.downloadPollInterval, in: partition)
             case .failed(let error): fail(at: offsets.lowerBound, with: error, in: partition)
             }
         }

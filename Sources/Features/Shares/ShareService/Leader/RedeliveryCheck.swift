@@ -1,3 +1,4 @@
+import KafkaMessages
 import KafkaProtocol
 import Runtime
 import ShareDelivery
@@ -7,7 +8,8 @@ import ShareDelivery
 ///
 /// Only a record's key and time tell whether it is deferred or finished, so the check reads the records.
 final class RedeliveryCheck {
-    private static let timeoutMs: Int64 = 3_000
+    /// Below the 15 s for which the commands wait for a response.
+    private static let timeoutMs: Int64 = 10_000
 
     private let runs: [AcknowledgementRun]
     private let partition: SharePartition
@@ -40,7 +42,11 @@ final class RedeliveryCheck {
     }
 
     private func checkNext() {
-        guard let first = unchecked.first, let nextOffset = partition.records?.nextOffset, first < nextOffset else {
+        // The partition may have been closed during a read. The client then sends its request again.
+        guard let records = partition.records else {
+            return completion(.failure(ShareError(.coordinatorLoadInProgress)))
+        }
+        guard let first = unchecked.first, first < records.nextOffset else {
             pending.formUnion(unchecked)
             return completion(.success(runs.flatMap { $0.removingRedeliveries(of: pending) }))
         }
@@ -54,7 +60,7 @@ final class RedeliveryCheck {
             case .scanned(let scan):
                 check(scan)
             case .outdated, .downloading:
-                loop.schedule(after: LogScanner.downloadPollInterval) { [self] in checkNext() }
+                loop.schedule(after: SharePartition.downloadPollInterval) { [self] in checkNext() }
             case .failed(let error):
                 completion(.failure(ShareError(error)))
             }
@@ -62,14 +68,14 @@ final class RedeliveryCheck {
     }
 
     private func check(_ scan: LogScan) {
-        let deferred = partition.records?.pendingOffsets(in: scan) ?? []
-        let early = partition.records?.earlyOffsets(in: scan, wall: partition.wall) ?? []
+        guard let records = partition.records else { return checkNext() }
+        let deferred = records.pendingOffsets(in: scan)
+        let early = records.earlyOffsets(in: scan, wall: partition.wall)
         while let offset = unchecked.first, offset < scan.offsets.upperBound {
             if deferred.contains(offset) {
                 pending.insert(offset)
             } else if early.contains(offset) {
-                let message = "The time in the record's header martlet-deliver-at has not come."
-                return completion(.failure(ShareError(.invalidRequest, message: message)))
+                return completion(.failure(ShareError(.invalidRequest, message: DeliverAtHeader.notDueMessage)))
             }
             unchecked.removeFirst()
         }

@@ -48,10 +48,10 @@ final class ShareHost {
         case .failure(let refused):
             completion(ShareError(refused.error))
         case .success(let hosted) where member.isSessionless:
-            guard let partition = open(hosted, for: member.group) else { return completion(SharePartition.noLocks) }
-            guard let newRuns = partition.records?.removingRepetitions(from: runs) else {
+            let partition = open(hosted, for: member.group)
+            guard let partition, let newRuns = partition.records?.removingRepetitions(from: runs) else {
                 // The locks have ended, but only the stored state says whether the records are finished.
-                partition.claim(createsGroup: false)
+                partition?.claim(createsGroup: false)
                 return completion(ShareError(.coordinatorLoadInProgress))
             }
             RedeliveryCheck.run(on: newRuns, in: partition) { outcome in
@@ -139,7 +139,7 @@ final class ShareHost {
             completion(describe(hosted, for: group, comparingWith: operation.state))
         case .resume:
             open(hosted, for: group)?.claim(createsGroup: false)
-            completion(describe(hosted, for: group, comparingWith: operation.state))
+            completion(ShareStateResult())
         case .appendDeadLetters:
             environment.append(deadLetters: operation.payload, to: hosted) { error in
                 completion(ShareStateResult(errorCode: error))

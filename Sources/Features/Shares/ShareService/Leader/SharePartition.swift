@@ -67,7 +67,7 @@ final class SharePartition: PartitionSubscriber {
     func describe() -> ShareStateResult {
         var result = ShareStateResult(state: snapshot)
         result.deadLetterProblem = deadLetterWriter.problem
-        result.deliveryProblem = scanners.lazy.compactMap(\.problem).first ?? records?.reachedLimit(now: now)
+        result.deliveryProblem = deliveryProblem(of: result.state)
         for range in records?.ranges ?? [] {
             guard let member = range.holder else { continue }
             let holder = ShareStateResponse.Holder(
@@ -75,6 +75,14 @@ final class SharePartition: PartitionSubscriber {
             result.holders.append(holder)
         }
         return result
+    }
+
+    private func deliveryProblem(of state: SharePartitionValue?) -> String? {
+        if storage.isFailing, let state {
+            return "its state of \(state.payload.count) bytes cannot be stored; "
+                + "check the replicas and the max.message.bytes of __consumer_offsets"
+        }
+        return scanners.lazy.compactMap(\.problem).first ?? records?.reachedLimit(now: now)
     }
 
     // MARK: Fetching
@@ -365,11 +373,11 @@ final class SharePartition: PartitionSubscriber {
     }
 
     /// Such a partition stays loaded without members. Only its leader can tell the lag from the scheduled records.
-    private var hasDelays: Bool { rules.deferral.delays.isEnabled || records?.nextDueTime(after: .min) != nil }
+    private var hasDelays: Bool { rules.deferral.delays.isEnabled || records?.firstDueTime != nil }
 
     /// Keeps the coordinator's metrics of the lag current. If the group was deleted, the write closes the partition.
     private func refreshStoredState() {
-        let hasDueRecords = records?.nextDueTime(after: .min) ?? .max <= wall
+        let hasDueRecords = (records?.firstDueTime ?? .max) <= wall
         let interval = hasDueRecords ? Self.overdueWriteIntervalMs : Self.idleWriteIntervalMs
         if now - storage.lastWriteTime >= interval { checkClaim() }
     }

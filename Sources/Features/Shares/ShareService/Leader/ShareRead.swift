@@ -23,8 +23,8 @@ struct ShareFetchOrder: Sendable {
     var remainingBytes: Int
     /// Whether the request has added partitions to its session.
     var hasNewPartitions: Bool
-    /// Whether offsets that compaction has removed from a batch are passed over. Otherwise they are acquired, as in
-    /// Kafka.
+    /// Whether offsets that compaction has removed from a batch are passed over at their first delivery too. Otherwise
+    /// they are acquired then, as in Kafka.
     let skipsGaps: Bool
     /// For the partitions of which the fetch has records from earlier rounds: where its last batch ends.
     var resumeOffsets: [PartitionKey: Int64] = [:]
@@ -39,6 +39,8 @@ struct SharedRecords: Sendable {
     var batches: [UInt8] = []
     /// The offset behind the last batch.
     var endOffset: Int64 = 0
+    /// Whether the fetch should end with the records that it has, and not wait for its minimum of bytes.
+    var endsWait = false
 
     /// Adds the records of a later round.
     mutating func append(_ later: SharedRecords) {
@@ -149,7 +151,8 @@ final class ShareRead {
         acquisition = partition.beginAcquisition(by: order.member.id, demand: order.demand)
         // A response has a partition's records in order, so a later round cannot take earlier ones.
         position =
-            order.resumeOffsets[partition.hosted.key] ?? partition.records?.firstOffsetToAcquire(now: partition.now)
+            order.resumeOffsets[partition.hosted.key]
+            ?? partition.records?.firstOffsetToAcquire(below: partition.readableEnd, now: partition.now)
     }
 
     /// Returns nil if there is nothing to read.
@@ -262,7 +265,10 @@ final class ShareRead {
             partition.lastBatch = (bytes: batch.bytes.count, records: Int(header.recordCount))
             guard batch.bytes.count <= order.remainingBytes || !acquisition.demand.hasRecords else { return nil }
 
-            let looksForGaps = order.skipsGaps && header.recordCount <= header.lastOffsetDelta
+            // Of retried or admitted records, a response may have only removed ones. librdkafka never acknowledges such a
+            // response, so they would reach the delivery limit and get dead letters.
+            let skipsGaps = order.skipsGaps || batchOffsets.lowerBound < records.nextOffset
+            let looksForGaps = skipsGaps && header.recordCount <= header.lastOffsetDelta
             if looksForGaps, let present = offsetsOfRecords(in: batch) {
                 records.acquire(batchOffsets, withRecordsAt: present, into: &acquisition, now: now, rules: rules)
             } else {
@@ -350,9 +356,9 @@ final class ShareRead {
 
     private func confirmAndComplete() {
         // A fetch with records from earlier rounds cannot take every record: one may be too large for the rest of its
-        // response. It would be woken for that record again and again, so a result without records ends it.
+        // response. It would be woken for that record again and again.
         if acquired.isEmpty, order.demand.hasRecords, let partition = partitions.first(where: \.hasAvailableRecords) {
-            failed.append(SharedRecords(key: partition.hosted.key))
+            failed.append(SharedRecords(key: partition.hosted.key, endsWait: true))
         }
         for partition in partitions {
             if acquired.isEmpty {
@@ -371,6 +377,8 @@ final class ShareRead {
                     result.acquisitions = [part.acquisition]
                     result.batches = part.batches
                     result.endOffset = part.endOffset
+                } else {
+                    result.endsWait = true
                 }
                 results.put(result, at: index)
             }
@@ -387,6 +395,9 @@ extension Acquisition {
 }
 
 extension SharePartition {
+    /// The time after which a read is repeated whose batches were on their way from the bucket.
+    static let downloadPollInterval = Interval.milliseconds(50)
+
     /// Record batches as the log has them, with the aborted transactions among them.
     struct Batches: Sendable {
         let bytes: [UInt8]

@@ -12,8 +12,9 @@ import ShareDelivery
 /// Serves a `ShareRequest` on the shard of its connection.
 ///
 /// The acknowledgements go out first. Then the fetch visits the shards of its partitions in turn, until it has
-/// enough records; that is a *round*. If a round ends without enough, it waits until a partition wakes it for another. Any
-/// record is enough, unless the request has a minimum of bytes. The response is sent when the fetch has ended and all acknowledgements have their outcome.
+/// enough records; that is a *round*. Any record is enough, unless the request has a minimum of bytes. If a round ends
+/// without enough, the fetch waits until a partition wakes it for another. The response is sent when the fetch has
+/// ended and all acknowledgements have their outcome.
 final class ShareOperation {
     /// The outcome for one partition.
     struct Row {
@@ -231,8 +232,7 @@ final class ShareOperation {
         for result in results { add(result) }
         let hasAcquired = results.contains { !$0.acquisitions.isEmpty }
         shards[index].isWaiting = !hasAcquired
-        let isFinal = results.contains { $0.error == .none && $0.acquisitions.isEmpty }
-        if isFinal || (hasAcquired && hasEnoughRecords) {
+        if results.contains(where: \.endsWait) || (hasAcquired && hasEnoughRecords) {
             finishFetch()
             return
         }
@@ -307,16 +307,23 @@ final class ShareOperation {
 
     private func confirmKeptRecords() {
         let group = session.member.group
-        for partitions in shards {
-            for key in partitions.keys {
-                guard let acquisitions = rows[key]?.records.acquisitions, !acquisitions.isEmpty else { continue }
-                unfinishedParts += 1
-                service.peers.call(partitions.shard) { leader, reply in
-                    leader.host.confirmAgain(acquisitions, of: group, in: key, completion: reply)
-                } completion: { [self] (isConfirmed: Bool) in
-                    if !isConfirmed { self[key].records = SharedRecords(key: key) }
-                    finishPart()
-                }
+        for (shard, key, acquisitions) in acquiredPartitions {
+            unfinishedParts += 1
+            service.peers.call(shard) { leader, reply in
+                leader.host.confirmAgain(acquisitions, of: group, in: key, completion: reply)
+            } completion: { [self] (isConfirmed: Bool) in
+                if !isConfirmed { self[key].records = SharedRecords(key: key) }
+                finishPart()
+            }
+        }
+    }
+
+    /// The partitions in which the fetch has acquired records so far.
+    private var acquiredPartitions: [(shard: ShardIndex, key: PartitionKey, acquisitions: [Acquisition])] {
+        shards.flatMap { partitions in
+            partitions.keys.compactMap { key in
+                guard let acquisitions = rows[key]?.records.acquisitions, !acquisitions.isEmpty else { return nil }
+                return (partitions.shard, key, acquisitions)
             }
         }
     }
@@ -339,13 +346,10 @@ final class ShareOperation {
     /// Takes back what the fetch has acquired, so that it does not count as delivered.
     private func withdrawAcquisitions() {
         let group = session.member.group
-        for partitions in shards {
-            for key in partitions.keys {
-                guard let acquisitions = rows[key]?.records.acquisitions, !acquisitions.isEmpty else { continue }
-                self[key].records = SharedRecords(key: key)
-                service.environment.run(on: partitions.shard) { leader in
-                    for acquisition in acquisitions { leader.host.withdraw(acquisition, of: group, in: key) }
-                }
+        for (shard, key, acquisitions) in acquiredPartitions {
+            self[key].records = SharedRecords(key: key)
+            service.environment.run(on: shard) { leader in
+                for acquisition in acquisitions { leader.host.withdraw(acquisition, of: group, in: key) }
             }
         }
     }
