@@ -23,9 +23,9 @@ extension InFlightRecords {
 
     /// The first time after `wall` at which a span or a key has its next record due.
     public func nextDueTime(after wall: Int64) -> Int64? {
-        var next = keys.nextDueTime.flatMap { $0 > wall ? $0 : nil }
-        for span in schedule.spans where span.nextDueTime > wall { next = min(next ?? .max, span.nextDueTime) }
-        return next
+        let scheduled = schedule.nextDueTime(after: wall)
+        guard let keyed = keys.nextDueTime, keyed > wall else { return scheduled }
+        return min(keyed, scheduled ?? .max)
     }
 
     private var spanRules: ScheduleSpan.Rules {
@@ -116,7 +116,7 @@ extension InFlightRecords {
             scan.records.removeFirst()
             nextOffset = record.offset + 1
         }
-        schedule.sort()
+        schedule.finishAdding()
         if scan.records.isEmpty {
             nextOffset = max(nextOffset, scan.offsets.upperBound)
         } else {

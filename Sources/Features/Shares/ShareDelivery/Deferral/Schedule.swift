@@ -8,19 +8,41 @@ import Bytes
 /// `wall` is in milliseconds since 1970.
 struct Schedule: Equatable, Sendable {
     /// In the order of their offsets.
-    private(set) var spans: [ScheduleSpan] = []
+    private var spans: [ScheduleSpan] = []
     /// Whether the last span may grow. It may only while the group has judged all records behind it by its rules.
     private var isLastSpanOpen = false
+    /// No scheduled record is due before this time. Like `isRescanning`, it saves each fetch and each acknowledgement
+    /// several walks over the spans.
+    private(set) var nextDueTime: Int64?
+    /// Whether the scan of some span is under way.
+    private var isRescanning = false
+    /// Whether the last span has got records that are not sorted yet.
+    private var isAdding = false
 
     var isEmpty: Bool { spans.isEmpty }
     /// No scheduled record has a lower offset.
     var startOffset: Int64? { spans.first?.offsets.lowerBound }
-    var count: Int64 { spans.reduce(0) { $0 + $1.count } }
-    /// No scheduled record is due before this time.
-    var nextDueTime: Int64? { spans.lazy.map(\.nextDueTime).min() }
+    var count: Int64 { spans.indices.reduce(0) { $0 + spans[$1].count } }
 
     /// How many records are not due yet. While due records wait in large numbers, it may be too high.
-    func count(dueAfter wall: Int64) -> Int64 { spans.reduce(0) { $0 + $1.count(dueAfter: wall) } }
+    func count(dueAfter wall: Int64) -> Int64 {
+        guard mayHaveRecords(dueBy: wall) else { return count }
+        return spans.reduce(0) { $0 + $1.count(dueAfter: wall) }
+    }
+
+    /// The first time after `wall` at which a span has its next record due.
+    func nextDueTime(after wall: Int64) -> Int64? {
+        guard mayHaveRecords(dueBy: wall) else { return nextDueTime }
+        return spans.lazy.map(\.nextDueTime).filter { $0 > wall }.min()
+    }
+
+    private func mayHaveRecords(dueBy time: Int64) -> Bool { (nextDueTime ?? .max) <= time }
+
+    /// Derives `nextDueTime` and `isRescanning` from the spans, after any change of them.
+    private mutating func summarizeSpans() {
+        nextDueTime = spans.indices.lazy.map { [spans] in spans[$0].nextDueTime }.min()
+        isRescanning = spans.indices.contains { spans[$0].isRescanning }
+    }
 
     func contains(_ record: ScannedRecord) -> Bool {
         spans.contains { $0.offsets.contains(record.offset) && $0.scheduledRecord(for: record) != nil }
@@ -39,7 +61,7 @@ struct Schedule: Equatable, Sendable {
 
     // MARK: Adding and removing
 
-    /// Takes a record that the group has just reached. Call `sort()` before the next `popFirst`.
+    /// Takes a record that the group has just reached. Call `finishAdding()` after the last of them.
     ///
     /// - Returns: false if the record is due, and needs no place in the schedule.
     mutating func add(_ record: ScheduledRecord, under rules: ScheduleSpan.Rules, wall: Int64) -> Bool {
@@ -48,24 +70,31 @@ struct Schedule: Equatable, Sendable {
         // Even a due record has to join: the next scan of the span would take it for a scheduled one.
         if isLastSpanOpen, record > spans[last].watermark {
             spans[last].append(record)
+            isAdding = true
             return true
         }
         guard record.due > wall else { return false }
         // If a span is open here, its watermark lies in the future, because the clock has gone back.
         if isLastSpanOpen, PlantedBug.scheduleTrustsClock.isOn { return false }
-        sort()
+        finishAdding()
         spans.append(ScheduleSpan(first: record, rules: rules))
         isLastSpanOpen = true
+        isAdding = true
         return true
     }
 
-    mutating func sort() {
-        if !spans.isEmpty { spans[spans.count - 1].sort() }
+    /// Sorts the added records all at once. Until then, none may be removed.
+    mutating func finishAdding() {
+        guard isAdding else { return }
+        isAdding = false
+        spans[spans.count - 1].sort()
+        summarizeSpans()
     }
 
     /// Removes the earliest record that is due, in memory and wanted, and returns its offset. A record that is not wanted
     /// keeps the rest of its span waiting.
     mutating func popFirst(dueBy wall: Int64, where isWanted: (_ offset: Int64) -> Bool) -> Int64? {
+        guard mayHaveRecords(dueBy: wall) else { return nil }
         var earliest: (index: Int, record: ScheduledRecord)?
         for index in spans.indices {
             guard let record = spans[index].first, record.due <= wall, isWanted(record.offset) else { continue }
@@ -75,6 +104,7 @@ struct Schedule: Equatable, Sendable {
         guard let earliest else { return nil }
         spans[earliest.index].removeFirst()
         removeSpanIfEmpty(at: earliest.index)
+        summarizeSpans()
         return earliest.record.offset
     }
 
@@ -88,6 +118,7 @@ struct Schedule: Equatable, Sendable {
 
     /// The offset at which the most urgent span has to be scanned, of those that lie in `readable`.
     func nextScanOffset(in readable: Range<Int64>, wall: Int64) -> Int64? {
+        guard isRescanning || mayHaveRecords(dueBy: wall + ScheduleSpan.scanLeadMs) else { return nil }
         let candidates = spans.lazy.filter { $0.needsScan(wall: wall) && readable.contains($0.scanOffset) }
         return candidates.min { $0.nextDueTime < $1.nextDueTime }?.scanOffset
     }
@@ -99,12 +130,14 @@ struct Schedule: Equatable, Sendable {
         guard let index = spans.firstIndex(where: { $0.scanOffset == scan.offsets.lowerBound }) else { return 0 }
         let missing = spans[index].apply(scan)
         removeSpanIfEmpty(at: index)
+        summarizeSpans()
         return missing
     }
 
     /// Has the spans counted again whose first records the log has deleted.
     mutating func recount(below logStartOffset: Int64) {
         for index in spans.indices where spans[index].offsets.lowerBound < logStartOffset { spans[index].recount() }
+        summarizeSpans()
     }
 
     /// Forgets the records from `offset` on.
@@ -112,6 +145,7 @@ struct Schedule: Equatable, Sendable {
         isLastSpanOpen = false
         spans.removeAll { $0.offsets.lowerBound >= offset }
         if let last = spans.indices.last { spans[last].truncate(to: offset) }
+        summarizeSpans()
     }
 
     // MARK: Storing
@@ -125,6 +159,7 @@ struct Schedule: Equatable, Sendable {
             spans.append(try ScheduleSpan(from: &cursor, within: previousEnd..<nextOffset))
         }
         isLastSpanOpen = try cursor.bool() && !spans.isEmpty
+        summarizeSpans()
     }
 
     func write(to writer: inout ByteWriter) {

@@ -37,7 +37,7 @@ struct ScheduleSpan: Equatable, Sendable {
     }
 
     /// Records are looked for so long before they are due.
-    private static let scanLeadMs: Int64 = 30_000
+    static let scanLeadMs: Int64 = 30_000
 
     let rules: Rules
     private(set) var offsets: Range<Int64>
@@ -109,8 +109,10 @@ struct ScheduleSpan: Equatable, Sendable {
     /// Where the span's scan begins or goes on.
     var scanOffset: Int64 { rescan?.position ?? offsets.lowerBound }
 
+    var isRescanning: Bool { rescan != nil }
+
     func needsScan(wall: Int64) -> Bool {
-        guard rescan == nil else { return true }
+        guard !isRescanning else { return true }
         guard let horizon = cached.horizon else { return false }
         return cached.records.count <= cacheLimit / 2 && horizon.due <= wall + Self.scanLeadMs
     }
