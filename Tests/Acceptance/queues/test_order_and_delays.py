@@ -400,6 +400,18 @@ def test_a_redrive_selects_by_time_and_record_and_reaches_one_group(broker, queu
     assert redrive(queue, "--in-place", "--execute") == (0, 0, ["jobs-0@0", "jobs-0@3"])
 
 
+def test_a_redrive_in_place_of_many_records_that_died_twice(broker, queue):
+    """A request carries 32 records, so this redrive needs two."""
+    queue.add(range(40))
+    for deaths in (40, 80):
+        acknowledge(broker, reject=take(broker, 40))
+        wait_until(lambda: len(queue.letters()) == deaths)  # noqa: B023
+        queue.await_end()
+        assert redrive(queue, "--in-place", "--again", "--execute")[0] == deaths
+    acknowledge(broker, accept=take(broker, 40))
+    queue.await_end()
+
+
 def test_a_fetch_waits_for_its_minimum_of_bytes(broker):
     queue = queues.Queue(broker, partitions=3)
     queue.set("share.record.lock.duration.ms=60000")

@@ -16,6 +16,12 @@ final class RedriveStep {
         case execute(Producer, GroupLock)
     }
 
+    /// A record of the source topic, and where its letters are in `letters`.
+    private struct RecordLetters {
+        let offset: Int64
+        let indices: [Int]
+    }
+
     private static let maximumBytes = 1 << 20
     /// What an original counts before it is read.
     private static let assumedOriginalBytes = 10 << 10
@@ -184,33 +190,44 @@ final class RedriveStep {
         let byPartition = Dictionary(grouping: indices) { letters[$0].source }
         let ends = ResultCollector<Void>(count: byPartition.count) { _ in completion() }
         for (position, (partition, indices)) in byPartition.enumerated() {
-            redeliver(indices[...], in: partition) { ends.put((), at: position) }
+            // A record that has died twice has two letters. Were they in different requests, a worker could accept the
+            // record between these, and would then get it again.
+            let records = Dictionary(grouping: indices) { letters[$0].sourceOffset }
+                .map { RecordLetters(offset: $0.key, indices: $0.value) }
+                .sorted { $0.offset < $1.offset }
+            redeliver(records[...], in: partition) { ends.put((), at: position) }
         }
     }
 
-    private func redeliver(_ indices: ArraySlice<Int>, in partition: TopicPartition, completion: @escaping () -> Void) {
-        guard !indices.isEmpty else { return completion() }
-        let requested = indices.prefix(Self.redeliveriesInRequest)
-        let rest = indices.dropFirst(requested.count)
+    private func redeliver(
+        _ records: ArraySlice<RecordLetters>, in partition: TopicPartition, completion: @escaping () -> Void
+    ) {
+        guard !records.isEmpty else { return completion() }
+        let requested = records.prefix(Self.redeliveriesInRequest)
+        let rest = records.dropFirst(requested.count)
         var actions: [Int64: ShareAcknowledgement] = [:]
-        for index in requested { actions[letters[index].sourceOffset] = .resolution(action(for: letters[index])) }
+        for record in requested { actions[record.offset] = .resolution(action(for: letters[record.indices[0]])) }
         let topicID = client.metadata.topics[partition.topic]?.id ?? .zero
         let key = PartitionKey(topicID: topicID, partition: partition.partition)
         SessionlessMember(client: client, group: group.name).acknowledge(actions, in: key) { [self] errors in
-            for index in requested {
-                switch errors[letters[index].sourceOffset] {
-                case nil: letters[index].state = .sent
-                case let error? where error.code == .broker(.invalidRecordState): letters[index].state = .resolved
-                case let error?: letters[index].state = .failed(error)
+            for record in requested {
+                switch errors[record.offset] {
+                case nil: setState(of: record, to: .sent)
+                case let error? where error.code == .broker(.invalidRecordState): setState(of: record, to: .resolved)
+                case let error?: setState(of: record, to: .failed(error))
                 }
             }
             // An error that is not about a single record would meet each further request, perhaps after a long wait.
             guard let error = errors.values.first(where: { !$0.isAboutEndedLock }) else {
                 return redeliver(rest, in: partition, completion: completion)
             }
-            for index in rest { letters[index].state = .failed(error) }
+            for record in rest { setState(of: record, to: .failed(error)) }
             completion()
         }
+    }
+
+    private func setState(of record: RecordLetters, to state: DeadLetter.State) {
+        for index in record.indices { letters[index].state = state }
     }
 
     /// A broker refuses a whole batch for one invalid record. Such records are sent again in halves, until that one is alone.
