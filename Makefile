@@ -75,7 +75,7 @@ TEST_ENVIRONMENT = SWIFT_DETERMINISTIC_HASHING=1 PYTHONDONTWRITEBYTECODE=1 MARTL
 	$(foreach name,KAFKA_HOME KAFKA_MESSAGES SERVERS_HOME SEAWEEDFS EARLIER_MARTLET JSON_SCHEMA_TEST_SUITE,$(name)='$($(name))')
 PYTEST = $(TEST_ENVIRONMENT) $(PYTHON) -m pytest -rs
 RUN_TIER = @$(TEST_ENVIRONMENT) exec $(PYTHON) Tests/Runner/run.py
-SOURCES := Package.swift Sources Tests Tools Fuzz/Sources Fuzz/Tests Benchmarks/client Examples/payments/Package.swift Examples/payments/Sources
+SOURCES := Package.swift Sources Tests Tools Fuzz/Sources Fuzz/Tests Benchmarks/client Benchmarks/streams Examples/payments/Package.swift Examples/payments/Sources
 EXAMPLES := $(patsubst Examples/%/run.py,%,$(wildcard Examples/*/run.py))
 COMMIT_SOURCE := Sources/System/CProgram/commit.c
 VERSION = $(word 2,$(shell $(BINARY) --version))
@@ -89,7 +89,7 @@ ENGINE ?= $(shell docker info &>/dev/null && echo docker || echo podman)
 # The first line is needed by the Swift toolchain, the others by Martlet.
 BUILD_PACKAGES := git binutils libc6-dev libstdc++-12-dev libncurses6 libsqlite3-0 libcurl4 libxml2 tzdata \
 	zlib1g-dev libzstd-dev liblz4-dev libsnappy-dev libmicrohttpd-dev libre2-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libssl-dev \
-	libexpat1-dev libjs-chart.js
+	libexpat1-dev libsqlite3-dev libjs-chart.js
 TEST_PACKAGES := python3-venv gcc kcat strace mount procps prometheus curl ca-certificates zsh fish groff-base systemd etcd-server etcd-client iproute2 nftables protobuf-compiler
 DIST_PACKAGES := python3-venv mmdebstrap buildah uidmap fuse-overlayfs
 PODMAN_PACKAGES := podman runc iptables slirp4netns
@@ -312,12 +312,19 @@ endif
 generate: toolchain build-packages ## Write the Swift files of the protocol's messages from Tools/MessageGenerator
 	swift run MessageGenerator
 
-client-docs: toolchain build-packages ## Build the documentation of the Swift client with DocC, in .build/client-docs
-	swift build --target MartletClient
-	rm -rf .build/symbols && mkdir .build/symbols
-	swift symbolgraph-extract -module-name MartletClient -target $(shell uname -m)-unknown-linux-gnu -output-dir .build/symbols -skip-synthesized-members \
-		-I .build/debug/Modules $$(printf -- '-Xcc -fmodule-map-file=%s ' Sources/System/*/module.modulemap .build/debug/C{MartletSystem,Curl,Re2}.build/module.modulemap)
-	docc convert Sources/Client/MartletClient/MartletClient.docc --additional-symbol-graph-dir .build/symbols --warnings-as-errors -o .build/client-docs
+DOCUMENTED_PRODUCTS := MartletClient MartletAdmin MartletSchemas MartletStreams
+
+client-docs: toolchain build-packages ## Build the documentation of the Swift libraries with DocC, in .build/client-docs
+	rm -rf .build/symbols .build/client-docs
+	for product in $(DOCUMENTED_PRODUCTS); do \
+		swift build --target $$product && mkdir -p .build/symbols/$$product && \
+		swift symbolgraph-extract -module-name $$product -target $(shell uname -m)-unknown-linux-gnu -output-dir .build/symbols/$$product \
+			-skip-synthesized-members -emit-extension-block-symbols -I .build/debug/Modules \
+			$$(printf -- '-Xcc -fmodule-map-file=%s ' Sources/System/*/module.modulemap .build/debug/CMartlet*.build/module.modulemap) && \
+		docc convert Sources/Client/$$product/$$product.docc --additional-symbol-graph-dir .build/symbols/$$product --warnings-as-errors \
+			-o .build/symbols/$$product.doccarchive || exit 1; \
+	done
+	docc merge .build/symbols/*.doccarchive --synthesized-landing-page-name Martlet -o .build/client-docs
 
 compatibility: ## Write docs/COMPATIBILITY.md from the list of accepted differences
 	python3 Tests/Conformance/compatibility.py

@@ -8,7 +8,11 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
-/// The libraries for other packages: their async functions run where the caller does, and their API has no type of an inner module.
+/// The libraries for other packages.
+let libraryProducts = ["MartletAdmin", "MartletClient", "MartletSchemas", "MartletStreams", "MartletTesting"]
+/// The programs in `Tools`.
+let toolProducts = ["ClientExerciser", "MessageGenerator", "PlantedBugs", "Simulate"]
+/// For `libraryProducts`: their async functions run where the caller does, and their API has no type of an inner module.
 let product: [SwiftSetting] = [
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"), .enableUpcomingFeature("InternalImportsByDefault"),
 ]
@@ -21,7 +25,8 @@ let optimizedInDevelopment: Set = [
     "Authorization", "AvroSchemas", "Benchmarking", "BrokerCore", "BugInjection", "Bytes", "ConsoleService",
     "Coordination", "DiskScheduler", "Files", "GroupCoordinator", "GroupService", "JSONSchemas", "KafkaClientCore",
     "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections", "MartletMetrics",
-    "Metadata", "Partitions", "Quotas", "RecordStreams", "Records", "RegistryProtocol", "Replication", "Runtime",
+    "Metadata", "Networking", "Partitions", "Quotas", "RecordStreams", "Records", "RegistryProtocol", "Replication",
+    "Runtime",
     "SchemaCore", "ShareDelivery", "ShareService", "SimulatedDisk", "TLS", "TextFormats", "TopicRecords",
     "WriteAheadLog",
 ]
@@ -33,7 +38,7 @@ let unoptimized: Set = [
 ]
 /// Targets that are not on the path of a plain produce or fetch. A release optimizes them for size, which saves memory.
 let optimizedForSize: Set = [
-    "Admin", "AvroSchemas", "BalancerService", "Balancing", "ConsoleService", "ControlPlane", "Controller",
+    "AdminCore", "AvroSchemas", "BalancerService", "Balancing", "ConsoleService", "ControlPlane", "Controller",
     "EmbeddedStore", "EtcdStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages", "Metadata",
     "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryProtocol", "RegistryService", "RemoteStorage",
     "SchemaRegistry", "ServerAdmin",
@@ -41,8 +46,20 @@ let optimizedForSize: Set = [
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
 let openSSL = [":libssl.a", ":libcrypto.a"]
 
-/// A target has the name of its folder.
+/// This manifest and the documents call a target by the name of its folder.
 func name(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
+
+/// The name by which code imports a target: `MartletBytes` for the folder `Bytes`, and `CMartletZlib` for `CZlib`.
+///
+/// SwiftPM refuses a program if any two of its packages have targets of the same name, even targets that it does not use.
+func moduleName(_ path: String) -> String {
+    let folder = name(path)
+    if folder.lowercased().hasPrefix("martlet") || folder.hasPrefix("CMartlet") { return folder }
+    let isC = folder.hasPrefix("C") && folder.dropFirst().first?.isUppercase == true
+    return isC ? "CMartlet" + folder.dropFirst() : "Martlet" + folder
+}
+
+func modules(_ folders: [String]) -> [Target.Dependency] { folders.map { .target(name: moduleName($0)) } }
 
 /// The compiler's options for a target in the configuration `release`, where SwiftPM's default is `-O`.
 func optimization(of target: String) -> [String] {
@@ -54,7 +71,7 @@ func optimization(of target: String) -> [String] {
         return ["-Onone"]
     case nil where optimizedForSize.contains(target):
         return ["-Osize"]
-    case nil where ["KafkaClientCore", "MartletClient", "MartletTesting"].contains(target):
+    case nil where (libraryProducts + ["KafkaClientCore", "POSIXEventLoop"]).contains(target):
         // `make build` sets this for all modules, but another package does not. Its client would then make dozens of
         // these checks for each record.
         return [uncheckedExclusivity]
@@ -66,63 +83,67 @@ func optimization(of target: String) -> [String] {
 func swiftSettings(_ path: String) -> [SwiftSetting] {
     let target = name(path)
     var settings = strict
-    if ["MartletClient", "MartletTesting"].contains(target) { settings += product }
+    if libraryProducts.contains(target) { settings += product }
     if target == "BugInjection", variant != nil { settings.append(.define("SMALL_THRESHOLDS")) }
     let flags = optimization(of: target)
     if !flags.isEmpty { settings.append(.unsafeFlags(flags, .when(configuration: .release))) }
     return settings
 }
 
-func library(_ path: String, _ dependencies: [Target.Dependency] = [], links: [String] = []) -> Target {
+func library(_ path: String, _ dependencies: [String] = [], links: [String] = []) -> Target {
     .target(
-        name: name(path), dependencies: dependencies, path: "Sources/\(path)", exclude: ["README.md"],
+        name: moduleName(path), dependencies: modules(dependencies), path: "Sources/\(path)", exclude: ["README.md"],
         swiftSettings: swiftSettings(path), linkerSettings: links.map { .linkedLibrary($0) })
 }
 
-func cLibrary(_ path: String, _ dependencies: [Target.Dependency] = [], links: [String] = [], exclude: [String] = [])
+func cLibrary(_ path: String, _ dependencies: [String] = [], links: [String] = [], exclude: [String] = [])
     -> Target
 {
     .target(
-        name: name(path), dependencies: dependencies, path: "Sources/\(path)", exclude: ["README.md"] + exclude,
+        name: moduleName(path), dependencies: modules(dependencies), path: "Sources/\(path)",
+        exclude: ["README.md"] + exclude,
         cSettings: [.define("_GNU_SOURCE")], linkerSettings: links.map { .linkedLibrary($0) })
 }
 
 /// No `pkgConfig`, which would link it dynamically. If the library is missing, its header's error names the package to install.
-func systemLibrary(_ path: String) -> Target { .systemLibrary(name: name(path), path: "Sources/\(path)") }
+func systemLibrary(_ path: String) -> Target { .systemLibrary(name: moduleName(path), path: "Sources/\(path)") }
 
-func executable(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
+func executable(_ path: String, _ dependencies: [String] = [], exclude: [String] = []) -> Target {
     // The program contains the Swift runtime, as a release does. SwiftPM's option for that would apply to the tests too.
     let containsRuntime = name(path) == "martlet" && variant == "development"
     return .executableTarget(
-        name: name(path), dependencies: dependencies, path: path, exclude: exclude, swiftSettings: swiftSettings(path),
+        name: moduleName(path), dependencies: modules(dependencies), path: path, exclude: exclude,
+        swiftSettings: swiftSettings(path),
         linkerSettings: containsRuntime ? [.unsafeFlags(["-static-stdlib"])] : [])
 }
 
 /// The tests of a target, at the same path below `Tests/Unit`.
-func tests(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [], resources: [Resource] = [])
+func tests(_ path: String, _ dependencies: [String] = [], exclude: [String] = [], resources: [Resource] = [])
     -> Target
 {
     .testTarget(
-        name: "\(name(path))Tests", dependencies: [.byName(name: name(path)), "TestSupport"] + dependencies,
+        name: "\(name(path))Tests", dependencies: modules([path, "TestSupport"] + dependencies),
         path: "Tests/Unit/\(path)Tests", exclude: exclude, resources: resources,
         swiftSettings: swiftSettings("\(path)Tests"))
 }
 
-func testSupport(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
+func testSupport(_ path: String, _ dependencies: [String] = [], exclude: [String] = []) -> Target {
     .target(
-        name: name(path), dependencies: dependencies, path: "Tests/\(path)", exclude: exclude,
+        name: moduleName(path), dependencies: modules(dependencies), path: "Tests/\(path)", exclude: exclude,
         swiftSettings: swiftSettings(path))
 }
 
 /// C code and C libraries.
 let systemTargets: [Target] = [
     cLibrary("System/CMartletSystem"),
+    cLibrary("System/CMartletLinux"),
     systemLibrary("System/CZlib"),
     systemLibrary("System/CZstd"),
     systemLibrary("System/CLz4"),
     systemLibrary("System/CSnappy"),
     systemLibrary("System/COpenSSL"),
     systemLibrary("System/CExpat"),
+    systemLibrary("System/CSQLite"),
     cLibrary("System/CProgram"),
     cLibrary("System/CMicrohttpd", ["CMartletSystem"]),
     cLibrary("System/CCurl", ["CMartletSystem"]),
@@ -136,7 +157,7 @@ let supportTargets: [Target] = [
     tests("Support/Bytes"),
     library("Support/MartletCollections"),
     tests("Support/MartletCollections"),
-    library("Support/MartletLogging", ["CMartletSystem", "TextFormats"]),
+    library("Support/MartletLogging", ["CMartletLinux", "TextFormats"]),
     tests("Support/MartletLogging"),
     library("Support/MartletMetrics"),
     tests("Support/MartletMetrics"),
@@ -146,15 +167,18 @@ let supportTargets: [Target] = [
     library("Support/RegularExpressions", ["CRe2"]),
     library("Support/Cryptography", ["COpenSSL"], links: openSSL),
     library("Support/BugInjection"),
-    library("Support/Files", ["Bytes", "CMartletSystem"]),
+    library("Support/Files", ["Bytes", "CMartletLinux"]),
     tests("Support/Files", ["Bytes", "SimulatedDisk"]),
-    library("Support/Runtime", ["Bytes", "CMartletSystem", "MartletCollections"]),
+    library("Support/Networking", ["Bytes"]),
+    library("Support/POSIXEventLoop", ["Bytes", "MartletCollections", "Networking"]),
+    library("Support/Runtime", ["Bytes", "CMartletLinux", "MartletCollections", "Networking"]),
     tests("Support/Runtime", ["Bytes", "CAllocations", "CThreadSanitizer"]),
-    library("Support/TLS", ["COpenSSL", "Files", "RegularExpressions", "Runtime"], links: openSSL),
-    tests("Support/TLS"),
+    library("Support/TLS", ["COpenSSL", "Networking", "PlainText"], links: openSSL),
+    tests("Support/TLS", ["CertificatePrincipals", "Runtime"]),
+    library("Support/CertificatePrincipals", ["RegularExpressions", "TLS"]),
     library("Support/HTTPServer", ["CMicrohttpd", "MartletLogging", "Runtime"]),
     tests("Support/HTTPServer", ["Runtime"]),
-    library("Support/HTTPClient", ["CCurl", "Runtime", "TextFormats"]),
+    library("Support/HTTPClient", ["CCurl", "Networking", "TextFormats"]),
     tests("Support/HTTPClient", ["HTTPServer", "Runtime"]),
     library("Support/ObjectStorage", ["TextFormats"]),
     tests("Support/ObjectStorage", ["Bytes", "Simulator"]),
@@ -262,7 +286,8 @@ let serverTargets: [Target] = [
     library(
         "Server/BrokerCore",
         [
-            "Authorization", "BugInjection", "Bytes", "Controller", "Coordination", "Cryptography", "DiskScheduler",
+            "Authorization", "BugInjection", "Bytes", "CertificatePrincipals", "Controller", "Coordination",
+            "Cryptography", "DiskScheduler",
             "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "HTTPServer", "KafkaConnections", "KafkaMessages",
             "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
             "MartletMetrics", "Metadata", "Mirroring", "ObjectStorage", "Partitions", "Quotas", "Records",
@@ -296,7 +321,7 @@ let featuresTargets: [Target] = [
     library(
         "Features/Console/ConsoleService",
         [
-            "Admin", "Authorization", "BrokerCore", "Bytes", "CConsoleFiles", "Controller", "Cryptography",
+            "AdminCore", "Authorization", "BrokerCore", "Bytes", "CConsoleFiles", "Controller", "Cryptography",
             "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections",
             "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Records", "RegistryProtocol",
             "RegistryService", "Runtime", "SASL", "SchemaClient", "SchemaRegistry", "ServerAdmin", "TextFormats",
@@ -361,7 +386,7 @@ let featuresTargets: [Target] = [
     library(
         "Features/Mirrors/MirrorService",
         [
-            "Admin", "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "Files",
+            "AdminCore", "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "Files",
             "GroupCoordinator", "GroupService", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
             "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
             "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Records", "RegistryProtocol", "RegistryService",
@@ -419,21 +444,24 @@ let clientTargets: [Target] = [
     library(
         "Client/KafkaConnections",
         [
-            "Bytes", "Cryptography", "Files", "HTTPClient", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "Runtime", "SASL", "TLS", "TextFormats",
+            "Bytes", "Cryptography", "HTTPClient", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "Networking", "PlainText", "SASL", "TLS", "TextFormats",
         ]),
     tests("Client/KafkaConnections", ["Bytes", "KafkaProtocol", "Runtime"]),
     library(
         "Client/KafkaClientCore",
-        ["Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections", "Records", "Runtime"]),
+        [
+            "Bytes", "CZlib", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections", "Networking",
+            "Records",
+        ]),
     tests(
         "Client/KafkaClientCore",
         [
-            "Admin", "Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Records", "ReferenceKafka",
+            "AdminCore", "Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Records", "ReferenceKafka",
             "Runtime", "ScriptedLinks",
         ]),
     library(
-        "Client/Admin",
+        "Client/AdminCore",
         [
             "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "PlainText", "Runtime",
             "TextFormats",
@@ -441,7 +469,7 @@ let clientTargets: [Target] = [
     library(
         "Client/ServerAdmin",
         [
-            "Admin", "Authorization", "Balancing", "Bytes", "Cryptography", "KafkaClientCore", "KafkaConnections",
+            "AdminCore", "Authorization", "Balancing", "Bytes", "Cryptography", "KafkaClientCore", "KafkaConnections",
             "KafkaMessages",
             "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Runtime", "SASL",
             "TextFormats",
@@ -449,11 +477,23 @@ let clientTargets: [Target] = [
     library(
         "Client/MartletClient",
         [
-            "Admin", "AvroSchemas", "Bytes", "HTTPClient", "JSONSchemas", "KafkaClientCore", "KafkaConnections",
-            "KafkaMessages", "KafkaProtocol", "MartletCollections", "PlainText", "Records", "RegistryProtocol",
-            "Runtime", "SASL", "SchemaClient", "SchemaCore", "TextFormats",
+            "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "Networking", "POSIXEventLoop", "PlainText", "Records", "SASL", "TextFormats",
         ]),
-    tests("Client/MartletClient", ["Bytes", "KafkaProtocol", "MartletTesting"]),
+    tests(
+        "Client/MartletClient",
+        ["Bytes", "KafkaProtocol", "MartletAdmin", "MartletSchemas", "MartletStreams", "MartletTesting", "Networking"]),
+    library("Client/MartletAdmin", ["AdminCore", "Bytes", "KafkaClientCore", "KafkaProtocol", "MartletClient"]),
+    library(
+        "Client/MartletSchemas",
+        [
+            "AvroSchemas", "HTTPClient", "JSONSchemas", "KafkaClientCore", "KafkaConnections", "MartletClient",
+            "Networking", "RegistryProtocol", "SASL", "SchemaClient", "SchemaCore", "TextFormats",
+        ]),
+    library(
+        "Client/MartletStreams", ["CSQLite", "KafkaClientCore", "MartletAdmin", "MartletClient", "MartletCollections"],
+        links: [":libsqlite3.a", "m"]),
+    tests("Client/MartletStreams", ["Bytes", "MartletAdmin", "MartletClient", "MartletTesting"]),
     library(
         "Client/SchemaClient",
         [
@@ -463,7 +503,8 @@ let clientTargets: [Target] = [
     library(
         "Client/TopicRecords",
         [
-            "Admin", "AvroSchemas", "Bytes", "CMartletSystem", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
+            "AdminCore", "AvroSchemas", "Bytes", "CMartletLinux", "KafkaClientCore", "KafkaConnections",
+            "KafkaMessages",
             "KafkaProtocol", "ProtobufSchemas", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaCore",
             "SchemaRegistry", "TextFormats",
         ]),
@@ -471,13 +512,13 @@ let clientTargets: [Target] = [
     library(
         "Client/MirrorTools",
         [
-            "Admin", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "AdminCore", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
             "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Records", "Runtime", "ServerAdmin",
             "TextFormats",
         ]),
     library(
         "Client/Benchmarking",
-        ["Admin", "Bytes", "KafkaClientCore", "KafkaProtocol", "PlainText", "Runtime", "TextFormats"]),
+        ["AdminCore", "Bytes", "KafkaClientCore", "KafkaProtocol", "PlainText", "Runtime", "TextFormats"]),
 ]
 
 /// The `martlet` executable, and the libraries that only it uses.
@@ -487,13 +528,15 @@ let cliTargets: [Target] = [
     library(
         "CLI/CommandSession",
         [
-            "Admin", "ArgumentParsing", "KafkaClientCore", "KafkaConnections", "KafkaProtocol", "MartletConfiguration",
+            "AdminCore", "ArgumentParsing", "KafkaClientCore", "KafkaConnections", "KafkaProtocol",
+            "MartletConfiguration",
             "Mirroring", "PlainText", "Runtime", "TLS", "TextFormats",
         ]),
     library(
         "CLI/RecordStreams",
         [
-            "Admin", "ArgumentParsing", "Bytes", "CommandSession", "KafkaClientCore", "KafkaMessages", "KafkaProtocol",
+            "AdminCore", "ArgumentParsing", "Bytes", "CommandSession", "KafkaClientCore", "KafkaMessages",
+            "KafkaProtocol",
             "PlainText", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaRegistry", "TextFormats",
             "TopicRecords",
         ]),
@@ -510,7 +553,7 @@ let cliTargets: [Target] = [
     library(
         "CLI/Diagnostics",
         [
-            "Admin", "Broker", "BrokerCore", "Bytes", "CProgram", "EtcdGateway", "EtcdStore", "Files", "HTTPClient",
+            "AdminCore", "Broker", "BrokerCore", "Bytes", "CProgram", "EtcdGateway", "EtcdStore", "Files", "HTTPClient",
             "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "Records",
             "Runtime", "SASL", "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats",
@@ -518,7 +561,8 @@ let cliTargets: [Target] = [
     library(
         "CLI/MartletCommands",
         [
-            "Admin", "ArgumentParsing", "Authorization", "Benchmarking", "Broker", "BrokerCore", "Bytes", "CProgram",
+            "AdminCore", "ArgumentParsing", "Authorization", "Benchmarking", "Broker", "BrokerCore", "Bytes",
+            "CProgram",
             "CommandSession", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections",
             "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata",
             "MirrorTools", "Mirroring", "ObjectStorage", "ObjectStoreGateway", "OfflineTools", "PlainText",
@@ -533,7 +577,7 @@ let cliTargets: [Target] = [
     tests(
         "CLI/MartletCommands",
         [
-            "Admin", "ArgumentParsing", "Benchmarking", "Bytes", "CommandSession", "Diagnostics", "KafkaClientCore",
+            "AdminCore", "ArgumentParsing", "Benchmarking", "Bytes", "CommandSession", "Diagnostics", "KafkaClientCore",
             "KafkaConnections", "KafkaProtocol", "MartletConfiguration", "MartletTesting", "PlainText", "RecordStreams",
             "ReferenceKafka", "Runtime", "ServerAdmin", "ServerEnvironment", "TopicRecords",
         ]),
@@ -548,7 +592,7 @@ let testingTargets: [Target] = [
 let toolTargets: [Target] = [
     executable("Tools/MessageGenerator", exclude: ["README.md"]),
     tests("Tools/MessageGenerator"),
-    executable("Tools/ClientExerciser", ["MartletClient"]),
+    executable("Tools/ClientExerciser", ["MartletClient", "MartletSchemas", "MartletStreams"]),
     executable("Tools/PlantedBugs", ["BugInjection", "Files", "MartletLogging", "Simulator"], exclude: ["README.md"]),
     executable(
         "Tools/Simulate", ["MartletLogging", "Runtime", "Simulator"], exclude: ["CAMPAIGNS.md", "campaign.py"]),
@@ -556,8 +600,8 @@ let toolTargets: [Target] = [
 
 /// What several test targets share, and the checks of the source code.
 let testTargets: [Target] = [
-    .target(name: "CAllocations", path: "Tests/Support/CAllocations"),
-    .target(name: "CThreadSanitizer", path: "Tests/Support/CThreadSanitizer"),
+    .target(name: "CMartletAllocations", path: "Tests/Support/CAllocations"),
+    .target(name: "CMartletThreadSanitizer", path: "Tests/Support/CThreadSanitizer"),
     testSupport("Support/TestSupport", ["Bytes"]),
     testSupport("Support/SimulatedDisk", ["Bytes", "Files"], exclude: ["README.md"]),
     testSupport("Support/MessageCodecs", ["Bytes", "KafkaMessages", "KafkaProtocol"]),
@@ -567,7 +611,7 @@ let testTargets: [Target] = [
     testSupport(
         "Simulator",
         [
-            "Admin", "Broker", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "DiskScheduler",
+            "AdminCore", "Broker", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "DiskScheduler",
             "EmbeddedStore", "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
             "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "ObjectStorage", "Records",
@@ -580,11 +624,9 @@ let testTargets: [Target] = [
 
 let package = Package(
     name: "martlet",
-    products: [
-        .executable(name: "martlet", targets: ["martlet"]),
-        .library(name: "MartletClient", targets: ["MartletClient"]),
-        .library(name: "MartletTesting", targets: ["MartletTesting"]),
-    ],
+    products: [.executable(name: "martlet", targets: ["martlet"])]
+        + libraryProducts.map { .library(name: $0, targets: [$0]) }
+        + toolProducts.map { .executable(name: $0, targets: [moduleName($0)]) },
     targets: [
         systemTargets, supportTargets, wireTargets, storageTargets, clusterTargets, serverTargets, featuresTargets,
         clientTargets, cliTargets, testingTargets, toolTargets, testTargets,
@@ -594,8 +636,9 @@ let package = Package(
 
 // The sources in Fuzz are a program that links only with libFuzzer, which contains the main function, or else a part of its tests;
 // see Fuzz/README.md.
-let fuzzed: [Target.Dependency] = [
-    "Bytes", "MartletConfiguration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "HTTPClient",
+let fuzzed: [String] = [
+    "Bytes", "CertificatePrincipals", "MartletConfiguration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files",
+    "HTTPClient",
     "KafkaProtocol",
     "LogStorage", "MessageCodecs", "Metadata", "ObjectStorage", "Records", "RemoteStorage", "SASL", "SimulatedDisk",
     "TLS", "TextFormats",
@@ -603,11 +646,11 @@ let fuzzed: [Target.Dependency] = [
 ]
 if variant == "fuzz" {
     package.targets.append(
-        .executableTarget(name: "Fuzz", dependencies: fuzzed, path: "Fuzz/Sources", swiftSettings: strict))
+        .executableTarget(name: "Fuzz", dependencies: modules(fuzzed), path: "Fuzz/Sources", swiftSettings: strict))
 } else {
     package.targets.append(
         .testTarget(
-            name: "FuzzTests", dependencies: fuzzed + ["TestSupport"], path: "Fuzz",
+            name: "FuzzTests", dependencies: modules(fuzzed + ["TestSupport"]), path: "Fuzz",
             exclude: ["README.md", "Sources/Entry.swift", "corpus", "found", "run", "seed.py"],
             sources: ["Sources", "Tests"], swiftSettings: swiftSettings("FuzzTests")))
 }

@@ -6,6 +6,8 @@ let package = Package(
     dependencies: [.package(name: "martlet", path: "../..")],
     targets: [
         .executableTarget(
-            name: "payments", dependencies: [.product(name: "MartletClient", package: "martlet")], path: "Sources")
+            name: "payments",
+            dependencies: ["MartletAdmin", "MartletStreams"].map { .product(name: $0, package: "martlet") },
+            path: "Sources")
     ]
 )

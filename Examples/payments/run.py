@@ -39,6 +39,8 @@ with Example(__file__) as example:
     create = ("topic", "create", "--if-not-exists", "--partitions=4", *admin)
     example.martlet(*create, "--config=retention.ms=-1", "payments", "payments.invalid")
     example.martlet(*create, "--config=cleanup.policy=compact", "--config=segment.ms=10000", "payments.balances")
+    # The workers would create their changelog themselves, but their user may not create topics.
+    example.martlet(*create, "--config=cleanup.policy=compact", "payments-accounts-changelog")
     example.martlet("user", "add", "bank", *admin, input=password.encode())
     example.martlet("acl", "grant", "bank", "reader", "payments*", "--group=payments", *admin)
     example.martlet("acl", "grant", "bank", "writer", "payments*", "--transactional-id=payments-*", *admin)
@@ -52,8 +54,11 @@ ssl.ca.location={security}/authority.pem
 sasl.mechanism=SCRAM-SHA-512
 sasl.username=bank
 sasl.password={password}
+# A killed worker keeps its partitions for this long.
+session.timeout.ms=6000
+heartbeat.interval.ms=1000
 """)
     example.variables["CLIENT_PROPERTIES"] = str(properties)
     for name in ("worker-1", "worker-2"):
-        example.start(name, "payments", "worker", name)
+        example.start(name, "payments", "worker", example.data / f"{name}-state")
     example.serve("Examples/payments/README.md says what to try.")

@@ -1,5 +1,5 @@
-import Bytes
-import Records
+import MartletBytes
+import MartletRecords
 
 /// A `records` field as a producer sends it: judged by the broker's rules, stamped, made anew and filtered.
 enum Batches {

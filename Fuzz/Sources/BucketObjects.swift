@@ -1,9 +1,9 @@
-import Bytes
-import LogStorage
-import Metadata
-import ObjectStorage
+import MartletBytes
+import MartletLogStorage
+import MartletMetadata
+import MartletObjectStorage
 
-@testable import RemoteStorage
+@testable import MartletRemoteStorage
 
 /// The objects of a backup. The first byte chooses a format, and the rest are its fields. The frame is added here.
 enum BucketObjects {

@@ -1,4 +1,5 @@
-import TLS
+import MartletCertificatePrincipals
+import MartletTLS
 
 /// The subject of a client's certificate in DER, and rules that make a user of it.
 enum CertificateNames {

@@ -1,5 +1,5 @@
-import Bytes
-import Records
+import MartletBytes
+import MartletRecords
 
 /// What the records of compressed batches are packed by, with a limit on what they unpack to.
 enum Codecs {

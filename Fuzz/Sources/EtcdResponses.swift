@@ -1,10 +1,10 @@
-import Bytes
-import EtcdStore
-import HTTPClient
-import Metadata
+import MartletBytes
+import MartletEtcdStore
+import MartletHTTPClient
+import MartletMetadata
 
-@testable import EtcdGateway
-@testable import EtcdStore
+@testable import MartletEtcdGateway
+@testable import MartletEtcdStore
 
 /// The responses of etcd's gateway, and the values of the metadata log in it.
 enum EtcdResponses {

@@ -1,4 +1,4 @@
-import Records
+import MartletRecords
 
 /// What can be fuzzed. A target has a corpus of its name in `Fuzz/corpus`.
 enum FuzzTarget: String, CaseIterable {

@@ -1,8 +1,8 @@
-import Bytes
-import Files
-import Metadata
+import MartletBytes
+import MartletFiles
+import MartletMetadata
 
-@testable import EmbeddedStore
+@testable import MartletEmbeddedStore
 
 /// The directory of the metadata store, opened as at a start.
 ///

@@ -1,5 +1,5 @@
-import SASL
-import TextFormats
+import MartletSASL
+import MartletTextFormats
 
 /// The messages of a login, and the texts that say who may log in.
 enum Logins {

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaProtocol
-import MessageCodecs
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMessageCodecs
 
 /// Requests and responses of every API that has code in every version, and the contents of internal topics.
 ///

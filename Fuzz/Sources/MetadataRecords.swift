@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// Records of the metadata journal, one after another, each with its length in front.
 enum MetadataRecords {

@@ -1,5 +1,5 @@
 import MartletConfiguration
-import TextFormats
+import MartletTextFormats
 
 /// A `server.properties`, and what a broker makes of it.
 enum Properties {

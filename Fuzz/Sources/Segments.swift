@@ -1,7 +1,7 @@
-import Bytes
-import Files
-import LogStorage
-import Records
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
 
 /// The files of a partition's directory, recovered as at a start, read, appended to and recovered again.
 ///

@@ -1,6 +1,6 @@
-import Bytes
-import Files
-import SimulatedDisk
+import MartletBytes
+import MartletFiles
+import MartletSimulatedDisk
 
 /// A directory in memory that an input describes.
 struct SimulatedDirectory {

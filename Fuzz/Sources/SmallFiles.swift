@@ -1,9 +1,9 @@
-import Bytes
-import Files
-import Records
-import SimulatedDisk
+import MartletBytes
+import MartletFiles
+import MartletRecords
+import MartletSimulatedDisk
 
-@testable import LogStorage
+@testable import MartletLogStorage
 
 /// Indexes, checkpoints and snapshots of producers, each by itself.
 enum SmallFiles {

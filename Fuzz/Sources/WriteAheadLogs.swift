@@ -1,9 +1,9 @@
-import Bytes
-import Files
-import LogStorage
-import Records
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
 
-@testable import WriteAheadLog
+@testable import MartletWriteAheadLog
 
 /// The write-ahead log of a directory with one partition, replayed as at a start.
 ///

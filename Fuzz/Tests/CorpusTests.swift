@@ -1,6 +1,6 @@
-import Bytes
 import Foundation
-import TestSupport
+import MartletBytes
+import MartletTestSupport
 import Testing
 
 /// Every input that the fuzzer has kept, and a changed one of each, in the build of the other tests: without sanitizers, but soon done.

@@ -47,7 +47,7 @@ ACCEPTANCE_FILES = {
     "migration": ["test_migration.py", "test_import.py", "test_mirrors_export.py", "test_mirrors_sources.py"],
     "packaging": ["test_installed.py"],
     "console": ["test_console.py", "test_http_api_schemathesis.py"],
-    "client": ["test_swift_client.py"],
+    "client": ["test_swift_client.py", "test_swift_streams.py"],
     "bounds": ["test_*bounds.py", "test_fuzz.py"],
     "mixed": ["test_mixed.py"],
 }

@@ -1,7 +1,7 @@
-import Bytes
-import Files
-import LogStorage
-import Records
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
 
 /// Keyed records as they were produced to a log that is compacted, and what must still be true of it.
 struct CompactionModel {

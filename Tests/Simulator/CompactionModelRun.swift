@@ -1,8 +1,8 @@
-import Bytes
-import Files
-import LogStorage
-import Records
-import SimulatedDisk
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletSimulatedDisk
 
 /// One log of a compacted topic through several lives on one simulated disk: keyed records with and without transactions,
 /// passes of compaction with tables too small for all keys, and power cuts at any call.

@@ -1,4 +1,4 @@
-import LogStorage
+import MartletLogStorage
 
 /// A host on the thread of the test.
 package final class DirectHost: CompactionHost {

@@ -1,4 +1,4 @@
-import EmbeddedStore
+import MartletEmbeddedStore
 
 /// Runs each job of a metadata log at once, on the caller's thread.
 package struct DirectJobs: StoreJobs {

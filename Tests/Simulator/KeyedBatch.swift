@@ -1,5 +1,5 @@
-import Bytes
-import Records
+import MartletBytes
+import MartletRecords
 
 /// A record with a key, as the tests of compaction write and read it. Without a value it is a tombstone.
 package struct Keyed: Equatable, Sendable {

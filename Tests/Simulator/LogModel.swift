@@ -1,7 +1,7 @@
-import Bytes
-import Files
-import LogStorage
-import Records
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
 
 /// What a log should hold: every batch that was handed to it and may be on the disk, in order.
 struct LogModel {

@@ -1,8 +1,8 @@
-import Bytes
-import Files
-import LogStorage
-import Records
-import SimulatedDisk
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletSimulatedDisk
 
 /// What happens to the log of a follower.
 extension LogModelRun {

@@ -1,8 +1,8 @@
-import Bytes
-import Files
-import LogStorage
-import Records
-import SimulatedDisk
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletSimulatedDisk
 
 extension LogModelRun {
     mutating func step(_ life: inout LogLife) throws {

@@ -1,8 +1,8 @@
-import Bytes
-import Files
-import LogStorage
-import Records
-import SimulatedDisk
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletSimulatedDisk
 
 /// One log on one simulated disk through several lives, with random operations, faults and ends.
 package struct LogModelRun: ModelRun {

@@ -1,8 +1,8 @@
-import Bytes
-import EmbeddedStore
-import Files
-import Metadata
-import SimulatedDisk
+import MartletBytes
+import MartletEmbeddedStore
+import MartletFiles
+import MartletMetadata
+import MartletSimulatedDisk
 
 /// The embedded metadata log and its follower through several lives, on a disk that fails, fills up and loses power. What was
 /// said to be stored is there, what was refused is not, and what failed is either there or not, for all later readers.

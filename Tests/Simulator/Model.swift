@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 
 /// Runs of one model, by their seeds.
 package enum Model: String, CaseIterable, Sendable {

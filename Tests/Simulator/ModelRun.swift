@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 
 /// Random operations on something that stores, next to a model of it, through several lives on one simulated disk. The same
 /// seed makes the same run.

@@ -1,4 +1,4 @@
-import LogStorage
+import MartletLogStorage
 
 extension LogConfiguration {
     /// Ordinary values, from which a test of a log without a broker starts.

@@ -1,9 +1,9 @@
-import Bytes
-import DiskScheduler
-import Files
-import LogStorage
-import Replication
-import SimulatedDisk
+import MartletBytes
+import MartletDiskScheduler
+import MartletFiles
+import MartletLogStorage
+import MartletReplication
+import MartletSimulatedDisk
 
 extension PartitionModelRun {
     mutating func step(_ open: inout Life) throws {

@@ -1,10 +1,10 @@
-import Bytes
-import DiskScheduler
-import Files
-import LogStorage
-import Records
-import Replication
-import SimulatedDisk
+import MartletBytes
+import MartletDiskScheduler
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletReplication
+import MartletSimulatedDisk
 
 /// The partitions of two shards in one directory: logs, the leaders over them, and the sync rounds of the directory, through
 /// several lives on one simulated disk. What a producer was told is stored, and what a consumer could read, is there

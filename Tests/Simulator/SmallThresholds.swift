@@ -1,5 +1,5 @@
-import BugInjection
-import Bytes
+import MartletBugInjection
+import MartletBytes
 
 extension Threshold {
     /// The thresholds that are small in a run of whole brokers: none with every third seed, and otherwise about half of them.

@@ -1,7 +1,7 @@
-import Bytes
-import EmbeddedStore
-import Files
-import SimulatedDisk
+import MartletBytes
+import MartletEmbeddedStore
+import MartletFiles
+import MartletSimulatedDisk
 
 /// The metadata's store through several lives: appends, snapshots, restarts, kills and power losses, at any call. What was
 /// acknowledged is there afterwards, and an epoch that was won is not won again.

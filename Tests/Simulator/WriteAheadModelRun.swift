@@ -1,9 +1,9 @@
-import Bytes
-import Files
-import LogStorage
-import Records
-import SimulatedDisk
-import WriteAheadLog
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletSimulatedDisk
+import MartletWriteAheadLog
 
 /// One compacted log and the write-ahead log of its directory. Frames, flushes, syncs and releases overtake each other in any
 /// order, which in a whole broker takes a rare coincidence.

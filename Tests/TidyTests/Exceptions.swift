@@ -20,6 +20,7 @@ enum Exceptions {
 
     static let locks: [Place] = [
         ("Sources/Client/MartletClient/Loop/", "where the tasks of an application meet the client's event loop"),
+        ("Sources/Support/POSIXEventLoop/LoopInbox.swift", "where other threads meet the client's event loop"),
         ("Sources/Testing/", "any task of a test may start and stop a broker"),
         ("Sources/Support/Runtime/", "mailboxes and the blocking pool: where threads meet"),
         ("Sources/Support/HTTPServer/", "where the library's thread meets those that respond"),
@@ -62,10 +63,11 @@ enum Exceptions {
     static let systemImports: [String: Set<String>] = [
         "Glibc": [
             "Bytes", "CommandSession", "Diagnostics", "Files", "MartletClient", "MartletCommands", "MartletLogging",
-            "MartletTesting", "ObjectStoreGateway", "OfflineTools", "PlainText", "RecordStreams", "Runtime",
+            "MartletTesting", "Networking", "ObjectStoreGateway", "OfflineTools", "POSIXEventLoop", "PlainText",
+            "RecordStreams", "Runtime",
             "ServerEnvironment", "TLS", "TextFormats", "TopicRecords",
         ],
-        "FoundationEssentials": ["MartletClient"],
+        "FoundationEssentials": ["MartletClient", "MartletSchemas", "MartletStreams"],
     ]
 
     static let unusedDeclarations: [Place] = [

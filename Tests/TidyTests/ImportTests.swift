@@ -11,7 +11,8 @@ struct ImportTests {
 
     @Test func everyImportIsAllowed() {
         for (module, files) in Dictionary(grouping: Repository.sources, by: \.module) {
-            var allowed = ModuleGraph.current.allDependencies(of: module).union(["Swift", "Synchronization"])
+            let dependencies = ModuleGraph.current.allDependencies(of: module).map(ModuleGraph.importedName)
+            var allowed = Set(dependencies).union(["Swift", "Synchronization"])
             for (library, importers) in Exceptions.systemImports where importers.contains(module) {
                 allowed.insert(library)
             }

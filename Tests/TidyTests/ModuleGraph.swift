@@ -16,7 +16,7 @@ struct ModuleGraph {
     ]
 
     /// The libraries that other packages use.
-    static let products: Set = ["MartletClient", "MartletTesting"]
+    static let products: Set = ["MartletAdmin", "MartletClient", "MartletSchemas", "MartletStreams", "MartletTesting"]
 
     init(manifest: String) {
         let declaration =
@@ -27,6 +27,12 @@ struct ModuleGraph {
             dependencies[String(target.name)] = Set(names)
         }
         self.dependencies = dependencies
+    }
+
+    /// The name by which code imports a target. See `moduleName` in Package.swift.
+    static func importedName(of target: String) -> String {
+        if target.prefixMatch(of: /C?Martlet/) != nil { return target }
+        return target.prefixMatch(of: /C[A-Z]/) == nil ? "Martlet" + target : "CMartlet" + target.dropFirst()
     }
 
     /// The direct and indirect dependencies of a target.

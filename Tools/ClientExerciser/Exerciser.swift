@@ -1,7 +1,8 @@
 import Foundation
 import MartletClient
+import MartletSchemas
 
-/// MartletClient as a process, for Tests/Acceptance/clients/test_swift_client.py:
+/// MartletClient as a process, for Tests/Acceptance/clients/test_swift_client.py and test_swift_streams.py:
 /// `ClientExerciser PROPERTIES COMMAND TOPIC`.
 @main
 struct Exerciser {
@@ -30,6 +31,7 @@ struct Exerciser {
         case "write-avro": try await write(avroTopic(), Sample.init)
         case "read-avro": try await read(avroTopic(), Sample.init)
         case "member": try await member()
+        case "compare", "count": try await StreamTopologies(client: client, name: topic).run(command)
         default: try await Pipeline(client: client, topic: topic).run()
         }
     }
@@ -39,7 +41,7 @@ struct Exerciser {
             topic, key: .string,
             value: .avro(
                 Sample.self, schema: client.configuration.otherProperties["schema"] ?? "",
-                registry: client.schemaRegistry))
+                registry: SchemaRegistryClient(client)))
     }
 
     private func write<Value>(_ topic: Topic<String, Value>, _ value: (Int) -> Value) async throws {
@@ -69,7 +71,9 @@ struct Exerciser {
             var count = 0
             for try await event in consumer.events {
                 switch event {
-                case .records(let batch): for record in batch { say("record \(record)") }
+                case .records(let batch):
+                    for record in batch { say("record \(record)") }
+                    consumer.markProcessed(contentsOf: batch)
                 case .assigned(let partitions): count += partitions.count
                 case .revoked(let partitions), .lost(let partitions): count -= partitions.count
                 case .offsetReset: break
@@ -91,7 +95,7 @@ struct Exerciser {
             }
             try await Task.sleep(for: .milliseconds(round))
             task.cancel()
-            do { try await task.value } catch let error as KafkaError where error.code == .cancelled {}
+            do { try await task.value } catch is CancellationError {}
         }
         say("done")
         _ = readLine()
@@ -111,6 +115,8 @@ struct Exerciser {
             case "SCRAM-SHA-256": .scramSHA256(user: login[1], password: login[2])
             case "SCRAM-SHA-512": .scramSHA512(user: login[1], password: login[2])
             case "file": .oauthBearer(tokenFile: login[1])
+            case "callback":
+                .oauthBearer { SASLOptions.Token(login[1], expiration: Date(timeIntervalSinceNow: 60)) }
             default: .oauthBearer(tokenEndpoint: login[0], clientID: login[1], clientSecret: login[2], scope: "a b")
             }
     }

@@ -4,6 +4,8 @@ import MartletClient
 /// Writes numbers to a topic until the input ends. Two workers of each group protocol copy them to `TOPIC-PROTOCOL` exactly once, and a
 /// reader prints the copies, at least once.
 struct Pipeline {
+    private struct Restart: Error {}
+
     let client: KafkaClient
     let topic: String
 
@@ -14,7 +16,6 @@ struct Pipeline {
                 (configuration.groupProtocol, configuration.start) = (groupProtocol, .earliest)
                 let target = "\(topic)-\(groupProtocol)"
                 group.addTask { [configuration] in try await read(target, configuration) }
-                configuration.commitsAutomatically = false
                 for worker in 0..<2 {
                     group.addTask { [configuration] in
                         try await copy(to: target, id: "\(target)-\(worker)", configuration)
@@ -37,35 +38,32 @@ struct Pipeline {
         say("wrote \(count)")
     }
 
-    /// Starts anew after some hundred batches, so that there are rebalances.
+    /// Starts anew after some hundred transactions, so that there are rebalances.
     private func copy(to target: String, id: String, _ configuration: KafkaConsumer.Configuration) async throws {
         while true {
-            try await client.withTransactionalProducer(id: id) { producer in
-                try await client.withConsumer(
-                    .group("\(target)-copiers", topics: [topic]), configuration: configuration
-                ) { consumer in
-                    for try await batch in consumer.batches.prefix(.random(in: 20...200)) {
-                        do {
-                            try await producer.withTransaction(consuming: consumer) { transaction in
-                                try await transaction.send(
-                                    contentsOf: batch.map {
-                                        ProducerRecord(topic: target, key: $0.key, value: $0.value)
-                                    })
-                                if Int.random(in: 0..<30) == 0 { throw CancellationError() }
-                            }
-                        } catch  where (error as? KafkaError)?.isRetriable ?? true {
-                            say("aborted: \(error)")
+            do {
+                try await client.withTransactionalProducer(id: id) { producer in
+                    try await client.withConsumer(
+                        .group("\(target)-copiers", topics: [topic]), configuration: configuration
+                    ) { consumer in
+                        var remaining = Int.random(in: 20...200)
+                        try await producer.processRecords(from: consumer) { transaction, records in
+                            try await transaction.send(
+                                contentsOf: records.map { ProducerRecord(topic: target, key: $0.key, value: $0.value) })
+                            remaining -= 1
+                            if remaining == 0 { throw Restart() }
+                            if Int.random(in: 0..<30) == 0 { throw KafkaError(.transactionAborted, "it was planned") }
                         }
                     }
                 }
-            }
+            } catch is Restart {}
         }
     }
 
     private func read(_ target: String, _ configuration: KafkaConsumer.Configuration) async throws {
         var (seen, complete) = (Set<[UInt8]?>(), 0)
         try await client.withConsumer(.group(target, topics: [target]), configuration: configuration) { consumer in
-            for try await batch in consumer.batches {
+            try await consumer.forEachBatch { batch in
                 seen.formUnion(batch.map(\.value))
                 while seen.contains(Array("\(complete)".utf8)) { complete += 1 }
                 say("\(target) has all before \(complete)")

@@ -3,8 +3,8 @@ enum MessageCode {
     static func file(_ schema: Schema) -> String {
         var source = SourceText()
         banner(of: "Protocol/\(schema.name).message", into: &source)
-        source.line("import Bytes")
-        if schema.module != "KafkaProtocol" { source.line("import KafkaProtocol") }
+        source.line("import MartletBytes")
+        if schema.module != "KafkaProtocol" { source.line("import MartletKafkaProtocol") }
         for message in schema.messages {
             source.line()
             write(message, of: schema, into: &source)

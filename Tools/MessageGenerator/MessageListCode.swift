@@ -3,8 +3,8 @@ enum MessageListCode {
     static func file(_ schemas: [Schema]) -> String {
         var source = SourceText()
         MessageCode.banner(of: "all of Protocol", into: &source)
-        source.line("import KafkaProtocol")
-        source.line("import KafkaMessages")
+        source.line("import MartletKafkaProtocol")
+        source.line("import MartletKafkaMessages")
         source.line()
         source.line("package let allMessages: [any KafkaMessage.Type] = [")
         for schema in schemas where schema.code == .generated {

@@ -1,8 +1,8 @@
-import BugInjection
-import Files
 import Glibc
+import MartletBugInjection
+import MartletFiles
 import MartletLogging
-import Simulator
+import MartletSimulator
 
 /// Plants one bug after the other, lets the simulation look for it, and prints a table of what it found. The same seeds
 /// without the bug must find nothing.

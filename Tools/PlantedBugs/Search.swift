@@ -1,6 +1,6 @@
-import BugInjection
 import Foundation
-import Simulator
+import MartletBugInjection
+import MartletSimulator
 
 /// Runs seed after seed of a model with a bug planted, until the model fails or the time is up.
 ///

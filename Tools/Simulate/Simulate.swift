@@ -1,7 +1,7 @@
 import Glibc
 import MartletLogging
-import Runtime
-import Simulator
+import MartletRuntime
+import MartletSimulator
 
 /// Runs one seed of a model after the other, and shows what those did that fail.
 ///

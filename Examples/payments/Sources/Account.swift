@@ -1,4 +1,5 @@
 import MartletClient
+import MartletStreams
 
 /// A deposit, or with a negative amount a withdrawal.
 struct Payment: Codable {
@@ -17,20 +18,14 @@ struct Account: Codable, Equatable {
     }
 }
 
-/// Both have the account's name as their key, and as many partitions. So an account has the same partition in both.
+/// Both have the account's name as their key.
 let payments = Topic("payments", key: .string, value: .json(Payment.self))
 let balances = Topic("payments.balances", key: .string, value: .json(Account.self))
 
-extension KafkaClient {
-    /// The latest balances in some partitions of their topic.
-    func accounts(in subscription: KafkaConsumer.Subscription) async throws -> [String: Account] {
-        try await withConsumer(subscription, from: .earliest) { consumer in
-            var accounts: [String: Account] = [:]
-            for try await record in consumer.records {
-                let (name, account) = try await balances.decode(record)
-                accounts[name] = account
-            }
-            return accounts
-        }
-    }
+/// Applies each payment to its account, and publishes the new balance.
+let bank = Topology { builder in
+    let accounts = Store("accounts", key: .string, value: .json(Account.self))
+    builder.stream(from: payments)
+        .aggregate(in: accounts, initial: Account()) { account, payment in account.apply(payment) }
+        .changes.write(to: balances)
 }

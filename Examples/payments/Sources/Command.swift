@@ -1,10 +1,12 @@
 import Foundation
+import MartletAdmin
 import MartletClient
+import MartletStreams
 
 @main
 struct Command {
     static let usage =
-        "usage: CLIENT_PROPERTIES=FILE payments worker NAME | pay ACCOUNT CENTS | load COUNT | balances | audit"
+        "usage: CLIENT_PROPERTIES=FILE payments worker STATE_DIRECTORY | pay ACCOUNT CENTS | load COUNT | balances | audit"
 
     let client: KafkaClient
 
@@ -21,11 +23,9 @@ struct Command {
 
     private func run(_ words: [String]) async throws {
         switch (words.first, words.count, words.last.flatMap { Int($0) }) {
-        case ("worker", 2, _): try await Worker.run(named: words[1], client)
+        case ("worker", 2, _): try await work(stateDirectory: words[1])
         case ("pay", 3, let cents?):
-            try await client.withProducer {
-                try await $0.send(payments.record(key: words[1], value: Payment(cents: cents)))
-            }
+            try await client.producer.send(payments.record(key: words[1], value: Payment(cents: cents)))
         case ("load", 2, let count?) where count >= 0: try await load(count)
         case ("balances", 1, _):
             for (name, account) in try await settledAccounts().sorted(by: { $0.key < $1.key }) {
@@ -34,6 +34,12 @@ struct Command {
         case ("audit", 1, _): try await audit()
         default: fail(Self.usage)
         }
+    }
+
+    private func work(stateDirectory: String) async throws {
+        var configuration = StreamsApplication.Configuration(id: "payments", stateDirectory: stateDirectory)
+        configuration.errorPolicy = .deadLetter(topic: "payments.invalid")
+        try await StreamsApplication(bank, client: client, configuration: configuration).run()
     }
 
     /// Writes random payments, about a thousand a second.
@@ -58,7 +64,14 @@ struct Command {
             } catch let error as KafkaError where error.code == .notFound {}
             try await Task.sleep(for: .milliseconds(100))
         }
-        return try await client.accounts(in: .topics([balances.name], untilEnd: true))
+        var accounts: [String: Account] = [:]
+        try await client.withConsumer(.topics([balances.name], untilEnd: true)) { consumer in
+            for try await record in consumer.records {
+                let (name, account) = try await balances.decode(record)
+                accounts[name] = account
+            }
+        }
+        return accounts
     }
 
     /// Computes the balances anew from all payments, while no more arrive.

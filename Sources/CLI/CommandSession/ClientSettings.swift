@@ -1,10 +1,10 @@
-import ArgumentParsing
-import KafkaConnections
+import MartletArgumentParsing
 import MartletConfiguration
-import Mirroring
-import PlainText
-import TLS
-import TextFormats
+import MartletKafkaConnections
+import MartletMirroring
+import MartletPlainText
+import MartletTLS
+import MartletTextFormats
 
 /// A file with the properties of Kafka's clients. Those that commands have no use for are ignored.
 package struct ClientSettings {

@@ -1,8 +1,8 @@
-import ArgumentParsing
 import Glibc
-import KafkaClientCore
-import KafkaConnections
-import Runtime
+import MartletArgumentParsing
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletRuntime
 
 /// The options for connecting to a cluster.
 package struct ClusterOptions: ParsableArguments {

@@ -1,11 +1,11 @@
-import Admin
-import ArgumentParsing
 import Glibc
-import KafkaClientCore
-import KafkaConnections
-import KafkaProtocol
-import PlainText
-import Runtime
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletPlainText
+import MartletRuntime
 
 /// The connection of one command to a cluster: an event loop on the main thread, a client, and the exit status.
 package final class ClusterSession {

@@ -1,6 +1,6 @@
-import ArgumentParsing
 import Glibc
-import Runtime
+import MartletArgumentParsing
+import MartletRuntime
 
 /// The terminal's alternate screen, with keys that arrive at once and without an echo.
 package final class FullScreen {

@@ -1,6 +1,6 @@
-import KafkaClientCore
-import KafkaConnections
-import Runtime
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletRuntime
 
 /// Prints on standard error when a command waits for brokers: once if no broker could be reached yet, once each time a
 /// working connection is lost, and once when it is restored.

@@ -1,7 +1,7 @@
-import ArgumentParsing
 import Glibc
-import PlainText
-import TextFormats
+import MartletArgumentParsing
+import MartletPlainText
+import MartletTextFormats
 
 /// The file `profiles.toml`: clusters by name, and which of them commands use. It holds no secrets.
 ///

@@ -1,6 +1,6 @@
-import ArgumentParsing
-import PlainText
-import Runtime
+import MartletArgumentParsing
+import MartletPlainText
+import MartletRuntime
 
 /// Shows the progress of long work on a terminal, in one line that is overwritten.
 ///

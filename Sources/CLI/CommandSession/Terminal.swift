@@ -1,7 +1,7 @@
-import ArgumentParsing
 import Glibc
-import PlainText
-import Runtime
+import MartletArgumentParsing
+import MartletPlainText
+import MartletRuntime
 
 /// The standard streams of the process, with the styles for text on them.
 package struct Terminal {

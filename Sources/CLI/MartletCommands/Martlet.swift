@@ -1,7 +1,7 @@
-import ArgumentParsing
-import CommandSession
 import Glibc
-import ProtobufSchemas
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletProtobufSchemas
 
 /// Runs the command that the arguments of this process name, and exits with its status.
 package func runMartlet() -> Never {

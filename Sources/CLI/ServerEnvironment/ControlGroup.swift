@@ -1,5 +1,5 @@
 import MartletConfiguration
-import PlainText
+import MartletPlainText
 
 /// The limits of the process's control group and of its parents, in version 1 or 2. The lowest limit counts.
 package struct ControlGroup: Equatable {

@@ -1,7 +1,7 @@
 import Glibc
 import MartletConfiguration
-import PlainText
-import Runtime
+import MartletPlainText
+import MartletRuntime
 
 /// The temporary data directory of `martlet server --ephemeral`.
 ///

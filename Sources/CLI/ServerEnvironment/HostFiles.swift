@@ -1,4 +1,4 @@
-import PlainText
+import MartletPlainText
 
 /// The files of the machine or container in which a broker starts.
 package protocol HostFiles {

@@ -1,5 +1,5 @@
 import MartletConfiguration
-import SASL
+import MartletSASL
 
 /// The settings of TLS that Kafka's images take from files in fixed places.
 struct KafkaCertificates {

@@ -1,7 +1,7 @@
 import MartletConfiguration
-import PlainText
-import Runtime
-import SASL
+import MartletPlainText
+import MartletRuntime
+import MartletSASL
 
 /// Configures a broker as the container images of Apache Kafka, Bitnami and Confluent do (`martlet server --kafka-env`).
 /// docs/CONTAINERS.md has the rules.

@@ -1,7 +1,7 @@
-import Cryptography
 import MartletConfiguration
-import PlainText
-import SASL
+import MartletCryptography
+import MartletPlainText
+import MartletSASL
 
 /// The settings of SASL that Kafka's images take from a JAAS file, or from Bitnami's lists of users. Bitnami's default user, whose
 /// password is public, is never created.

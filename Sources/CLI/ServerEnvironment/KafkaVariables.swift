@@ -1,6 +1,6 @@
 import MartletConfiguration
-import PlainText
-import TextFormats
+import MartletPlainText
+import MartletTextFormats
 
 /// The `KAFKA_*` variables of a process, and `CLUSTER_ID`. It notes which of them were used, and what is wrong with them.
 final class KafkaVariables {

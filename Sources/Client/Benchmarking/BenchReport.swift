@@ -1,5 +1,5 @@
-import Admin
-import TextFormats
+import MartletAdminCore
+import MartletTextFormats
 
 /// The results of a benchmark.
 package struct BenchReport: Sendable {

@@ -1,5 +1,5 @@
-import KafkaClientCore
-import Runtime
+import MartletKafkaClientCore
+import MartletRuntime
 
 /// What a benchmark runs on, and the callbacks by which it reports.
 package final class BenchSession {

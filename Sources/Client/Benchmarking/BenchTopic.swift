@@ -1,7 +1,7 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaProtocol
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaProtocol
 
 /// The topic of one benchmark. If no topic was named, it exists only during the benchmark.
 package final class BenchTopic {

@@ -1,8 +1,8 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import Runtime
-import TextFormats
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletRuntime
+import MartletTextFormats
 
 /// Reads a topic up to the end that it had at the start of the benchmark.
 package final class ConsumeBench: ConsumerDelegate {

@@ -1,7 +1,7 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import Runtime
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletRuntime
 
 /// Writes records that contain their number, and reads them again.
 package final class LatencyBench: ConsumerDelegate {

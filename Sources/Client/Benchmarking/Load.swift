@@ -1,6 +1,6 @@
-import KafkaClientCore
-import Runtime
-import TextFormats
+import MartletKafkaClientCore
+import MartletRuntime
+import MartletTextFormats
 
 /// The records that a benchmark sends.
 package struct Load {

@@ -1,5 +1,5 @@
-import KafkaClientCore
-import Runtime
+import MartletKafkaClientCore
+import MartletRuntime
 
 /// Sends records at a fixed rate, or as fast as the producer accepts them.
 final class LoadGenerator {

@@ -1,5 +1,5 @@
-import PlainText
-import Runtime
+import MartletPlainText
+import MartletRuntime
 
 /// The times at which records are to be sent: the first at `start`, the others at equal intervals after it. They do not
 /// depend on the responses to earlier records.

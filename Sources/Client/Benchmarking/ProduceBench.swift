@@ -1,7 +1,7 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import Runtime
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletRuntime
 
 /// Writes records and measures their acknowledgements.
 package final class ProduceBench {

@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 
 /// Reports the throughput and latency of a running benchmark every few seconds.
 final class ProgressNotes {

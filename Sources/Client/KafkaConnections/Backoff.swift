@@ -1,4 +1,4 @@
-import Runtime
+import MartletNetworking
 
 /// Waits that double with each failure, up to a maximum, each 20 % longer or shorter by chance so that many clients do not
 /// come back at once.

@@ -1,4 +1,4 @@
-import SASL
+import MartletSASL
 
 /// The value of `bootstrap.servers`: addresses with commas between them, each perhaps with a security protocol before it, as
 /// in `PLAINTEXT://kafka:9092`.

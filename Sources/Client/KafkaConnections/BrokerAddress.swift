@@ -1,4 +1,4 @@
-import Runtime
+import MartletNetworking
 
 /// Where a broker listens.
 public struct BrokerAddress: Hashable, Sendable, CustomStringConvertible {

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// A connection to a broker: connects on demand, backs off after failures, and times out requests.
 package final class BrokerConnection {

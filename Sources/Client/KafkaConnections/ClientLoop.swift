@@ -1,5 +1,5 @@
-import Bytes
-import Runtime
+import MartletBytes
+import MartletNetworking
 
 /// A client's interface to its event loop. `SocketClientLoop` provides it with an event loop, tests with a clock of
 /// their own and brokers that follow a script.

@@ -1,6 +1,6 @@
-import SASL
-import TLS
-import TextFormats
+import MartletSASL
+import MartletTLS
+import MartletTextFormats
 
 /// How connections to brokers are encrypted, and how they log in.
 public struct LinkSecurity: Sendable {
@@ -19,6 +19,9 @@ public struct LinkSecurity: Sendable {
     }
 
     package init(tls: (@Sendable () -> TLSContext)?, login: LoginMethod?) { (self.tls, self.login) = (tls, login) }
+
+    /// The same encryption with another login.
+    package func loggingIn(by login: LoginMethod) -> LinkSecurity { LinkSecurity(tls: tls, login: login) }
 
     /// Parses `security.protocol`, `ssl.*` and `sasl.*` in the names of Java's client or of librdkafka. Reads files.
     ///

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import SASL
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletSASL
 
 /// One login in Kafka's frames: SaslHandshake, then SaslAuthenticate until the mechanism is done. A pure machine.
 struct LoginExchange: Sendable {

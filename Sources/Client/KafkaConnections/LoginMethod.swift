@@ -1,8 +1,8 @@
-import Files
-import HTTPClient
-import Runtime
-import SASL
-import TextFormats
+import MartletHTTPClient
+import MartletNetworking
+import MartletPlainText
+import MartletSASL
+import MartletTextFormats
 
 /// Where the credentials of a login come from.
 package enum LoginMethod: Sendable {
@@ -11,6 +11,8 @@ package enum LoginMethod: Sendable {
     case tokenFile(String)
     /// The grant of client credentials (RFC 6749, section 4.4).
     case tokenEndpoint(HTTPClientRequest)
+    /// A function of the application, which answers once, on any thread.
+    case tokenCallback(@Sendable (_ reply: @escaping @Sendable (Result<BearerToken, LinkFailure>) -> Void) -> Void)
 
     /// - Parameters:
     ///   - key: the setting that names the mechanism.
@@ -59,6 +61,18 @@ package enum LoginMethod: Sendable {
     }
 }
 
+/// A token for OAUTHBEARER.
+package struct BearerToken: Sendable {
+    let text: String
+    /// For how long it is valid, from now on.
+    let lifetime: Interval
+
+    package init(text: String, lifetime: Interval) {
+        self.text = text
+        self.lifetime = lifetime
+    }
+}
+
 /// Why a connection has ended, or there are no credentials for it.
 package struct LinkFailure: Error, CustomStringConvertible {
     package let description: String
@@ -66,7 +80,7 @@ package struct LinkFailure: Error, CustomStringConvertible {
     package let isRefusal: Bool
 
     static func refused(_ reason: String) -> LinkFailure { LinkFailure(description: reason, isRefusal: true) }
-    static func passing(_ reason: String) -> LinkFailure { LinkFailure(description: reason, isRefusal: false) }
+    package static func passing(_ reason: String) -> LinkFailure { LinkFailure(description: reason, isRefusal: false) }
 }
 
 extension SaslCredentials {
@@ -80,19 +94,19 @@ extension SaslCredentials {
     }
 }
 
-/// Gets credentials without blocking its event loop. An endpoint's token is used for 80 % of its lifetime, as by Java's
-/// client.
+/// Gets credentials without blocking its event loop. The token of an endpoint or a callback is used for 80 % of its
+/// lifetime, as by Java's client.
 package final class CredentialSource {
     package typealias Outcome = Result<SaslCredentials, LinkFailure>
 
     private let method: LoginMethod
-    private let eventLoop: EventLoop
-    private let pool: BlockingPool
+    private let eventLoop: any EventLoopProtocol
+    private let pool: any JobPool
     private lazy var http = Result { [eventLoop] () throws(HTTPClientError) in try HTTPClient(on: eventLoop) }
     private var token: (text: String, renewal: MonotonicTime)?
     private var waiting: [(Outcome) -> Void] = []
 
-    package init(_ method: LoginMethod, on eventLoop: EventLoop, pool: BlockingPool) {
+    package init(_ method: LoginMethod, on eventLoop: any EventLoopProtocol, pool: any JobPool) {
         (self.method, self.eventLoop, self.pool) = (method, eventLoop, pool)
     }
 
@@ -103,17 +117,24 @@ package final class CredentialSource {
         case .tokenFile(let path):
             eventLoop.run(patientlyOn: pool, job: { CredentialSource.read(path) }, completion: completion)
         case .tokenEndpoint(let request):
-            if let token, eventLoop.now < token.renewal { return completion(.success(.bearer(token: token.text))) }
-            waiting.append(completion)
-            if waiting.count == 1 { requestToken(request) }
+            getToken(completion: completion) { requestToken(request) }
+        case .tokenCallback(let callback):
+            getToken(completion: completion) { callback(eventLoop.expect(finish)) }
         }
+    }
+
+    /// Calls `renew` unless the last token is still good, or a new one is on its way.
+    private func getToken(completion: @escaping (Outcome) -> Void, renew: () -> Void) {
+        if let token, eventLoop.now < token.renewal { return completion(.success(.bearer(token: token.text))) }
+        waiting.append(completion)
+        if waiting.count == 1 { renew() }
     }
 
     /// A broker has refused the credentials.
     func forget() { token = nil }
 
     private static func read(_ path: String) -> Outcome {
-        guard let bytes = try? RealFileSystem().readAll(path) else {
+        guard let bytes = try? readBytes(path) else {
             return .failure(.refused("the token file \(path) cannot be read"))
         }
         return .success(.bearer(token: String(decoding: bytes.filter { $0 > UInt8(ascii: " ") }, as: UTF8.self)))
@@ -132,20 +153,20 @@ package final class CredentialSource {
         }
     }
 
-    private func handle(_ response: HTTPClientResponse) -> Outcome {
+    private func handle(_ response: HTTPClientResponse) -> Result<BearerToken, LinkFailure> {
         let json = try? JSON(response.body)
         guard response.status == 200, let text = json?["access_token"]?.stringValue else {
             let reason = "the token endpoint gives no token: status \(response.status)"
             return .failure(response.status >= 500 || response.status == 429 ? .passing(reason) : .refused(reason))
         }
         let seconds = UInt16(clamping: json?["expires_in"]?.integerValue ?? 0)
-        token = (text, eventLoop.now + .milliseconds(Int64(seconds) * 800))
-        return .success(.bearer(token: text))
+        return .success(BearerToken(text: text, lifetime: .seconds(Int64(seconds))))
     }
 
-    private func finish(_ outcome: Outcome) {
-        let all = waiting
-        waiting = []
-        for completion in all { completion(outcome) }
+    private func finish(_ result: Result<BearerToken, LinkFailure>) {
+        if case .success(let new) = result {
+            token = (text: new.text, renewal: eventLoop.now + .nanoseconds(new.lifetime.nanoseconds / 10 * 8))
+        }
+        for completion in exchange(&waiting, with: []) { completion(result.map { .bearer(token: $0.text) }) }
     }
 }

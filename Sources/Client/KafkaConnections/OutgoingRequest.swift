@@ -1,6 +1,6 @@
-import Bytes
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// A request that waits to be sent, or for its response.
 package struct OutgoingRequest {

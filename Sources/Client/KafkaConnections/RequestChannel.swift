@@ -1,7 +1,7 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
-import Runtime
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// The protocol of one connection: versions are agreed first, then responses come in the order of their requests.
 ///

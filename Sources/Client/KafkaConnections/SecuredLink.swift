@@ -1,34 +1,33 @@
-import Bytes
-import Cryptography
-import Runtime
-import TLS
+import MartletBytes
+import MartletCryptography
+import MartletNetworking
+import MartletTLS
 
 /// Gives the connections of one event loop their `LinkSecurity`.
 package final class LinkSecurer {
-    fileprivate let eventLoop: EventLoop
-    fileprivate let pool: BlockingPool
+    fileprivate let eventLoop: any EventLoopProtocol
+    fileprivate let pool: any JobPool
     fileprivate let credentials: CredentialSource?
     /// How many connections a broker has closed after nothing but ApiVersions; nil once one has got further.
     fileprivate var rebuffs: Int? = 0
     private let tls: (@Sendable () -> TLSContext)?
 
     /// - Parameter pool: salts passwords and reads tokens.
-    package init(_ security: LinkSecurity, on eventLoop: EventLoop, pool: BlockingPool) {
+    package init(_ security: LinkSecurity, on eventLoop: any EventLoopProtocol, pool: any JobPool) {
         (self.eventLoop, self.pool, tls) = (eventLoop, pool, security.tls)
         credentials = security.login.map { CredentialSource($0, on: eventLoop, pool: pool) }
     }
 
-    /// The options for a connection whose handler is to be a `SecuredLink`.
-    package func options(for host: String) -> ConnectionOptions {
-        var options = ConnectionOptions()
-        if let tls { options.secureTransport = { TLSTransport($0, connectingTo: host, tls()) } }
-        return options
+    /// Makes the secure layer of a connection whose receiver is to be a `SecuredLink`. It is nil for plaintext.
+    package func secureTransport(for host: String) -> (@Sendable (Int32) -> any SecureTransport)? {
+        guard let tls else { return nil }
+        return { TLSTransport($0, connectingTo: host, tls()) }
     }
 }
 
 /// An open connection that logs in before its first request, and again before its session ends (KIP-368). Requests wait
 /// meanwhile, and its handler sees nothing of that.
-package final class SecuredLink: ClientLink, ConnectionHandler {
+package final class SecuredLink: ClientLink, FrameReceiver {
     private enum State {
         /// Requests pass. From the given time on, the next one begins a login.
         case passing(until: MonotonicTime)
@@ -39,13 +38,13 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
 
     private let securer: LinkSecurer
     private let tls: TLSTransport?
-    private var connection: Connection?
+    private var connection: (any FrameConnection)?
     private weak var handler: (any ClientLinkHandler)?
     private var state: State
     private var held: [Slice] = []
     private var framesReceived = 0
 
-    package init(_ connection: Connection, _ securer: LinkSecurer, handler: any ClientLinkHandler) {
+    package init(_ connection: any FrameConnection, _ securer: LinkSecurer, handler: any ClientLinkHandler) {
         (self.connection, self.securer, self.handler) = (connection, securer, handler)
         tls = connection.secureTransport as? TLSTransport
         state = .passing(until: securer.credentials == nil ? .distantFuture : securer.eventLoop.now)
@@ -65,11 +64,11 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
 
     package func close() {
         handler = nil
-        connection?.close(afterFlush: false)
+        connection?.abort()
         connection = nil
     }
 
-    package func received(_ frame: UnsafeMutableRawBufferPointer) -> FrameDisposition {
+    package func received(_ frame: UnsafeMutableRawBufferPointer) {
         framesReceived += 1
         if framesReceived == 2 { securer.rebuffs = nil }
         if case .awaitingResponse(let exchange) = state,
@@ -81,7 +80,6 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
         } else {
             handler?.linkReceived(frame)
         }
-        return .consumed
     }
 
     package func closed(_ reason: CloseReason) {
@@ -114,7 +112,7 @@ package final class SecuredLink: ClientLink, ConnectionHandler {
         case (_, nil): fail(.passing("it was closed during the login"))
         case (.send(let frame, let exchange), let connection?):
             state = .awaitingResponse(exchange)
-            connection.withOutput { $0.write(frame) }
+            connection.send(Buffer(frame).all)
         case (.done(let lifetimeMs), let connection?):
             let used = Interval.milliseconds(Int64(UInt32(clamping: lifetimeMs)) * 85 / 100)
             state = .passing(until: lifetimeMs > 0 ? securer.eventLoop.now + used : .distantFuture)

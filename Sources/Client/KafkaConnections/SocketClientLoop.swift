@@ -1,10 +1,10 @@
-import Bytes
-import Runtime
+import MartletBytes
+import MartletNetworking
 
 /// An event loop as the event loop of clients.
 public final class SocketClientLoop: ClientLoop {
-    private let eventLoop: EventLoop
-    private let resolvers: BlockingPool
+    private let eventLoop: any EventLoopProtocol
+    private let resolvers: any JobPool
     private let securer: LinkSecurer
     private var timers: [ClientTimer: DeadlineToken] = [:]
     private var nextTimer = 0
@@ -13,7 +13,7 @@ public final class SocketClientLoop: ClientLoop {
     private var endOfTick: [() -> Void] = []
 
     /// - Parameter resolvers: threads on which names are resolved, and passwords salted.
-    public init(eventLoop: EventLoop, resolvers: BlockingPool, security: LinkSecurity) {
+    public init(eventLoop: any EventLoopProtocol, resolvers: any JobPool, security: LinkSecurity) {
         self.eventLoop = eventLoop
         self.resolvers = resolvers
         securer = LinkSecurer(security, on: eventLoop, pool: resolvers)
@@ -39,11 +39,11 @@ public final class SocketClientLoop: ClientLoop {
 
     public func atEndOfTick(_ action: @escaping () -> Void) {
         endOfTick.append(action)
-        if endedTick ?? eventLoop.statistics.ticks == eventLoop.statistics.ticks { eventLoop.requestTick() }
+        if endedTick ?? eventLoop.tickCount == eventLoop.tickCount { eventLoop.requestTick() }
     }
 
     private func runEndOfTick() {
-        endedTick = eventLoop.statistics.ticks
+        endedTick = eventLoop.tickCount
         let actions = endOfTick
         endOfTick.removeAll(keepingCapacity: true)
         for action in actions { action() }
@@ -96,51 +96,42 @@ private final class SecuredLoop: ClientLoop {
 
 /// A connection of a client on an event loop: resolves the name, tries its addresses one after another.
 private final class SocketLink: ClientLink {
-    private let eventLoop: EventLoop
+    private let eventLoop: any EventLoopProtocol
     private let securer: LinkSecurer
     private let endpoint: BrokerAddress
-    private let timeout: Interval
-    private var options: ConnectionOptions
+    private var options: FrameConnectionOptions
     private weak var handler: (any ClientLinkHandler)?
     private var addresses: ArraySlice<SocketAddress> = []
-    private var attempt: ConnectionAttempt?
+    private var attempt: (any PendingConnection)?
     private var connection: SecuredLink?
 
     init(
-        eventLoop: EventLoop, _ securer: LinkSecurer, endpoint: BrokerAddress, timeout: Interval, maximumFrameSize: Int,
+        eventLoop: any EventLoopProtocol, _ securer: LinkSecurer, endpoint: BrokerAddress, timeout: Interval,
+        maximumFrameSize: Int,
         handler: any ClientLinkHandler
     ) {
         self.eventLoop = eventLoop
         self.endpoint = endpoint
-        self.timeout = timeout
         self.handler = handler
         self.securer = securer
-        options = securer.options(for: endpoint.host)
-        options.maximumFrameSize = maximumFrameSize
-        // The client has deadlines of its own for what it waits for.
-        options.idleTimeout = .seconds(540)
-        options.frameProgressTimeout = nil
+        options = FrameConnectionOptions(connectTimeout: timeout, maximumFrameSize: maximumFrameSize)
+        options.secureTransport = securer.secureTransport(for: endpoint.host)
     }
 
-    func start(_ resolvers: BlockingPool) {
+    func start(_ resolvers: any JobPool) {
         if let numeric = SocketAddress(endpoint.host, port: endpoint.port) {
             addresses = [numeric]
             return tryNext(nil)
         }
         let host = HostPort(host: endpoint.host, port: endpoint.port)
-        do throws(BlockingPool.Refused) {
-            try eventLoop.run(on: resolvers, job: { Result { () throws(ResolutionError) in try host.resolve() } }) {
-                found in
-                switch found {
-                case .success(let addresses):
-                    self.addresses = addresses[...]
-                    self.tryNext(nil)
-                case .failure(let error): self.fail("\(error)")
-                }
+        eventLoop.run(patientlyOn: resolvers, job: { Result { () throws(ResolutionError) in try host.resolve() } }) {
+            found in
+            switch found {
+            case .success(let addresses):
+                self.addresses = addresses[...]
+                self.tryNext(nil)
+            case .failure(let error): self.fail("\(error)")
             }
-        } catch {
-            let reason = "\(error)"
-            eventLoop.perform { self.fail(reason) }
         }
     }
 
@@ -149,7 +140,7 @@ private final class SocketLink: ClientLink {
         guard let address = addresses.popFirst() else {
             return fail(lastError.map { SystemError.text(of: $0.code) } ?? "no address")
         }
-        attempt = eventLoop.connect(to: address, timeout: timeout, options: options) { result in
+        attempt = eventLoop.openConnection(to: address, options: options) { result in
             self.attempt = nil
             switch result {
             case .failure(let error):

@@ -1,5 +1,5 @@
-import KafkaClientCore
-import KafkaConnections
+import MartletKafkaClientCore
+import MartletKafkaConnections
 
 extension KafkaClient {
     /// Where a cluster is, how to log in there, and the defaults of producers and consumers.
@@ -14,7 +14,8 @@ extension KafkaClient {
         public var tls: TLSOptions?
         /// Nil for no login.
         public var sasl: SASLOptions?
-        public var schemaRegistry: SchemaRegistryClient.Configuration?
+        /// For the product `MartletSchemas`.
+        public var schemaRegistry: SchemaRegistryOptions?
         public var producer = KafkaProducer.Configuration()
         public var consumer = KafkaConsumer.Configuration()
         /// How long a broker may take to respond, by default 30 s: `request.timeout.ms`.
@@ -23,9 +24,10 @@ extension KafkaClient {
         public var callTimeout = Duration.seconds(60)
         /// How long the last flush, commit or abort may delay a scope that has to end, by default 5 s.
         public var closeTimeout = Duration.seconds(5)
-        /// Gets the problems that no call can throw, such as a broken connection or a failed automatic commit. It must not
-        /// block. By default they go to standard error.
-        public var onWarning: @Sendable (String) -> Void = { ClientThread.writeToStandardError("MartletClient: \($0)") }
+        /// Gets the events that no call can throw, such as a broken connection. By default warnings go to standard error.
+        public var logHandler: any KafkaLogHandler = StandardErrorLogHandler()
+        /// Gets the measurements that <doc:Services> lists.
+        public var metricsHandler: (any KafkaMetricsHandler)?
         /// The properties that the client has no use for, such as `group.id`, which is an argument here.
         public internal(set) var otherProperties: [String: String] = [:]
 
@@ -36,8 +38,12 @@ extension KafkaClient {
         /// Reads key and trust stores.
         func checked() throws(KafkaError) -> LoopSettings {
             var properties = (tls?.properties.values ?? [:]).merging(sasl?.properties.values ?? [:]) { $1 }
-            properties["security.protocol"] = (sasl == nil ? "" : "SASL_") + (tls == nil ? "PLAINTEXT" : "SSL")
-            let security = try LinkSecurity.checked(properties)
+            let logsInByProperties = sasl != nil && sasl?.tokenProvider == nil
+            properties["security.protocol"] = (logsInByProperties ? "SASL_" : "") + (tls == nil ? "PLAINTEXT" : "SSL")
+            var security = try LinkSecurity.checked(properties)
+            if let provider = sasl?.tokenProvider {
+                security = security.loggingIn(by: LoginMethod(provider: provider, timeout: requestTimeout))
+            }
             let servers: [BrokerAddress]
             do { servers = try BootstrapList(bootstrapServers, security: security).addresses } catch {
                 throw KafkaError(.invalidArgument, "bootstrapServers \"\(bootstrapServers)\" \(error)")
@@ -48,7 +54,8 @@ extension KafkaClient {
             client.callTimeout = try callTimeout.interval("callTimeout")
             return LoopSettings(
                 client: client, security: security,
-                closeTimeout: try closeTimeout.interval("closeTimeout", minimum: .zero), warn: onWarning)
+                closeTimeout: try closeTimeout.interval("closeTimeout", minimum: .zero),
+                reporter: Reporter(logs: logHandler, metrics: metricsHandler))
         }
     }
 }

@@ -1,6 +1,6 @@
-import KafkaConnections
-import PlainText
-import TextFormats
+import MartletKafkaConnections
+import MartletPlainText
+import MartletTextFormats
 
 extension KafkaClient.Configuration {
     /// Reads a file in Java's `.properties` syntax, as for `--command-config` of Kafka's tools.
@@ -56,6 +56,9 @@ extension KafkaClient.Configuration {
             "compression.type", &producer.compression,
             Dictionary(uniqueKeysWithValues: KafkaProducer.Compression.allCases.map { ($0.rawValue, $0) }))
         producer.compressionLevel = try reader.number("compression.\(producer.compression).level")
+        try reader.read(
+            "partitioner", &producer.partitioner,
+            ["murmur2_random": .murmur2, "consistent_random": .crc32, "fnv1a_random": .fnv1a])
         try reader.read("batch.size", &producer.batchBytes)
         try reader.read("buffer.memory", &producer.bufferBytes)
         try reader.read("max.request.size", &producer.maximumRequestBytes)
@@ -70,6 +73,8 @@ extension KafkaClient.Configuration {
             "auto.offset.reset", &consumer.start, ["earliest": .earliest, "latest": .latest, "none": nil, "error": nil])
         if hasReset { consumer.offsetReset = consumer.start }
         try reader.read("group.protocol", &consumer.groupProtocol, ["classic": .classic, "consumer": .consumer])
+        consumer.instanceID = reader.take("group.instance.id")
+        try readAssignor(&reader)
         try reader.read(
             "isolation.level", &consumer.isolation,
             ["read_committed": .readCommitted, "read_uncommitted": .readUncommitted])
@@ -83,6 +88,20 @@ extension KafkaClient.Configuration {
         try reader.read("fetch.max.wait.ms", &consumer.fetchWait)
         try reader.read("fetch.max.bytes", &consumer.fetchBytes)
         try reader.read("max.partition.fetch.bytes", &consumer.partitionFetchBytes)
+    }
+
+    /// The client offers one assignor to its group. Of a list, that is the first.
+    private mutating func readAssignor(_ reader: inout PropertyReader) throws(KafkaError) {
+        let key = "partition.assignment.strategy"
+        let first = reader.rest[key]?.split(separator: ",").first
+        reader.rest[key] = first.map { String($0).trimmed.replacing("org.apache.kafka.clients.consumer.", with: "") }
+        try reader.read(
+            key, &consumer.assignor,
+            [
+                "range": .range, "rangeassignor": .range, "roundrobin": .roundRobin, "roundrobinassignor": .roundRobin,
+                "cooperative-sticky": .cooperativeSticky, "cooperativestickyassignor": .cooperativeSticky,
+            ])
+        try reader.read("group.remote.assignor", &consumer.assignor, ["range": .range, "uniform": .uniform])
     }
 }
 

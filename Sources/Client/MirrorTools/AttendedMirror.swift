@@ -1,10 +1,10 @@
-import Admin
-import KafkaClientCore
-import KafkaMessages
-import Mirroring
-import PlainText
-import Runtime
-import ServerAdmin
+import MartletAdminCore
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletMirroring
+import MartletPlainText
+import MartletRuntime
+import MartletServerAdmin
 
 /// A mirror in Martlet's brokers that runs while this client tells them that it is still there.
 package final class AttendedMirror {

@@ -1,11 +1,11 @@
-import Admin
-import KafkaClientCore
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Mirroring
-import Runtime
-import ServerAdmin
+import MartletAdminCore
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMirroring
+import MartletRuntime
+import MartletServerAdmin
 
 /// What a tool for mirrors runs on: a client of the target, and the callbacks by which the tool reports.
 package final class MirrorSession {

@@ -1,10 +1,10 @@
-import Admin
-import Bytes
-import KafkaMessages
-import Mirroring
-import PlainText
-import Runtime
-import ServerAdmin
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaMessages
+import MartletMirroring
+import MartletPlainText
+import MartletRuntime
+import MartletServerAdmin
 
 /// Ends the mirroring of topics, at the end of the source or at once.
 package final class Promotion {

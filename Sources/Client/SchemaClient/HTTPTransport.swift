@@ -1,6 +1,6 @@
-import HTTPClient
-import Runtime
-import TextFormats
+import MartletHTTPClient
+import MartletRuntime
+import MartletTextFormats
 
 /// Sends the requests of a `RegistryClient` by HTTP, and waits for each response.
 package struct HTTPTransport: Sendable {

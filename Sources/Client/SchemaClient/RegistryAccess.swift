@@ -1,9 +1,9 @@
-import HTTPClient
-import KafkaConnections
-import Runtime
-import SASL
-import TLS
-import TextFormats
+import MartletHTTPClient
+import MartletKafkaConnections
+import MartletRuntime
+import MartletSASL
+import MartletTLS
+import MartletTextFormats
 
 /// How a client trusts a registry and logs in there: as at the brokers, unless its settings say otherwise.
 package struct RegistryAccess: Sendable {

@@ -1,6 +1,6 @@
-import RegistryProtocol
-import SchemaCore
-import TextFormats
+import MartletRegistryProtocol
+import MartletSchemaCore
+import MartletTextFormats
 
 /// What has come of registering a schema.
 package enum SchemaRegistration {

@@ -1,9 +1,9 @@
-import Bytes
-import PlainText
-import RegistryProtocol
-import Runtime
-import SchemaCore
-import TextFormats
+import MartletBytes
+import MartletPlainText
+import MartletRegistryProtocol
+import MartletRuntime
+import MartletSchemaCore
+import MartletTextFormats
 
 /// Why work with schemas failed.
 package struct SchemaFailure: Error, CustomStringConvertible {

@@ -1,6 +1,6 @@
-import PlainText
-import SchemaCore
-import TextFormats
+import MartletPlainText
+import MartletSchemaCore
+import MartletTextFormats
 
 /// How two schemas differ, and who can read whom.
 package struct SchemaDiff {

@@ -1,4 +1,4 @@
-import Admin
+import MartletAdminCore
 
 extension AdminClient {
     public var acls: AclAdmin { AclAdmin(client: client) }

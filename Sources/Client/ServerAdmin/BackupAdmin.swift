@@ -1,8 +1,8 @@
-import Admin
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
-import Runtime
+import MartletAdminCore
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
 
 /// Sends the commands for the backup to Martlet's controller. With other brokers they fail with `unsupportedVersion`.
 package struct BackupAdmin {

@@ -1,8 +1,8 @@
-import Admin
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
+import MartletAdminCore
 import MartletConfiguration
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// Reads the plan of Martlet's balancer, and marks brokers as in maintenance.
 package struct BalancerAdmin {

@@ -1,9 +1,9 @@
-import Admin
-import Balancing
-import Bytes
-import KafkaClientCore
-import KafkaMessages
-import PlainText
+import MartletAdminCore
+import MartletBalancing
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletPlainText
 
 /// Plans that the balancer's planner makes.
 extension ReassignmentPlan {

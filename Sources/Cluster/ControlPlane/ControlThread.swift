@@ -1,11 +1,11 @@
-import BrokerCore
-import Controller
-import EmbeddedStore
-import KafkaProtocol
+import MartletBrokerCore
 import MartletConfiguration
+import MartletController
+import MartletEmbeddedStore
+import MartletKafkaProtocol
 import MartletLogging
-import Metadata
-import Runtime
+import MartletMetadata
+import MartletRuntime
 
 /// Runs on a thread of its own, and passes each message to the part that handles it: decisions, publications or
 /// metrics.

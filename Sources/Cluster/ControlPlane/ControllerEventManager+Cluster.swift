@@ -1,8 +1,8 @@
-import Bytes
-import Controller
-import Metadata
-import Partitions
-import Replication
+import MartletBytes
+import MartletController
+import MartletMetadata
+import MartletPartitions
+import MartletReplication
 
 /// The decisions that brokers of a cluster make about themselves and each other.
 extension ControllerEventManager {

@@ -1,12 +1,12 @@
-import BrokerCore
-import Bytes
-import Controller
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Partitions
-import Quotas
-import Runtime
+import MartletController
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletQuotas
+import MartletRuntime
 
 /// Decides on the changes of metadata that shards and clients request. A reply is sent when every shard has applied the
 /// change.

@@ -1,6 +1,6 @@
-import BrokerCore
-import KafkaProtocol
-import Runtime
+import MartletBrokerCore
+import MartletKafkaProtocol
+import MartletRuntime
 
 /// The APIs that describe and change the metadata. Their handlers have no state: they read the shard's image, and send decisions
 /// to the `ControlThread`.

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import MartletConfiguration
 import MartletLogging
-import Metadata
+import MartletMetadata
 
 /// Logs what each change of the metadata did to topics, settings and quotas, and elections that may lose records.
 struct MetadataChangeLogger {

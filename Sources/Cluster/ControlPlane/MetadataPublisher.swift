@@ -1,5 +1,5 @@
-import BrokerCore
-import Metadata
+import MartletBrokerCore
+import MartletMetadata
 
 /// Sends changes of the metadata to the shards, and knows which of the changes all shards have applied.
 final class MetadataPublisher {

@@ -1,6 +1,6 @@
 import MartletCollections
 import MartletLogging
-import Metadata
+import MartletMetadata
 
 /// A decision, made from one image of the metadata.
 struct Decision {

@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// The registration of a broker that starts, or that was fenced while it was running.
 public struct BrokerRegistration: Sendable {

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// Selects the entities whose quotas a DescribeClientQuotas request asks for.
 public struct ClientQuotaFilter: Sendable {

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// Settings on which decisions depend. In a cluster every broker decides, so all must use the same values: the metadata has
 /// them as settings for all brokers. A broker that is alone uses its own configuration.

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// Checks the settings that a resource may have at run time.
 struct ConfigurationRules {

@@ -1,7 +1,7 @@
-import Authorization
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 extension Controller {
     /// The most rules that one request may create or delete.

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaProtocol
-import Metadata
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// The in-sync replicas that the leader of a partition wants.
 public struct InSyncChange: Sendable {

@@ -1,9 +1,9 @@
-import BugInjection
-public import Bytes
-import KafkaProtocol
+import MartletBugInjection
+public import MartletBytes
 import MartletCollections
 import MartletConfiguration
-public import Metadata
+import MartletKafkaProtocol
+public import MartletMetadata
 
 /// A leader's request to replace the pointer of a partition.
 public struct PointerCommit: Sendable {

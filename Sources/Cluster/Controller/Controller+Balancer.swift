@@ -1,6 +1,6 @@
-import Bytes
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletMetadata
 
 /// New replicas for a partition, as the balancer has planned them.
 public struct PlannedReassignment: Sendable, Equatable {

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 extension Controller {
     /// The largest number of partitions that one request may create.

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
 import MartletConfiguration
-import Metadata
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// Delegation tokens (KIP-48). `nowMs` is in milliseconds since 1970.
 extension Controller {

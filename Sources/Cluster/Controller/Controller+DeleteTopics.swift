@@ -1,8 +1,8 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 extension Controller {
     /// Deletes topics. Each topic succeeds or fails on its own. From version 6 on a request may give a topic's id

@@ -1,11 +1,11 @@
-import BugInjection
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBugInjection
+import MartletBytes
 import MartletCollections
 import MartletConfiguration
-import Metadata
-import Mirroring
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletMirroring
 
 extension Controller {
     /// Creates the mirrored topics that a mirror lacks, and gives its topics the partitions, settings and rules that the source has.

@@ -1,6 +1,6 @@
-import KafkaMessages
-import Metadata
-import Mirroring
+import MartletKafkaMessages
+import MartletMetadata
+import MartletMirroring
 
 extension Controller {
     /// A round creates a limited number of partitions, so a large source takes several.

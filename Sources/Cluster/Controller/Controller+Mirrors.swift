@@ -1,10 +1,10 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
 import MartletConfiguration
-import Metadata
-import Mirroring
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletMirroring
 
 extension Controller {
     /// The most mirrors of a cluster. Each has connections to its source on every shard.

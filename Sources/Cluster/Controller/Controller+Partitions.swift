@@ -1,6 +1,6 @@
-import Bytes
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletMetadata
 
 extension Controller {
     /// The controller after some records have taken effect, for a decision that is made in several steps.

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaProtocol
-import Metadata
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMetadata
 
 extension Controller {
     /// How many producer ids a broker gets at a time.

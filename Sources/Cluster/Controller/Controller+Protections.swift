@@ -1,6 +1,6 @@
-import Bytes
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletMetadata
 
 extension Controller {
     /// Why this broker's settings must not serve the cluster: they lack a protection that a registered broker has. nil if

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 extension Controller {
     private typealias Wanted = AlterPartitionReassignmentsRequest.ReassignablePartition

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// The rules that keep the bucket available to the topics that have their only copy there.
 extension Controller {

@@ -1,7 +1,7 @@
-import KafkaMessages
-import KafkaProtocol
 import MartletConfiguration
-import Metadata
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 extension Controller {
     private enum UpgradeType: Int8 {

@@ -1,6 +1,6 @@
-import Bytes
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletMetadata
 
 extension Controller {
     /// The largest number of partitions that one call of `upkeep` changes. The next call goes on.

@@ -1,10 +1,10 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
 import MartletConfiguration
-import Metadata
-import SASL
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletSASL
 
 extension Controller {
     /// The limit for a user's name and for a salt, so that the messages of a login stay small.

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// Decides on changes of the cluster: from the present metadata and a request it makes the records of the change, and
 /// the response. It changes nothing itself. The records take effect when they are in the metadata log and in the next

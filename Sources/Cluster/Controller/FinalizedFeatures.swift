@@ -1,5 +1,5 @@
 import MartletConfiguration
-import Metadata
+import MartletMetadata
 
 /// The feature levels that a new cluster begins with. A feature is added here once Martlet supports it.
 public enum FinalizedFeatures {

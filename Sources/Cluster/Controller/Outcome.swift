@@ -1,5 +1,5 @@
-public import KafkaMessages
-import KafkaProtocol
+public import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// A response, or a row of one, that says whether something was done.
 public protocol Outcome {

@@ -1,6 +1,6 @@
-import BugInjection
-import Bytes
-import Metadata
+import MartletBugInjection
+import MartletBytes
+import MartletMetadata
 
 /// What a topic's settings and the cluster's features say about the leaders of its partitions.
 struct ElectionRules {

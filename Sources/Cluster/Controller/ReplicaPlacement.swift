@@ -1,6 +1,6 @@
-import Bytes
-import KafkaProtocol
-import Metadata
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// Spreads the replicas of partitions over racks and brokers.
 ///

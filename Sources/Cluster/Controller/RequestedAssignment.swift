@@ -1,6 +1,6 @@
-import Bytes
-import KafkaProtocol
-import Metadata
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// The replicas that a request names for one partition. All of them are registered brokers.
 struct RequestedAssignment {

@@ -1,6 +1,6 @@
-import Bytes
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletMetadata
 
 /// Changes of settings within one decision, with what follows from them for partitions.
 ///

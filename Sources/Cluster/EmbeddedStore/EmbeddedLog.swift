@@ -1,5 +1,5 @@
-import Files
-import Metadata
+import MartletFiles
+import MartletMetadata
 
 /// The metadata log of a single broker. It needs only files in a directory, and no other program.
 ///

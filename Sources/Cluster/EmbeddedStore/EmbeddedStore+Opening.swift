@@ -1,5 +1,5 @@
-import Bytes
-import Files
+import MartletBytes
+import MartletFiles
 
 extension EmbeddedStore {
     /// Opens the store in a directory, which is created if it is missing, and reads all of it.

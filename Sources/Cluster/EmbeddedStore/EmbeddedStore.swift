@@ -1,5 +1,5 @@
-import BugInjection
-import Files
+import MartletBugInjection
+import MartletFiles
 
 /// The files of the embedded metadata log: a journal of all changes, and snapshots that replace its older part.
 ///

@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Files
-import Metadata
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletMetadata
 
 /// The store as a journal of entries with ids. If the outcome of a write is unknown, it finds out whether the entry was
 /// stored. Every call blocks.

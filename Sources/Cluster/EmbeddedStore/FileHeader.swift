@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The first bytes of a journal or snapshot, big-endian: magic (8 bytes), format u32, offset i64, controller epoch i32,
 /// time i64, and the CRC-32C u32 of these fields.

@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
 import CMartletSystem
-import Files
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
 
 /// The bytes of one batch in a journal or snapshot, big-endian: length u32 (of everything after the checksum), CRC-32C
 /// u32 (of the same bytes), first offset i64, controller epoch i32, time i64, record count u32; then for each record:

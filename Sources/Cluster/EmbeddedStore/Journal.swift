@@ -1,6 +1,6 @@
-import BugInjection
-import Bytes
-import Files
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
 
 /// The journal file to which batches are appended.
 struct Journal {

@@ -1,5 +1,5 @@
-import Bytes
-public import Metadata
+import MartletBytes
+public import MartletMetadata
 
 /// Where a metadata log goes on that has ended in this journal.
 public struct LogSuccessor: Sendable, Equatable {

@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 extension MetadataRecord {
     /// - Parameter offset: the offset of the batch or snapshot, for the error.

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Records that replace all records before an offset.
 package struct Snapshot: Sendable, Equatable {

@@ -1,5 +1,5 @@
-import Files
-import Metadata
+import MartletFiles
+import MartletMetadata
 
 /// An error in reading or writing the metadata.
 public enum StoreError: Error, Equatable, Sendable {

@@ -1,6 +1,6 @@
-import BugInjection
-import Bytes
-import Files
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
 
 /// The files of a store, by name: `%020d.journal` (first offset) and `%020d-%010d.snapshot` (the offset after its last
 /// record, and the controller epoch).

@@ -1,4 +1,4 @@
-public import Runtime
+public import MartletRuntime
 
 /// Where a cluster keeps its metadata: `etcd://HOST:PORT,HOST:PORT/NAME`, or `etcds://` for connections with TLS.
 public struct EtcdAddress: Sendable, Equatable {

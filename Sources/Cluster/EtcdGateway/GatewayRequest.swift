@@ -1,5 +1,5 @@
-import EtcdStore
-import TextFormats
+import MartletEtcdStore
+import MartletTextFormats
 
 /// A request to etcd's HTTP gateway: a path, and a JSON object with base64 for keys and values.
 ///

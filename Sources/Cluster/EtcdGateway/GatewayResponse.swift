@@ -1,6 +1,6 @@
-import EtcdStore
-import HTTPClient
-import TextFormats
+import MartletEtcdStore
+import MartletHTTPClient
+import MartletTextFormats
 
 /// Why a request to the gateway has failed.
 enum GatewayError: Error, Equatable {

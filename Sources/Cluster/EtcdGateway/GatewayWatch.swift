@@ -1,5 +1,5 @@
-import EtcdStore
-import HTTPClient
+import MartletEtcdStore
+import MartletHTTPClient
 
 /// A watch: one request whose response is a JSON object in each line, and does not end by itself.
 final class GatewayWatch: EtcdWatch {

@@ -1,4 +1,4 @@
-public import Metadata
+public import MartletMetadata
 
 /// The metadata log of a cluster, in etcd. All brokers write to it, and the first write wins.
 ///

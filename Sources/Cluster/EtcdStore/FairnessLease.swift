@@ -1,4 +1,4 @@
-import Metadata
+import MartletMetadata
 
 /// Lets a distant broker append. Near ones are always faster, so that its proposals would be overtaken again and again.
 ///

@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// The logs that etcd has lost, and how much of each was recovered. Each of them has a controller epoch of its own.
 struct FormerLogs: Sendable, Equatable {

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// The keys by which the brokers of a cluster know who is alive. All of them have leases.
 public struct LivenessKeys: Sendable {

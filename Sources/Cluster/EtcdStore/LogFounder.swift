@@ -1,4 +1,4 @@
-public import Metadata
+public import MartletMetadata
 
 /// Brings the metadata log of a broker that was alone into etcd.
 ///

@@ -1,4 +1,4 @@
-import Metadata
+import MartletMetadata
 
 /// Judges whether etcd still has the log that this broker has followed. An etcd that was restored from a backup lacks
 /// entries, or has others in their place.

@@ -1,6 +1,6 @@
-import BugInjection
-import Files
-import Metadata
+import MartletBugInjection
+import MartletFiles
+import MartletMetadata
 
 /// Follows the log in etcd: delivers each entry once and in order, and notices when etcd has another log than before.
 ///

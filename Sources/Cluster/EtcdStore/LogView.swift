@@ -1,6 +1,6 @@
-import BugInjection
-import Bytes
-import Metadata
+import MartletBugInjection
+import MartletBytes
+import MartletMetadata
 
 /// The head and the entries behind a position, as etcd had them at one moment.
 struct LogView {

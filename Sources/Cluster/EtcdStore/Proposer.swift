@@ -1,5 +1,5 @@
-import BugInjection
-import Metadata
+import MartletBugInjection
+import MartletMetadata
 
 /// Brings one proposal at a time into the log, and finds out what has become of it.
 ///

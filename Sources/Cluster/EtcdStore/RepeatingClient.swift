@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// Sends transactions that may be carried out more than once, and repeats them until etcd responds.
 final class RepeatingClient {

@@ -1,4 +1,4 @@
-import Metadata
+import MartletMetadata
 
 /// Reads the newest snapshot for a reader that is `fetching`. If it is damaged, an older one is read: the entries after
 /// that one still exist.

@@ -1,5 +1,5 @@
-import BugInjection
-import Metadata
+import MartletBugInjection
+import MartletMetadata
 
 /// Writes snapshots, and deletes what they make superfluous: the last two snapshots and the entries behind them stay. When history is
 /// erased, only the last one does.

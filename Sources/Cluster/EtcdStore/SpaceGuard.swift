@@ -1,4 +1,4 @@
-import Metadata
+import MartletMetadata
 
 /// Keeps the last fifth of etcd's storage for the changes without which a cluster cannot go on.
 final class SpaceGuard {

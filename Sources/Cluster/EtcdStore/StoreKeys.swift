@@ -1,4 +1,4 @@
-import Metadata
+import MartletMetadata
 
 /// The keys of a cluster in etcd. Offsets have 20 digits, so that keys are ordered as their offsets are.
 struct StoreKeys: Sendable {

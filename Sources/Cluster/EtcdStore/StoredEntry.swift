@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// An entry of the log as it is stored in etcd.
 struct StoredEntry: Sendable, Equatable {

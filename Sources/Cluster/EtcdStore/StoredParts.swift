@@ -1,5 +1,5 @@
-import Bytes
 import CMartletSystem
+import MartletBytes
 
 /// Bytes that are stored as several values, since etcd takes at most 1.5 MiB in a request.
 struct StoredParts: Sendable, Equatable {

@@ -1,5 +1,5 @@
-public import Bytes
-public import Metadata
+public import MartletBytes
+public import MartletMetadata
 
 /// An entry of the log, without its records: its id, and the position of its last record.
 public struct AppliedEntry: Sendable, Equatable {

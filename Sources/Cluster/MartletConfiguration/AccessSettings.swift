@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 extension BrokerSettings {
     public var hasAuthorizer: Bool { self[.authorizerClassName] == BrokerKeys.standardAuthorizer }

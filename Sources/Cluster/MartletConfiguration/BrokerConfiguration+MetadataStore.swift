@@ -1,4 +1,4 @@
-import SASL
+import MartletSASL
 
 extension BrokerConfiguration {
     /// The etcd with the metadata of a cluster.

@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// The typed configuration of a broker. Sizes are in bytes, and times in milliseconds.
 public struct BrokerConfiguration: Sendable {

@@ -1,4 +1,4 @@
-import SASL
+import MartletSASL
 
 extension BrokerSetting<Int64> {
     public static let connectionFailedAuthenticationDelayMs = Self(

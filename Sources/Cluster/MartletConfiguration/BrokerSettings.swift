@@ -1,5 +1,5 @@
-import SASL
-import TextFormats
+import MartletSASL
+import MartletTextFormats
 
 /// The settings of a broker. The command line takes precedence over the environment, the environment over the file, and
 /// the file over the defaults.

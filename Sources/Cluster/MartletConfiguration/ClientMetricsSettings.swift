@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// The settings of a client metrics subscription, which says what clients report.
 public enum ClientMetricsSettings {

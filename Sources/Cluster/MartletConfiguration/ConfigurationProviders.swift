@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// What the providers of `config.providers` need from the machine.
 public protocol ProviderSystem: Sendable {

@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// The type of a key's value. The raw values are those of DescribeConfigs.
 public enum ConfigurationType: Int8, Sendable {

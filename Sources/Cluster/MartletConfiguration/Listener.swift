@@ -1,4 +1,4 @@
-import SASL
+import MartletSASL
 
 /// A named address. A client is told the addresses of the listener to which it is connected.
 public struct Listener: Sendable, Equatable {

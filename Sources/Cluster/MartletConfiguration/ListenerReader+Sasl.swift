@@ -1,4 +1,4 @@
-import SASL
+import MartletSASL
 
 extension ListenerReader {
     /// Unless `sasl.server.max.receive.size` is set. Kafka's default is made for Kerberos.

@@ -1,5 +1,5 @@
-import SASL
-import TextFormats
+import MartletSASL
+import MartletTextFormats
 
 /// Reads a broker's listeners from its settings.
 struct ListenerReader {

@@ -1,4 +1,4 @@
-import SASL
+import MartletSASL
 
 /// The settings as one listener has them: `listener.name.LISTENER.MECHANISM.KEY` takes precedence over
 /// `listener.name.LISTENER.KEY`, and that over `KEY`.

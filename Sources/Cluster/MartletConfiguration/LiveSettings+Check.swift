@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// The reason why a setting cannot be changed, in Kafka's words.
 public struct SettingRefusal: Error, Equatable, Sendable {

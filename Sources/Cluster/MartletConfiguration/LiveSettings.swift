@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// The present settings of a broker. Settings made at run time for this broker take precedence over those for all
 /// brokers, and these over the settings from the start of the process.

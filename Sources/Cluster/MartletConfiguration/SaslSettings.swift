@@ -1,5 +1,5 @@
-import Cryptography
-import SASL
+import MartletCryptography
+import MartletSASL
 
 /// How clients log in. All of it is read at the start.
 public struct SaslSettings: Sendable {

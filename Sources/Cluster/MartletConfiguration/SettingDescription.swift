@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// The description of a setting in DescribeConfigs.
 public struct SettingDescription: Sendable, Equatable {

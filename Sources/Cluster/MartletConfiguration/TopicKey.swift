@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// A setting of topics. `TopicKey+Table.swift` declares them all.
 public struct TopicKey: Sendable {

@@ -1,5 +1,5 @@
-import Bytes
-import SASL
+import MartletBytes
+import MartletSASL
 
 /// A change of the credentials with which users log in.
 public enum AccountRecord: Sendable, Equatable, CustomStringConvertible {

@@ -1,7 +1,7 @@
-import Bytes
-import Cryptography
+import MartletBytes
 import MartletCollections
-import SASL
+import MartletCryptography
+import MartletSASL
 
 /// The users and delegation tokens of a cluster.
 public struct Accounts: Sendable, Equatable {

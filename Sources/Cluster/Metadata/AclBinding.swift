@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// The kinds of things to which rights are given, with Kafka's numbers.
 public enum ResourceType: Int8, CaseIterable, Sendable {

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 import MartletCollections
 
 /// The rules of access. Finding those for one principal and resource does not take longer when others have more.

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// The clients that a quota applies to: a user, a client id, both, or an address. A part without a name applies to all
 /// that have no quota of their own.

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 import MartletCollections
 
 /// A metadata record does not fit the records before it: the log is damaged, or another program has written it.

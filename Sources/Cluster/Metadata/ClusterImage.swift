@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 import MartletCollections
 import MartletConfiguration
 

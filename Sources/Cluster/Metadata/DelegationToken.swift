@@ -1,5 +1,5 @@
-import Bytes
-import Cryptography
+import MartletBytes
+import MartletCryptography
 
 /// A login that stands for its owner for a limited time (KIP-48). Its password is an HMAC of its id, which is not stored.
 /// Times are milliseconds since 1970.

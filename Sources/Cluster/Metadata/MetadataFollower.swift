@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Turns the deliveries of the metadata log into images, and reports each change to its subscribers. All images that
 /// the program uses come from here.

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The log of the cluster's metadata. All followers see the same entries in the same order.
 ///

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The error for bytes that are not a metadata record of this version.
 public enum MetadataRecordError: Error, Equatable, Sendable {

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// A change of the cluster's metadata. The metadata log consists of these records, and an image is their result.
 public enum MetadataRecord: Sendable, Equatable {

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// A change of a mirror, or of what it has imported.
 public enum MirrorRecord: Sendable, Equatable {

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 import MartletCollections
 
 /// A topic that is or was mirrored from another cluster.

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The replicas and the leader of a partition.
 public struct PartitionState: Sendable, Equatable {

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// An identity to which rights are granted: a type and a name, as in Kafka.
 public struct Principal: Hashable, Sendable, CustomStringConvertible {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Lets partitions with equal lists of replicas or directories share one array.
 ///

@@ -1,6 +1,6 @@
-import Bytes
-public import KafkaMessages
-public import Metadata
+import MartletBytes
+public import MartletKafkaMessages
+public import MartletMetadata
 
 /// Why the fields of a message are no rule.
 public struct InvalidAcl: Error, Sendable {

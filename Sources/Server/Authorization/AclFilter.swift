@@ -1,6 +1,6 @@
-import Bytes
-public import KafkaMessages
-public import Metadata
+import MartletBytes
+public import MartletKafkaMessages
+public import MartletMetadata
 
 /// The fields by which DescribeAcls and DeleteAcls select rules (KIP-140). nil and 1 stand for any value.
 public protocol AclFilter {

@@ -1,5 +1,5 @@
-public import Bytes
-public import Metadata
+public import MartletBytes
+public import MartletMetadata
 
 /// The principal of a request, and its address.
 public struct Requester: Hashable, Sendable {

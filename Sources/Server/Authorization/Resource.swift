@@ -1,6 +1,6 @@
-public import Bytes
-public import KafkaProtocol
-public import Metadata
+public import MartletBytes
+public import MartletKafkaProtocol
+public import MartletMetadata
 
 /// A thing that a request names.
 public struct Resource: Hashable, Sendable, CustomStringConvertible {

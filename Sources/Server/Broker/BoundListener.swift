@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 
 /// A listener of a running broker.
 public struct BoundListener: Sendable, CustomStringConvertible {

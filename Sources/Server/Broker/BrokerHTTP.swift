@@ -1,10 +1,10 @@
-import BrokerCore
-import HTTPServer
+import MartletBrokerCore
 import MartletConfiguration
+import MartletHTTPServer
+import MartletMetadata
 import MartletMetrics
-import Metadata
-import Partitions
-import Runtime
+import MartletPartitions
+import MartletRuntime
 
 /// Serves the broker's health and metrics over HTTP, with the routes that services add.
 enum BrokerHTTP {

@@ -1,10 +1,10 @@
-import BrokerCore
-public import Files
-import HTTPServer
+import MartletBrokerCore
 public import MartletConfiguration
-import Metadata
-import RegistryService
-public import Runtime
+public import MartletFiles
+import MartletHTTPServer
+import MartletMetadata
+import MartletRegistryService
+public import MartletRuntime
 
 /// A broker inside this process: started, then reached over its listeners, then stopped.
 ///

@@ -1,10 +1,10 @@
-import BrokerCore
+import MartletBrokerCore
 import MartletConfiguration
 import MartletLogging
-import Metadata
-import Runtime
-import SASL
-import TLS
+import MartletMetadata
+import MartletRuntime
+import MartletSASL
+import MartletTLS
 
 extension BrokerShard {
     /// Opens all listeners on this shard, and registers the broker with its advertised addresses. Connections are

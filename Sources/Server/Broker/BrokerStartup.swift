@@ -1,15 +1,15 @@
-import BrokerCore
-import Bytes
-import ControlPlane
-import DiskScheduler
-import Files
-import HTTPServer
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
+import MartletControlPlane
+import MartletDiskScheduler
+import MartletFiles
+import MartletHTTPServer
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// Brings a broker up, in this order: directories, control plane with the metadata, shards with the logs, listeners.
 /// All threads are started first. They take these steps by sending each other messages; none of them blocks.

@@ -1,11 +1,11 @@
-import BrokerCore
-import Bytes
-import Files
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
+import MartletFiles
+import MartletLogStorage
 import MartletLogging
-import Partitions
-import Runtime
+import MartletPartitions
+import MartletRuntime
 
 /// The log directories of a broker, locked by this process.
 struct OpenedDirectories: Sendable {

@@ -1,13 +1,13 @@
-import BalancerService
-import BrokerCore
-import ConsoleService
-import ControlPlane
-import GroupService
-import MirrorService
-import RegistryService
-import RemoteService
-import ShareService
-import TransactionService
+import MartletBalancerService
+import MartletBrokerCore
+import MartletConsoleService
+import MartletControlPlane
+import MartletGroupService
+import MartletMirrorService
+import MartletRegistryService
+import MartletRemoteService
+import MartletShareService
+import MartletTransactionService
 
 /// The services of a broker. Each comes after those that it uses: shares and transactions store state in groups, and
 /// mirrors write to groups and to the registry. They are stopped in the reverse order.

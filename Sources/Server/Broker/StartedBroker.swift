@@ -1,15 +1,15 @@
-import BrokerCore
-import DiskScheduler
-import EtcdStore
-import Files
-import HTTPServer
+import MartletBrokerCore
 import MartletConfiguration
+import MartletDiskScheduler
+import MartletEtcdStore
+import MartletFiles
+import MartletHTTPServer
 import MartletLogging
-import Partitions
-import RegistryService
-import Replication
-import Runtime
-import SchemaRegistry
+import MartletPartitions
+import MartletRegistryService
+import MartletReplication
+import MartletRuntime
+import MartletSchemaRegistry
 
 /// The threads of a broker and what they share. The threads start and stop the broker by sending each other messages,
 /// and call back when that is done; none of them blocks. `BrokerServer` blocks its caller until the callback; a

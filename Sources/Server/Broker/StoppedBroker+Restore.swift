@@ -1,13 +1,13 @@
-import BrokerCore
-import Bytes
-import EmbeddedStore
-import EtcdGateway
-import EtcdStore
-import Files
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Runtime
+import MartletEmbeddedStore
+import MartletEtcdGateway
+import MartletEtcdStore
+import MartletFiles
+import MartletLogStorage
+import MartletMetadata
+import MartletRuntime
 
 /// The place where a restore puts the metadata of a new cluster: the etcd that the settings name, or else the first log
 /// directory. It has to be empty, so that a restore never replaces anything.

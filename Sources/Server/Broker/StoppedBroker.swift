@@ -1,13 +1,13 @@
-import BrokerCore
-import Bytes
-import ControlPlane
-import EtcdGateway
-import EtcdStore
-import Files
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Runtime
+import MartletControlPlane
+import MartletEtcdGateway
+import MartletEtcdStore
+import MartletFiles
+import MartletLogStorage
+import MartletMetadata
+import MartletRuntime
 
 /// A broker that does not run, as the commands of an offline recovery see it: its log directories, and its way to etcd.
 package struct StoppedBroker {

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 public import MartletCollections
 
 /// Runs one machine over one partition of a replicated log, without touching the log itself.

@@ -1,4 +1,4 @@
-public import KafkaProtocol
+public import MartletKafkaProtocol
 
 /// Why a coordinator cannot respond to a request.
 public enum CoordinatorFailure: Error, Sendable, Hashable {

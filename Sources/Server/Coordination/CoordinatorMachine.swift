@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// The current time, by two clocks.
 public struct CoordinatorTime: Sendable, Hashable {

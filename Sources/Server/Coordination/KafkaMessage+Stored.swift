@@ -1,5 +1,5 @@
-public import Bytes
-public import KafkaProtocol
+public import MartletBytes
+public import MartletKafkaProtocol
 
 /// Keys and values as Kafka's coordinators store them: a message behind 16 bits, which are the type of a key or the
 /// version of a value.

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// The resources that a quota limits.
 public enum QuotaKind: UInt8, CaseIterable, Sendable {

@@ -1,5 +1,5 @@
-public import Bytes
-public import Metadata
+public import MartletBytes
+public import MartletMetadata
 
 /// The quotas of clients and addresses, for fast look-ups. A table never changes: new quotas make a new table.
 public struct QuotaTable: Sendable {

@@ -1,7 +1,7 @@
-import BugInjection
-import LogStorage
+import MartletBugInjection
 import MartletCollections
-import Runtime
+import MartletLogStorage
+import MartletRuntime
 
 /// The syncs of one shard's logs in one directory that no acknowledgement waits for, because their writes are in the
 /// write-ahead log. They go a few at a time, so that frames get their turn on the disk in between.

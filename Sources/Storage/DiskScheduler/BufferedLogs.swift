@@ -1,6 +1,6 @@
-import LogStorage
 import MartletCollections
-import Runtime
+import MartletLogStorage
+import MartletRuntime
 
 /// Limits the memory and the age of the buffers of one shard's logs in one directory.
 ///

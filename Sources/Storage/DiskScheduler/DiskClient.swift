@@ -1,6 +1,6 @@
-public import Bytes
-public import Files
-public import LogStorage
+public import MartletBytes
+public import MartletFiles
+public import MartletLogStorage
 
 /// The owner of a log whose writes and syncs the scheduler runs. It is notified of the outcome of each.
 public protocol DiskClient: AnyObject {

@@ -1,9 +1,9 @@
-import BugInjection
-import Bytes
-import Files
-import LogStorage
-import Runtime
-import WriteAheadLog
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRuntime
+import MartletWriteAheadLog
 
 /// How far one shard may put off the writes and syncs of segments.
 public struct WriteBehindLimits {

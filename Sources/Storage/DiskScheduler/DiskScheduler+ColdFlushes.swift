@@ -1,7 +1,7 @@
-import Bytes
-import Files
-import LogStorage
-import Runtime
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRuntime
 
 /// The flush of one log's buffer, which the blocking pool makes together with others.
 struct ColdFlush {

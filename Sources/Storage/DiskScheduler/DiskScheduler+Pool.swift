@@ -1,7 +1,7 @@
-import Bytes
-import Files
-import LogStorage
-import Runtime
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRuntime
 
 /// Writes to a slow directory. The blocking pool makes them, from copies of the batches, one at a time for each log.
 extension DiskScheduler {

@@ -1,10 +1,10 @@
-import BugInjection
-public import Bytes
-import Files
-public import LogStorage
+import MartletBugInjection
+public import MartletBytes
 import MartletCollections
+import MartletFiles
+public import MartletLogStorage
 public import MartletMetrics
-public import Runtime
+public import MartletRuntime
 
 /// Runs the disk work of one shard's logs. At the end of each tick, every log with staged batches is written, and then
 /// every directory in which a sync is due gets one sync round. Small writes become durable in the directory's

@@ -1,6 +1,6 @@
-public import Files
-public import LogStorage
-public import Runtime
+public import MartletFiles
+public import MartletLogStorage
+public import MartletRuntime
 
 /// The threads that make the writes to one log directory durable. They are two, so that no frame waits for the sync of
 /// a segment.

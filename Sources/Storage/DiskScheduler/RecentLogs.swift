@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 
 /// Tells whether one shard writes to more than two logs of a directory at present. It is an input of `WriteRoute`.
 struct RecentLogs {

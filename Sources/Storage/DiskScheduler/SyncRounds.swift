@@ -1,6 +1,6 @@
-import BugInjection
-public import Files
-public import LogStorage
+import MartletBugInjection
+public import MartletFiles
+public import MartletLogStorage
 
 /// Performs the sync rounds of one log directory, for all shards.
 ///

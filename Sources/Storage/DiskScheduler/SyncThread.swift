@@ -1,6 +1,6 @@
-import Files
-import LogStorage
-import Runtime
+import MartletFiles
+import MartletLogStorage
+import MartletRuntime
 
 /// The messages to a sync thread.
 enum SyncMessage: Sendable {

@@ -1,11 +1,11 @@
-import BugInjection
-import Bytes
-import Files
-import LogStorage
+import MartletBugInjection
+import MartletBytes
 import MartletCollections
+import MartletFiles
+import MartletLogStorage
 import MartletMetrics
-import Runtime
-import WriteAheadLog
+import MartletRuntime
+import MartletWriteAheadLog
 
 /// What one shard has in the write-ahead log of one directory: the entries of this tick, the requests under way, and
 /// the logs whose writes are not released.

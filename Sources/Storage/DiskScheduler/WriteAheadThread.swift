@@ -1,9 +1,9 @@
-import Bytes
-import Files
-import LogStorage
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
 import MartletLogging
-import Runtime
-import WriteAheadLog
+import MartletRuntime
+import MartletWriteAheadLog
 
 /// The messages to the thread of a write-ahead log.
 enum WriteAheadMessage: Sendable {

@@ -1,5 +1,5 @@
-import BugInjection
-import LogStorage
+import MartletBugInjection
+import MartletLogStorage
 
 /// The way by which a write, the batches that are staged for one segment of a log, becomes durable.
 ///

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// Identifies the produce request, or the coordinator, that waits for a batch. The partition only stores the token and
 /// does not interpret it.

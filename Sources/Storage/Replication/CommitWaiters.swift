@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 import MartletCollections
 
 /// Where a batch has to be stored before its producer gets a response.

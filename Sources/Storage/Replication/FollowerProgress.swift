@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// A follower's progress, as the partition's leader knows it. Each new leader epoch resets it.
 public struct FollowerProgress: Sendable, Equatable {

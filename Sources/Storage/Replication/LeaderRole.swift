@@ -1,5 +1,5 @@
-import BugInjection
-public import Bytes
+import MartletBugInjection
+public import MartletBytes
 
 /// What the leader of a partition knows of its other replicas, and which of them are in sync.
 ///

@@ -1,6 +1,6 @@
-import BugInjection
-public import Bytes
-public import LogStorage
+import MartletBugInjection
+public import MartletBytes
+public import MartletLogStorage
 
 /// The replica of a partition that this broker has: the log, the high watermark, and the requests and readers that wait
 /// until they advance.

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// What the metadata says about a partition, as it concerns the broker that has one of the replicas.
 public struct ReplicaAssignment: Sendable, Equatable {

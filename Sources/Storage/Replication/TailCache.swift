@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 import MartletCollections
 
 /// The newest batches of a shard's partitions in memory, for consumers that read at the end of their logs: they share

@@ -1,4 +1,4 @@
-import BugInjection
+import MartletBugInjection
 
 /// Decides where each frame goes, when the log needs another file or a checkpoint, and when a file may be overwritten.
 /// It does no I/O.

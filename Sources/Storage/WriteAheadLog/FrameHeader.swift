@@ -1,5 +1,5 @@
-import Bytes
-import Records
+import MartletBytes
+import MartletRecords
 
 /// The beginning of a frame. A frame is what one round writes and syncs; it begins on a block of its own, and zeros
 /// fill its last one.

@@ -1,5 +1,5 @@
-import Bytes
-import Files
+import MartletBytes
+import MartletFiles
 
 /// Writes frames as whole blocks from aligned memory, so that they can bypass the page cache.
 struct FrameOutput {

@@ -1,7 +1,7 @@
-import BugInjection
-public import Bytes
-public import Files
-import Records
+import MartletBugInjection
+public import MartletBytes
+public import MartletFiles
+import MartletRecords
 
 /// What a replay has to do, read from the files of a write-ahead log. Nothing in them can make this trap.
 ///

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// One entry of a frame. All numbers are big-endian.
 ///

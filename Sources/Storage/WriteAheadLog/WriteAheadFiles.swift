@@ -1,6 +1,6 @@
-import BugInjection
-import Bytes
-public import Files
+import MartletBugInjection
+import MartletBytes
+public import MartletFiles
 
 /// The folder of a log directory's write-ahead log. Its files are named `SALT-NUMBER.wal`. Calls block.
 public struct WriteAheadFiles: Sendable {

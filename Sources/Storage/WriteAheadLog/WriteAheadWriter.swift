@@ -1,7 +1,7 @@
-import BugInjection
-public import Bytes
-public import Files
-import Records
+import MartletBugInjection
+public import MartletBytes
+public import MartletFiles
+import MartletRecords
 
 /// Appends frames to the write-ahead log of one log directory. Calls block.
 ///

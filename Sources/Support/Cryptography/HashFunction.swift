@@ -1,4 +1,4 @@
-import COpenSSL
+import CMartletOpenSSL
 
 /// A hash function of the SHA-2 family, and what is built on it.
 public enum HashFunction: Sendable {

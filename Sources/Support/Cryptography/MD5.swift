@@ -1,4 +1,4 @@
-import COpenSSL
+import CMartletOpenSSL
 
 /// MD5, for identifiers that other programs compute in the same way. It is not secure.
 public enum MD5 {

@@ -1,4 +1,4 @@
-import COpenSSL
+import CMartletOpenSSL
 
 /// A curve for ECDSA, by NIST's name.
 public enum EllipticCurve: String, Sendable {

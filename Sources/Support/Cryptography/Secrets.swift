@@ -1,4 +1,4 @@
-import COpenSSL
+import CMartletOpenSSL
 
 extension [UInt8] {
     /// Bytes that nobody can predict, for keys, salts and nonces.

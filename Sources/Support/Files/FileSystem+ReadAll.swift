@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 extension FileSystem {
     /// The whole content of a small file; nil if there is none.

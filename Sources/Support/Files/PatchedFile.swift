@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// A file as it will be once some bytes in memory are written to it. For reading only: everything else fails with EBADF.
 public final class PatchedFile: File {

@@ -1,15 +1,15 @@
-import CCurl
-public import Runtime
+import CMartletCurl
+public import MartletNetworking
 
 /// Sends HTTP requests from an event loop, without blocking it. Connections are kept for later requests.
 ///
 /// It belongs to the thread of its event loop, and closes when the event loop ends.
 public final class HTTPClient {
-    private let eventLoop: EventLoop
+    private let eventLoop: any EventLoopProtocol
     private var library: OpaquePointer?
     private var nextNumber: UInt64 = 1
     private var exchanges: [UInt64: HTTPExchange] = [:]
-    private var watches: [Int32: DescriptorWatch] = [:]
+    private var watches: [Int32: any DescriptorWatch] = [:]
     private var timer: DeadlineToken?
     /// The number of the present timer of the library. Earlier ones do nothing.
     private var timerNumber = 0
@@ -19,7 +19,7 @@ public final class HTTPClient {
     /// Loads the library with the first client of the process.
     ///
     /// - Throws: if libcurl cannot be loaded or initialized.
-    public init(on eventLoop: EventLoop) throws(HTTPClientError) {
+    public init(on eventLoop: any EventLoopProtocol) throws(HTTPClientError) {
         self.eventLoop = eventLoop
         if let reason = martlet_curl_load() {
             throw HTTPClientError("libcurl cannot be loaded (Debian package libcurl4): \(String(cString: reason))")
@@ -88,7 +88,7 @@ public final class HTTPClient {
     }
 
     private func watch(_ descriptor: Int32, _ bits: Int32) {
-        let events = DescriptorWatch.Events(rawValue: UInt8(truncatingIfNeeded: bits))
+        let events = DescriptorEvents(rawValue: UInt8(truncatingIfNeeded: bits))
         if events.isEmpty {
             watches.removeValue(forKey: descriptor)?.cancel()
         } else if let watch = watches[descriptor] {

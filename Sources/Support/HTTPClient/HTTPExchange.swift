@@ -1,6 +1,6 @@
-import CCurl
-public import Runtime
-import TextFormats
+import CMartletCurl
+public import MartletNetworking
+import MartletTextFormats
 
 public struct HTTPClientRequest: Sendable {
     public var url: String

@@ -1,5 +1,5 @@
-import CMicrohttpd
-import Runtime
+import CMartletMicrohttpd
+import MartletRuntime
 
 /// The receipt of one request, on the server's thread.
 ///

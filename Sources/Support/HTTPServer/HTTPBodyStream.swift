@@ -1,4 +1,4 @@
-import CMicrohttpd
+import CMartletMicrohttpd
 import Synchronization
 
 /// The body of a response that is sent while it is written. Several threads may write to it, but only one at a time.

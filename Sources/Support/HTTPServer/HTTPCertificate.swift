@@ -1,4 +1,4 @@
-import CMicrohttpd
+import CMartletMicrohttpd
 
 /// What a server shows to its clients by TLS.
 public final class HTTPCertificate: Sendable {

@@ -1,4 +1,4 @@
-public import Runtime
+public import MartletRuntime
 
 /// The limits for clients of the server.
 public struct HTTPLimits: Sendable {

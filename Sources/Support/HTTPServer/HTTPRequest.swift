@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 
 /// A complete request.
 public struct HTTPRequest: Sendable {

@@ -1,4 +1,4 @@
-import CMicrohttpd
+import CMartletMicrohttpd
 import Synchronization
 
 /// Accepts the response to one request, at once or later, from any thread. Until then the connection is suspended, and

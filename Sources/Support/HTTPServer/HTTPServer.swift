@@ -1,6 +1,6 @@
-import CMicrohttpd
+import CMartletMicrohttpd
 import MartletLogging
-public import Runtime
+public import MartletRuntime
 import Synchronization
 
 /// An HTTP server, with a thread for each address on which it listens.

@@ -1,4 +1,4 @@
-import CMicrohttpd
+import CMartletMicrohttpd
 import MartletLogging
 
 /// The callbacks of the library, which call the objects of this module on the library's thread.

@@ -1,4 +1,4 @@
-import CMicrohttpd
+import CMartletMicrohttpd
 
 extension LibraryConnection {
     /// Gives a response to the library. Returns false if the library does not accept it.

@@ -1,5 +1,5 @@
-import CMicrohttpd
-import Runtime
+import CMartletMicrohttpd
+import MartletRuntime
 
 /// A connection of the library. Any thread may have the value, but its functions have rules of their own.
 struct LibraryConnection: Sendable, Hashable {

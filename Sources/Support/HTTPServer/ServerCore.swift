@@ -1,6 +1,6 @@
-import CMicrohttpd
+import CMartletMicrohttpd
 import MartletLogging
-import Runtime
+import MartletRuntime
 import Synchronization
 
 /// The state that the threads of a server share with the threads that start and stop it.

@@ -1,5 +1,5 @@
-import CMartletSystem
-import TextFormats
+import CMartletLinux
+import MartletTextFormats
 
 /// Milliseconds since 1970 by the system's clock.
 public func wallClockMs() -> Int64 { martlet_wall_ns() / 1_000_000 }

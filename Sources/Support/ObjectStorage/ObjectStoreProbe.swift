@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// Finds out whether a store can be used, by performing each operation on a small object of its own.
 ///

@@ -1,5 +1,5 @@
-public import ObjectStorage
-public import Runtime
+public import MartletObjectStorage
+public import MartletRuntime
 
 /// Says where a store is and how it is reached. Any thread can open the store with it.
 public struct ObjectStoreAccess: Sendable {

@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// Converts between times as text and milliseconds since 1970.
 package enum Instant {

@@ -2,6 +2,11 @@ import Glibc
 
 /// Reads a whole text file. Also works for files in `/proc`, whose reported size is 0.
 package func readText(_ path: String) throws(UnreadableFile) -> String {
+    String(decoding: try readBytes(path), as: UTF8.self)
+}
+
+/// Reads a whole file.
+package func readBytes(_ path: String) throws(UnreadableFile) -> [UInt8] {
     guard let file = fopen(path, "r") else {
         throw UnreadableFile(path: path, reason: String(cString: strerror(errno)))
     }
@@ -16,7 +21,7 @@ package func readText(_ path: String) throws(UnreadableFile) -> String {
         }
         bytes.append(contentsOf: chunk[..<count])
     }
-    return String(decoding: bytes, as: UTF8.self)
+    return bytes
 }
 
 package struct UnreadableFile: Error, CustomStringConvertible {

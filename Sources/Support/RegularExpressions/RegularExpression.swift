@@ -1,4 +1,4 @@
-import CRe2
+import CMartletRe2
 
 /// A compiled expression in RE2's syntax. It never changes, and RE2 lets any number of threads use it at a time.
 public final class RegularExpression: @unchecked Sendable {

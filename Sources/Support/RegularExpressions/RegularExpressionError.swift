@@ -1,4 +1,4 @@
-import CRe2
+import CMartletRe2
 
 /// Why RE2 did not compile an expression. The texts are those of Kafka's library, RE2/J.
 public enum RegularExpressionError: String, Error, CustomStringConvertible {

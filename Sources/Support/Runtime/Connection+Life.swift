@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 extension Connection {
     /// Handles the epoll events of the socket.

@@ -1,5 +1,5 @@
-import Bytes
 import Glibc
+import MartletBytes
 
 extension Connection {
     /// Appends to the connection's output, which is sent in one write at the end of the tick. The writer is valid only

@@ -1,5 +1,5 @@
-import Bytes
 import Glibc
+import MartletBytes
 
 /// Names a connection for as long as its event loop runs.
 public struct ConnectionID: Hashable, Sendable {

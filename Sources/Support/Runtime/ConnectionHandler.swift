@@ -31,34 +31,6 @@ extension ConnectionHandler {
     public func outputDrained(_ connection: Connection) {}
 }
 
-/// Why a connection was closed.
-public enum CloseReason: Hashable, Sendable {
-    /// This side closed it.
-    case closedHere
-    /// The peer finished sending, and all responses were sent.
-    case closedByPeer
-    /// The peer finished sending in the middle of a frame.
-    case closedByPeerInFrame
-    /// The connection broke; an `errno` number.
-    case failed(Int32)
-    /// A frame announced this length, which is negative or larger than allowed.
-    case invalidFrameLength(Int32)
-    /// Nothing was received or sent for the idle time.
-    case idle
-    /// No frame came within the time given for the first one.
-    case noFirstFrame
-    /// An incomplete frame arrived too slowly.
-    case frameStalled
-    /// The peer did not read the last output in time.
-    case flushTimedOut
-    /// A file ended before the range that was to be sent from it.
-    case fileEnded
-    /// The event loop drained.
-    case drained
-    /// The event loop has ended.
-    case shardEnded
-}
-
 /// Limits and times of a connection.
 public struct ConnectionOptions: Sendable {
     /// The largest frame accepted, without its length. The initial value of `Connection.maximumFrameSize`.

@@ -1,4 +1,4 @@
-import CMartletSystem
+import CMartletLinux
 import Glibc
 
 /// A semaphore in an eventfd: threads wait in `read`, which needs no memory that is shared unsafely.

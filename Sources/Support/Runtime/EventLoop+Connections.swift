@@ -7,7 +7,7 @@ extension EventLoop {
         _ descriptor: Int32, peer: SocketAddress, options: ConnectionOptions, key: SlotKey? = nil
     ) throws(SystemError) -> Connection {
         Socket.prepareConnection(descriptor)
-        let local = Socket.localAddress(descriptor) ?? SocketAddress(host: .v4(0), port: 0)
+        let local = Socket.localAddress(descriptor) ?? SocketAddress.unspecified
         nextConnection += 1
         let connection = Connection(
             eventLoop: self, id: ConnectionID(number: nextConnection), descriptor: descriptor, peer: peer, local: local,

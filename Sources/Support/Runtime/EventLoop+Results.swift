@@ -7,20 +7,6 @@ extension EventLoop {
         }
     }
 
-    /// Runs `job` on the pool, and `completion` here with its result. If the pool's queue is full, it retries soon.
-    public func run<Result: Sendable>(
-        patientlyOn pool: BlockingPool, job: @escaping @Sendable () -> Result,
-        completion: @escaping (Result) -> Void
-    ) {
-        do {
-            try run(on: pool, job: job, completion: completion)
-        } catch {
-            schedule(after: .milliseconds(5)) { [unowned self] in
-                run(patientlyOn: pool, job: job, completion: completion)
-            }
-        }
-    }
-
     /// Returns a callback that another thread may call once with a result. `completion` gets the result on this event loop,
     /// in the input phase of a tick. If the event loop has ended by then, the result is dropped.
     public func expect<Value: Sendable>(_ completion: @escaping (Value) -> Void) -> @Sendable (Value) -> Void {

@@ -1,6 +1,6 @@
-import Bytes
-import CMartletSystem
+import CMartletLinux
 import Glibc
+import MartletBytes
 import MartletCollections
 
 /// Sizes of an event loop.

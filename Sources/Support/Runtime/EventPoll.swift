@@ -1,4 +1,4 @@
-import CMartletSystem
+import CMartletLinux
 import Glibc
 
 /// An epoll instance and the events of its last wait. In a simulation `SimulatedPoll` replaces the kernel.

@@ -1,4 +1,4 @@
-import CMartletSystem
+import CMartletLinux
 
 /// Memory for bytes received, owned by whoever holds it until it is given back to the pool it came from.
 struct InputBuffer {

@@ -1,5 +1,5 @@
-import Bytes
 import Glibc
+import MartletBytes
 import MartletCollections
 
 /// A write buffer that a connection borrows from its event loop while it has pending output.

@@ -1,4 +1,4 @@
-import CMartletSystem
+import CMartletLinux
 import Glibc
 
 /// What a process sets up before it starts its event loops.

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// The shards of one broker, as one of them reaches the others: by messages that run on the shard that they are sent to. Two
 /// messages from one shard to another arrive in the order in which they were sent.
@@ -91,25 +91,5 @@ public struct Peers<Part> {
         for shard in 0..<count() {
             call(ShardIndex(shard), { part, reply in reply(work(part)) }, completion: { gathered.put($0, at: shard) })
         }
-    }
-}
-
-/// Collects results that arrive one by one, in the order in which they were requested.
-public final class ResultCollector<Value> {
-    private var values: [Value?]
-    private var outstanding: Int
-    private let completion: ([Value]) -> Void
-
-    public init(count: Int, completion: @escaping ([Value]) -> Void) {
-        values = Array(repeating: nil, count: count)
-        outstanding = count
-        self.completion = completion
-        if count == 0 { completion([]) }
-    }
-
-    public func put(_ value: Value, at place: Int) {
-        values[place] = value
-        outstanding -= 1
-        if outstanding == 0 { completion(values.compactMap { $0 }) }
     }
 }

@@ -1,4 +1,4 @@
-import CMartletSystem
+import CMartletLinux
 import Glibc
 
 /// Signals as events of an event loop.

@@ -6,7 +6,7 @@ enum EventTarget {
     case attempt(ConnectionAttempt)
     case listener(Listener)
     case signals(SignalWatch)
-    case descriptor(DescriptorWatch)
+    case descriptor(EpollWatch)
 }
 
 /// The targets of the event loop's epoll events. A stale event is recognised by its slot's generation.

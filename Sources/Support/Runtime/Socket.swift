@@ -1,4 +1,4 @@
-import CMartletSystem
+import CMartletLinux
 import Glibc
 
 /// The system calls that create, query and close sockets. All sockets are non-blocking and closed on exec. On the

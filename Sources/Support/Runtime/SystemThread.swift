@@ -1,4 +1,4 @@
-import CMartletSystem
+import CMartletLinux
 import Glibc
 
 /// A thread of the operating system.

@@ -1,12 +1,19 @@
-import COpenSSL
+import CMartletOpenSSL
 import Glibc
-import Runtime
+import MartletNetworking
 
 /// Stands between OpenSSL and a socket, so that one system call moves several records. OpenSSL's own read-ahead moves
 /// the rest of its buffer for each record, and it has nothing of the kind for writing.
 final class BufferedSocket {
     /// Only a peer that provokes alerts and does not read them gets this far.
     private static let mostUnsent = 192 << 10
+
+    #if os(Linux)
+    /// Lets the kernel wait for the next bytes before it sends a packet. POSIX has no such flag.
+    private static let moreFlag = Int32(MSG_MORE)
+    #else
+    private static let moreFlag: Int32 = 0
+    #endif
 
     private let descriptor: Int32
     private var received: [UInt8] = []
@@ -39,7 +46,7 @@ final class BufferedSocket {
     /// Sends what OpenSSL has written; returns nil if all of it is sent. `more` says that other bytes follow at once.
     func flush(more: Bool = false) -> TransportResult? {
         guard !unsent.isEmpty else { return nil }
-        let sent = send(descriptor, unsent, unsent.count, Int32(MSG_NOSIGNAL) | (more ? Int32(MSG_MORE) : 0))
+        let sent = send(descriptor, unsent, unsent.count, Int32(MSG_NOSIGNAL) | (more ? Self.moreFlag : 0))
         guard sent >= 0 else { return errno == EAGAIN || errno == EINTR ? .wantsOutput : .failed(errno) }
         unsent = Array(unsent.dropFirst(sent))
         return unsent.isEmpty ? nil : .wantsOutput

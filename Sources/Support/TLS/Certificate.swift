@@ -1,4 +1,4 @@
-import COpenSSL
+import CMartletOpenSSL
 import Glibc
 
 /// An X.509 certificate.

@@ -1,4 +1,4 @@
-import COpenSSL
+import CMartletOpenSSL
 
 /// Writes names by RFC 2253 in the way of Java's `X500Principal.getName`, since ACLs and mapping rules that were made
 /// for Kafka depend on each character. OpenSSL's own form has more keywords and fewer escapes.

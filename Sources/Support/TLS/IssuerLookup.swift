@@ -1,4 +1,4 @@
-import COpenSSL
+import CMartletOpenSSL
 
 /// Tells trusted authorities of one name apart by their signatures, as Java does. OpenSSL goes by key identifiers, and takes
 /// the first authority, or the newest revocation list, where certificates have none.

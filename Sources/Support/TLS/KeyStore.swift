@@ -1,4 +1,4 @@
-import COpenSSL
+import CMartletOpenSSL
 
 /// The contents of PEM (RFC 7468), PKCS #12 (RFC 7292) or DER. The bytes decide which it is.
 struct KeyStore {

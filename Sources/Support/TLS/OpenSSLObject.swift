@@ -1,4 +1,4 @@
-import COpenSSL
+import CMartletOpenSSL
 
 /// Why keys, certificates or settings cannot be used. It never contains a secret.
 public struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {

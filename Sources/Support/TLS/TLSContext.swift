@@ -1,4 +1,4 @@
-import COpenSSL
+import CMartletOpenSSL
 
 /// What the connections of a listener or of a client have in common. It never changes: a renewal makes a new one.
 public final class TLSContext: Sendable {

@@ -1,5 +1,5 @@
-import COpenSSL
-import Runtime
+import CMartletOpenSSL
+import MartletNetworking
 
 /// A small certificate authority. All keys are on the curve P-256.
 extension TLSIdentity {

@@ -1,4 +1,6 @@
-import Files
+import Glibc
+import MartletNetworking
+import MartletPlainText
 
 /// Kafka's `ssl.*` settings, and librdkafka's for the same things, with the contents of the files that they name.
 public struct TLSSettings: Equatable, Sendable {
@@ -109,18 +111,19 @@ public struct TLSSettings: Equatable, Sendable {
     }
 
     private static func read(_ path: String, of setting: String) throws(TLSError) -> [UInt8] {
-        let status: FileStatus?
-        do throws(FileError) {
-            status = try RealFileSystem().status(path)
-            // A pipe, whose opening could wait for ever, has the size 0.
-            if let status, (1...largestFile).contains(status.size) {
-                let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: Int(status.size), alignment: 1)
-                defer { buffer.deallocate() }
-                return Array(buffer.prefix(try RealFileSystem().open(path, .read).read(into: buffer, at: 0)))
-            }
+        var status = stat()
+        guard stat(path, &status) == 0 else {
+            let isMissing = errno == ENOENT || errno == ENOTDIR
+            throw TLSError("\(setting): " + (isMissing ? "there is no file \(path)" : "\(SystemError.last(path))"))
+        }
+        // A pipe, whose opening could wait for ever, has the size 0.
+        guard (1...largestFile).contains(numericCast(status.st_size)) else {
+            throw TLSError("\(setting): \(path) is empty or too large")
+        }
+        do {
+            return try readBytes(path)
         } catch {
             throw TLSError("\(setting): \(error)")
         }
-        throw TLSError("\(setting): " + (status == nil ? "there is no file \(path)" : "\(path) is empty or too large"))
     }
 }

@@ -1,6 +1,6 @@
-import COpenSSL
+import CMartletOpenSSL
 import Glibc
-public import Runtime
+public import MartletNetworking
 
 /// Decides on the handshake of an accepted connection. It is called from within the connection's reads.
 public protocol TLSAcceptor {

@@ -1,8 +1,8 @@
-import Broker
-import Files
 import Glibc
+import MartletBroker
 public import MartletClient
 import MartletConfiguration
+import MartletFiles
 import Synchronization
 
 /// A broker inside the process of a test, with its own port and its own directory. It serves clients as soon as `init`

@@ -1,6 +1,6 @@
-import Files
 import Glibc
 public import MartletClient
+import MartletFiles
 import Synchronization
 
 /// Several brokers inside the process of a test, which are one cluster. They share an etcd, which the cluster starts and ends.

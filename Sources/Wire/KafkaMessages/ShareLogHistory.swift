@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Identifies the records below a share group's position by their leader epochs (KIP-320). With it a later leader can tell whether
 /// its log still has those records, or has given their offsets to others.

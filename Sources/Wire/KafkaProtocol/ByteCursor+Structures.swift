@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Fields that generated code reads: arrays, and values that some versions allow to be null.
 extension ByteCursor {

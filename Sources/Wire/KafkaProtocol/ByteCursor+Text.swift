@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Strings that stay where they are.
 extension ByteCursor {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 extension ByteCursor {
     /// What names a topic in Produce and Fetch: its name, or from version 13 of both on its id. The other one is empty or

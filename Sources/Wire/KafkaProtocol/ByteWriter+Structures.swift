@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Fields that generated code writes: arrays, tagged fields, and values that some versions allow to be null.
 extension ByteWriter {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Fields whose length is known to fit, because it comes from a view or from this program.
 extension ByteWriter {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// A request, a response or the content of a record: what is encoded as one piece in one version.
 public protocol KafkaMessage: Sendable {

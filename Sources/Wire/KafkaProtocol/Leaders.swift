@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// A partition's current leader, sent with an error that says that the broker is not the leader (KIP-951).
 public struct LeaderIdAndEpoch: Equatable, Sendable {

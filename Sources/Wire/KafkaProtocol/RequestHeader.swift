@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// What stands in front of each request.
 public struct RequestHeader: Sendable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// An element of a `WireSequence`.
 public protocol WireElement {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Decides which batches a reader of committed records has to drop.
 package struct AbortedTransactionFilter: Sendable {

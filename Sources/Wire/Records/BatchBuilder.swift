@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Collects records into one batch, as a producer or a coordinator does.
 public struct BatchBuilder: ~Copyable {

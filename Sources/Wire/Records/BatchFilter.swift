@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Rebuilds batches without some of their records, as compaction does.
 ///

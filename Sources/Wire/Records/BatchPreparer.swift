@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// A client's batch after all the work that does not need its log. It may be made on any thread.
 public final class PreparedBatch: Sendable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Rebuilds a batch for a topic that keeps its records compressed in another way than the producer did.
 ///

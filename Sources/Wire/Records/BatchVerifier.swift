@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Validates what a client produces to one partition, with the checks in Kafka's order.
 public struct BatchVerifier {

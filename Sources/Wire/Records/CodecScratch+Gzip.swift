@@ -1,5 +1,5 @@
-import Bytes
-import CZlib
+import CMartletZlib
+import MartletBytes
 
 /// Gzip (RFC 1952). Several members one after another are read as one stream, which has one limit.
 extension CodecScratch {

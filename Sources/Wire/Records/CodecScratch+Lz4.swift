@@ -1,5 +1,5 @@
-import Bytes
-import CLz4
+import CMartletLz4
+import MartletBytes
 
 /// One lz4 frame of independent blocks, the only kind that Kafka's clients in Java read.
 extension CodecScratch {

@@ -1,5 +1,5 @@
-import Bytes
-import CSnappy
+import CMartletSnappy
+import MartletBytes
 
 /// Snappy as Java's library frames it: a magic with two versions, then blocks with their length in front. What has no
 /// magic is one plain block, as some clients write it.

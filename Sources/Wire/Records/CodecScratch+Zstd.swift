@@ -1,5 +1,5 @@
-import Bytes
-import CZstd
+import CMartletZstd
+import MartletBytes
 
 /// Zstandard frames, one or several, with or without a content size.
 ///

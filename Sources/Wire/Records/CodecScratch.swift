@@ -1,7 +1,7 @@
-import Bytes
-import CLz4
-import CZlib
-import CZstd
+import CMartletLz4
+import CMartletZlib
+import CMartletZstd
+import MartletBytes
 
 /// Why compressed bytes could not be decompressed.
 public enum CodecError: Error, Equatable, Sendable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The kinds of records in control batches, by the number in their key.
 public enum ControlRecordType: Int16, Sendable {

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// The batches of a fetch response, as a follower appends them: whole ones, each with the checksum that its header says.
 ///

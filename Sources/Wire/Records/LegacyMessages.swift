@@ -1,5 +1,5 @@
-import Bytes
-import CZlib
+import CMartletZlib
+import MartletBytes
 
 /// Why a message of format 0 or 1 cannot be written as a batch.
 public struct DamagedLegacyMessage: Error, Equatable, Sendable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 extension RecordBatchHeader {
     /// Writes the fields over the first 61 bytes of `bytes`, the checksum as it stands here.

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The 61 bytes in front of the records of a batch of format 2, the only one that is stored and served.
 public struct RecordBatchHeader: Equatable, Sendable {

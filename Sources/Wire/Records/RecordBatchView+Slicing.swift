@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 extension RecordBatchView {
     /// Returns this batch with only some of its records, as compaction would leave it, but without compression.

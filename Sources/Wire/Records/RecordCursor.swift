@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Reads the fields of records: a `ByteCursor` for which varints of one and two bytes, as nearly all are here, are read
 /// inline. Every read is checked against the end; longer varints are `ByteCursor`'s.

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Reads the records of one batch, one after another, where they lie.
 public struct RecordIterator {

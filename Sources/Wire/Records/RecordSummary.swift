@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// What one walk over the records of a batch learns about them.
 public struct RecordSummary: Equatable, Sendable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// One record in memory that somebody else owns.
 public struct RecordView {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// A header of a record that is to be written.
 public struct RecordHeader: Equatable, Sendable {

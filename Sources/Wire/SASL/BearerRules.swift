@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// What the claims of a JSON Web Token (RFC 7519) must say.
 public struct BearerRules: Equatable, Sendable {

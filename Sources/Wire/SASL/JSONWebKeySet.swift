@@ -1,5 +1,5 @@
-import Cryptography
-import TextFormats
+import MartletCryptography
+import MartletTextFormats
 
 /// The keys with which an OAuth provider signs tokens (RFC 7517).
 public struct JSONWebKeySet: Equatable, Sendable {

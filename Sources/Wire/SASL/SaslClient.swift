@@ -1,5 +1,5 @@
-import Cryptography
-import TextFormats
+import MartletCryptography
+import MartletTextFormats
 
 /// What a client logs in with.
 public enum SaslCredentials: Equatable, Sendable, CustomStringConvertible {

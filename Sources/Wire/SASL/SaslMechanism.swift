@@ -1,4 +1,4 @@
-import Cryptography
+import MartletCryptography
 
 /// A mechanism that is served, by its name in a SaslHandshake request.
 public enum SaslMechanism: String, CaseIterable, Sendable {

@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// The server's end of one exchange.
 public struct SaslServer: Sendable {

@@ -1,5 +1,5 @@
-import Cryptography
-import TextFormats
+import MartletCryptography
+import MartletTextFormats
 
 /// How a password is turned into a key. A server sends it to any client.
 public struct ScramSalting: Hashable, Sendable {

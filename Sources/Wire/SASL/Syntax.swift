@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 extension UInt8 {
     static let comma = UInt8(ascii: ",")

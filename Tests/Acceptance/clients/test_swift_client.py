@@ -220,7 +220,7 @@ def test_copies_are_exact_while_brokers_die_and_hang(kind, tmp_path):
             assert sorted(numbers, key=lambda number: number % 50) == sorted(
                 range(count), key=lambda number: number % 50
             ), topic
-        print(f"{count} records, {sum(line.startswith('aborted') for line in pipeline.lines)} aborts")
+        print(f"{count} records, {sum('was aborted' in line for line in pipeline.lines)} aborts")
 
 
 @pytest.mark.parametrize("form, codec", [("-avro", "none"), ("", "gzip"), ("", "snappy"), ("", "lz4"), ("", "zstd")])
@@ -252,12 +252,30 @@ def test_java_and_python_read_and_write_the_same(registry, java, form, codec):
         assert sorted(output(*reader, file, "read" + form, topic).splitlines()) == places
 
 
+@pytest.mark.parametrize("partitioner", ["consistent_random", "fnv1a_random"])
+def test_keys_go_to_the_partitions_of_librdkafka(broker, partitioner):
+    create(broker, "swift", "python")
+    output(*EXERCISER, properties(broker, {"partitioner": partitioner}), "write", "swift")
+    producer = confluent_kafka.Producer({"bootstrap.servers": broker.address, "partitioner": partitioner})
+    for number in range(100):
+        producer.produce("python", key=str(number * number * 7919))
+    assert producer.flush(60) == 0
+    swift, python = (
+        {each.key(): each.partition() for each in messages(broker, topic)} for topic in ("swift", "python")
+    )
+    assert swift == python and len(swift) == 100
+
+
 @pytest.mark.parametrize("kind", ["martlet-1", "kafka-1"])
 def test_a_group_is_shared_with_java(kind, java, tmp_path):
     with make_cluster(kind, tmp_path) as cluster:
-        for protocol in ("classic", "consumer"):
+        assignors = ("RangeAssignor", "RoundRobinAssignor", "CooperativeStickyAssignor")
+        kinds = {
+            name: {"partition.assignment.strategy": f"org.apache.kafka.clients.consumer.{name}"} for name in assignors
+        }
+        for name, settings in (kinds | {"consumer": {"group.protocol": "consumer"}}).items():
             for order, (first, second) in enumerate([(java, EXERCISER), (EXERCISER, java)]):
-                file, topic = properties(cluster, {"group.protocol": protocol}), f"{protocol}-{order}"
+                file, topic = properties(cluster, settings), f"{name}-{order}"
                 create(cluster, topic)
                 members = []
                 with contextlib.ExitStack() as stack:
@@ -300,6 +318,7 @@ def test_each_login(tmp_path):
         assert outcome(mutual) == "done"
         typed = {"bootstrap.servers": broker.address_of("SASL_SSL"), "tls": authority}
         tokens = [f"file {identity.write(key.token(sub='admin').encode())}", f"{endpoint} app right"]
+        tokens.append(f"callback {key.token(sub='admin')}")
         for login in [f"{mechanism} admin {password_of('admin')}" for mechanism in sasl.MECHANISMS[:3]] + tokens:
             assert outcome(typed | {"login": login}, "write-avro") == "done", login
             assert outcome(typed | {"login": login + "x"}) == "authentication", login
@@ -332,7 +351,8 @@ def test_cancelled_clients_leave_no_socket_or_thread(registry):
     with Program(*EXERCISER, file, "cycles", "t", stdin=subprocess.PIPE) as program:
         program.wait_for("^done")
         process = Path(f"/proc/{program.process.pid}")
-        wait(lambda: "kafka-" not in output("ps", "-L", "-o", "comm", process.name), program)
+        # Swift's runtime has threads of its own, but far fewer than the hundred clients would leave.
+        wait(lambda: len(list((process / "task").iterdir())) <= 8 + os.cpu_count(), program)
         descriptors = [os.readlink(each) for each in (process / "fd").iterdir()]
         # The standard streams, and what Swift's runtime has for timers.
         assert len(descriptors) <= 8 and not any("socket" in each for each in descriptors), descriptors
@@ -352,5 +372,42 @@ def test_the_first_page_works_by_version(broker, tmp_path):
     )
     assert output("swift", "run", "-q", cwd=tmp_path / "shop") == "written to partition 0 at offset 0\n0 hello\n"
     assert (tmp_path / "shop/.build/checkouts/martlet").exists() and not list(
-        (tmp_path / "shop/.build").glob("**/Metadata.swiftmodule")
+        (tmp_path / "shop/.build").glob("**/MartletRuntime.swiftmodule")
     )
+
+
+def test_no_target_collides_with_one_of_another_package(tmp_path):
+    """The other package has a target for each of Martlet's folders, such as COpenSSL and HTTPClient.
+
+    SwiftPM 6.3.1 compares the targets of all products of a package, also of those that the program does not use.
+    """
+    folders = re.findall(
+        r'(?:[lL]ibrary|testSupport|executable)\(\s*"(?:[\w/]*/)?(\w+)"', (ROOT / "Package.swift").read_text()
+    )
+    names = {name for name in folders if "martlet" not in name.lower()}
+    assert {"COpenSSL", "HTTPClient", "Simulate"} <= names
+
+    def plan_build(targets):
+        for name in targets:
+            (tmp_path / f"other/Sources/{name}").mkdir(parents=True, exist_ok=True)
+            (tmp_path / f"other/Sources/{name}/Empty.swift").touch()
+        declared = ", ".join(f'.target(name: "{name}")' for name in targets)
+        header = "// swift-tools-version: 6.2\nimport PackageDescription\nlet package = "
+        (tmp_path / "other/Package.swift").write_text(
+            f'{header}Package(name: "other", products: [.library(name: "Other", targets: {json.dumps(sorted(targets))})], targets: [{declared}])'
+        )
+        (tmp_path / "shop/Sources/shop").mkdir(parents=True, exist_ok=True)
+        (tmp_path / "shop/Sources/shop/main.swift").touch()
+        packages = f'.package(name: "martlet", path: "{ROOT}"), .package(path: "../other")'
+        products = '.product(name: "MartletClient", package: "martlet"), .product(name: "Other", package: "other")'
+        (tmp_path / "shop/Package.swift").write_text(
+            f'{header}Package(name: "shop", dependencies: [{packages}], '
+            f'targets: [.executableTarget(name: "shop", dependencies: [{products}])])'
+        )
+        return subprocess.run(
+            ["swift", "build", "--target", "HTTPClient"], cwd=tmp_path / "shop", text=True, capture_output=True
+        )
+
+    planned = plan_build(names)
+    assert planned.returncode == 0, planned.stdout + planned.stderr
+    assert "conflicting name: 'MartletBroker" in plan_build(names | {"MartletBroker"}).stderr

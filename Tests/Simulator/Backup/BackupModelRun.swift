@@ -1,11 +1,11 @@
-import Admin
-import BugInjection
-import Bytes
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
-import ObjectStorage
-import Runtime
+import MartletAdminCore
+import MartletBugInjection
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletObjectStorage
+import MartletRuntime
 
 /// One cluster with a backup and busy writers, while its brokers, its etcd and its bucket fail.
 ///

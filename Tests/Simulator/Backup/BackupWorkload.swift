@@ -1,13 +1,13 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import RemoteService
-import RemoteStorage
-import Runtime
-import ServerAdmin
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRemoteService
+import MartletRemoteStorage
+import MartletRuntime
+import MartletServerAdmin
 
 /// Gives a site a backup, disturbs its bucket, restores it into new sites, and checks what they serve.
 final class BackupWorkload {

@@ -1,8 +1,8 @@
-import Bytes
-import LogStorage
-import Metadata
-import RemoteStorage
-import Replication
+import MartletBytes
+import MartletLogStorage
+import MartletMetadata
+import MartletRemoteStorage
+import MartletReplication
 
 /// The order in which the high watermarks of a site's partitions have risen.
 ///

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// What a restored site serves of one partition.
 struct RestoredPartition: Sendable {

@@ -1,8 +1,8 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaProtocol
-import Runtime
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletRuntime
 
 /// Makes a site's topic with retention a tiered one, and checks what its replicas serve.
 final class TieringWorkload {

@@ -1,10 +1,10 @@
-import BugInjection
-import Bytes
-import Files
+import MartletBugInjection
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Runtime
-import SimulatedDisk
+import MartletFiles
+import MartletMetadata
+import MartletRuntime
+import MartletSimulatedDisk
 
 /// A whole broker with its clients, on one thread: processes of a simulation that talk over its network. The broker has several
 /// lives on one disk, and its clients outlive it. What they were promised holds in each life.

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// What a client of the simulation does: it decides what to ask, and compares the responses with the model. A value without a
 /// clock, a socket or randomness but that of its seed.

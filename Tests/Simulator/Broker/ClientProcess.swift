@@ -1,5 +1,5 @@
-import Bytes
-import Runtime
+import MartletBytes
+import MartletRuntime
 
 /// A client in a process of its own: it connects to a broker, again and again, and gives its machine what happens.
 final class ClientProcess<Machine: ClientMachine> {

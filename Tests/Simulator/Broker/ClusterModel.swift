@@ -1,8 +1,8 @@
-import Bytes
 import Glibc
-import KafkaProtocol
-import Records
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletRecords
+import MartletRuntime
 import Synchronization
 
 /// What all clients of a run know together: what was sent, what was promised to them, and what they have read.

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaProtocol
-import Records
+import MartletBytes
+import MartletKafkaProtocol
+import MartletRecords
 
 /// A consumer of all partitions. On each connection it reads everything from the start, and then waits for more.
 struct ConsumerMachine: ClientMachine {

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// A member of a classic group, which commits higher and higher offsets and looks at what is committed. Others may join the group
 /// and have it join again.

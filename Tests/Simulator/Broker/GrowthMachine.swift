@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// Turns the broker into the first one of a cluster, then into one that is alone, and so on. Takes etcd away now and then.
 struct GrowthMachine: ClientMachine {

@@ -1,5 +1,5 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 
 /// An idempotent producer of one partition. It sends a batch again until the batch is acknowledged. Each batch is in the log at most
 /// once.

@@ -1,5 +1,5 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 
 /// A producer without sequences. It never sends a batch again, so each of its batches is in the log once or not at all.
 struct ProducerMachine: ClientMachine {

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Records
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
 
 /// Creates a topic, writes to it, reads it, deletes it, and creates another topic with the same name. No other client uses the topic.
 /// Its records stay until it is deleted, and are not in the next topic.

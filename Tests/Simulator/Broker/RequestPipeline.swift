@@ -1,5 +1,5 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 
 /// A request of a client, and what the client wants with the response.
 struct ClientRequest<Purpose: Sendable>: Sendable {

@@ -1,11 +1,11 @@
-import Broker
-import BrokerCore
-import Files
+import MartletBroker
+import MartletBrokerCore
 import MartletConfiguration
-import Replication
-import Runtime
-import SchemaRegistry
-import SimulatedDisk
+import MartletFiles
+import MartletReplication
+import MartletRuntime
+import MartletSchemaRegistry
+import MartletSimulatedDisk
 import Synchronization
 
 /// One life of a broker: a process of the simulation, from its start to its end.

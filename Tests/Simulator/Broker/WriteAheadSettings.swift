@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Settings with which a run of a few seconds fills, recycles and flushes what a broker's defaults would keep for minutes.
 func writeAheadSettings(using generator: inout SeededGenerator) -> [(String, String)] {

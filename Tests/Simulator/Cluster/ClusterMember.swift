@@ -1,9 +1,9 @@
-import Bytes
-import Files
+import MartletBytes
 import MartletConfiguration
-import Replication
-import Runtime
-import SimulatedDisk
+import MartletFiles
+import MartletReplication
+import MartletRuntime
+import MartletSimulatedDisk
 
 /// A machine of a simulated cluster: its disk, and the broker that runs on it now.
 final class ClusterMember {

@@ -1,6 +1,6 @@
-import Bytes
-import Metadata
-import Runtime
+import MartletBytes
+import MartletMetadata
+import MartletRuntime
 
 /// What goes wrong in a cluster. Several of these may last at the same time.
 enum Disturbance: CaseIterable {

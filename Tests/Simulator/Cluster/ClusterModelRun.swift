@@ -1,10 +1,10 @@
-import BugInjection
-import Bytes
-import Files
+import MartletBugInjection
+import MartletBytes
 import MartletConfiguration
+import MartletFiles
 import MartletLogging
-import Metadata
-import Runtime
+import MartletMetadata
+import MartletRuntime
 
 /// Whole brokers of one cluster with their clients, on one thread. Brokers end and start again while the clients go on. After
 /// each life all brokers run, and have to hold what any of them has promised.

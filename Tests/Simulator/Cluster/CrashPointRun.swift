@@ -1,7 +1,7 @@
-import Bytes
-import Metadata
-import Runtime
-import TransactionCoordinator
+import MartletBytes
+import MartletMetadata
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// One transaction in each life, with a crash at another point of it: when each of its appends is written, and when it
 /// is committed. Any 40 seeds in a row have each victim with each version, outcome and kind of crash.

@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// Compares each image of the metadata with the one before, for what a move must never do.
 final class MoveAudit {

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// Moves partitions to other brokers now and then, two or three of them.
 struct ReassignmentMachine: ClientMachine {

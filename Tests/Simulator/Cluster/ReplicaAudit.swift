@@ -1,7 +1,7 @@
-import Bytes
-import LogStorage
-import Metadata
-import Replication
+import MartletBytes
+import MartletLogStorage
+import MartletMetadata
+import MartletReplication
 import Synchronization
 
 /// Checks after every step what replication rests on. Clients would notice most mistakes only after several more failures.

@@ -1,7 +1,7 @@
-import Bytes
-import Files
-import LogStorage
-import SimulatedDisk
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletSimulatedDisk
 
 /// One bit that has flipped in the batches of a replica.
 struct ReplicaDamage {

@@ -1,6 +1,6 @@
-import Files
-import Records
-import SimulatedDisk
+import MartletFiles
+import MartletRecords
+import MartletSimulatedDisk
 
 /// The batches that a replica has on the disk of a broker that has stopped.
 struct ReplicaLog {

@@ -1,10 +1,10 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import Metadata
-import Runtime
-import SchemaRegistry
-import ServerAdmin
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletMetadata
+import MartletRuntime
+import MartletSchemaRegistry
+import MartletServerAdmin
 
 /// The rights and schemas that were made in one site, and what became of them.
 ///

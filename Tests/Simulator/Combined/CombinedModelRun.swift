@@ -1,11 +1,11 @@
-import Admin
-import BugInjection
-import Bytes
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
-import Mirroring
-import Runtime
+import MartletAdminCore
+import MartletBugInjection
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMirroring
+import MartletRuntime
 
 /// Two Kafka clusters in which all features are used at the same time, while brokers end and disks are slow, full or fail.
 ///

@@ -1,11 +1,11 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaProtocol
-import Records
-import Runtime
-import TopicRecords
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletRecords
+import MartletRuntime
+import MartletTopicRecords
 
 /// What one replica serves to a reader of committed records, from its start to its end.
 struct CommittedRead: Sendable {

@@ -1,7 +1,7 @@
-import Bytes
-import LogStorage
-import Metadata
-import Replication
+import MartletBytes
+import MartletLogStorage
+import MartletMetadata
+import MartletReplication
 
 /// Checks that every replica which the metadata would let lead has synced all records that any replica has committed. Unlike
 /// `ReplicaAudit` it allows logs that do not start at 0, have gaps, or belong to a topic that was made anew.

@@ -1,11 +1,11 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Records
-import Runtime
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
+import MartletRuntime
 
 /// A share group whose workers take and acknowledge jobs with the code behind the HTTP API. Only HTTP itself is left out.
 ///
@@ -239,7 +239,7 @@ private final class HTTPWorker: SessionlessReceiver {
             beginStep()
             member.acknowledge(types.mapValues(ShareAcknowledgement.standard), in: partition) { [self] errors in
                 endStep()
-                for job in confirmed where errors[job.offset]?.isAboutEndedLock == true {
+                for job in confirmed where errors[job.offset]?.isAboutSingleRecord == true {
                     history.change {
                         $0.anomalies.append((now, "the repeated acknowledgement of \(job.name) is refused"))
                     }

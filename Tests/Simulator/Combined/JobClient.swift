@@ -1,10 +1,10 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
-import Records
-import Runtime
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
+import MartletRuntime
 
 /// The requests of a `SharePositionWorkload`, each for one partition. A call that fails throws `NotYet`.
 struct JobClient {

@@ -1,11 +1,11 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Records
-import Runtime
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
+import MartletRuntime
 
 /// A share group with an order by key and with delays, over a topic of its own. In half of the runs its dead records
 /// block their keys, until the workload has them delivered again or skipped.

@@ -1,11 +1,11 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Records
-import Runtime
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
+import MartletRuntime
 
 /// A share group that reads the committed records of a site's topics, with pauses between retries and with dead letters.
 final class QueueWorkload {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Every record that the writers have sent, what became of it, and what was deleted on purpose.
 struct RecordHistory: Sendable {

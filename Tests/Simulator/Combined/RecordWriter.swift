@@ -1,8 +1,8 @@
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import Records
-import Runtime
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletRecords
+import MartletRuntime
 
 /// Writes keyed records and tombstones with Martlet's own producer, in transactions or without, and notes them in the history.
 final class RecordWriter {

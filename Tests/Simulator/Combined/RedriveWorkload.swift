@@ -1,12 +1,12 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Records
-import Runtime
-import TopicRecords
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
+import MartletRuntime
+import MartletTopicRecords
 
 /// A share group that rejects most jobs once, and two operators who redrive its dead letters at the same time.
 final class RedriveWorkload {

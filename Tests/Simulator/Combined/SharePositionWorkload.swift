@@ -1,9 +1,9 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
-import Runtime
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
 
 /// A share group that is reset, and whose topic gets more partitions and loses committed records by unclean elections.
 ///

@@ -1,14 +1,14 @@
-import Admin
-import Bytes
-import EmbeddedStore
-import EtcdStore
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
+import MartletAdminCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Runtime
-import SimulatedDisk
+import MartletEmbeddedStore
+import MartletEtcdStore
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
+import MartletSimulatedDisk
 
 /// One of the two Kafka clusters of a `CombinedModelRun`: its brokers, its etcd, its topics, and a client for administration.
 final class Site {

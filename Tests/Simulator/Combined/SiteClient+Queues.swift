@@ -1,10 +1,10 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Records
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
 
 /// What the headers of a dead letter say.
 struct ObservedDeadLetter {

@@ -1,12 +1,12 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Mirroring
-import Runtime
-import ServerAdmin
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMirroring
+import MartletRuntime
+import MartletServerAdmin
 import Synchronization
 
 /// Martlet's own client in a process of the simulation, with calls that step the simulation until they have a result.

@@ -1,9 +1,9 @@
-import BugInjection
-import Bytes
-import KafkaMessages
-import Records
-import Runtime
-import ShareDelivery
+import MartletBugInjection
+import MartletBytes
+import MartletKafkaMessages
+import MartletRecords
+import MartletRuntime
+import MartletShareDelivery
 
 /// The order by key and the delays of one `InFlightRecords`, without a broker.
 ///

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaMessages
-import Records
-import ShareDelivery
+import MartletBytes
+import MartletKafkaMessages
+import MartletRecords
+import MartletShareDelivery
 
 /// A partition's log in memory, with real batches, and what a `DeferralModelRun` expects of each record.
 struct JobLog {

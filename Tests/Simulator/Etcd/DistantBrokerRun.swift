@@ -1,5 +1,5 @@
-import Bytes
-import EtcdStore
+import MartletBytes
+import MartletEtcdStore
 
 /// Three brokers near etcd that always have something to propose, and a distant one that has as well.
 package struct DistantBrokerRun {

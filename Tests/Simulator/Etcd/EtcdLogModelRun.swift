@@ -1,6 +1,6 @@
-import Bytes
-import EtcdStore
-import Metadata
+import MartletBytes
+import MartletEtcdStore
+import MartletMetadata
 
 /// Several brokers with the same metadata log in an etcd that loses requests and responses, falls silent, fills up and is
 /// restored. All brokers see the same entries in the same order, what was said to be stored is there, and nothing is

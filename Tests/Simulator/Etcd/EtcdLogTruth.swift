@@ -1,6 +1,6 @@
-import Bytes
-import EtcdStore
-import Metadata
+import MartletBytes
+import MartletEtcdStore
+import MartletMetadata
 
 /// What is in the log of an etcd model, read by a log without faults, and what the brokers were told of it.
 final class EtcdLogTruth {

@@ -1,4 +1,4 @@
-import EtcdStore
+import MartletEtcdStore
 
 /// The contents of an etcd cluster, and the order in which they came. A copy is a backup.
 struct EtcdModel {

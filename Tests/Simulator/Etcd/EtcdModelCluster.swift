@@ -1,5 +1,5 @@
-import Bytes
-import EtcdStore
+import MartletBytes
+import MartletEtcdStore
 
 /// An etcd cluster on a model's clock, and what can happen to it.
 final class EtcdModelCluster {

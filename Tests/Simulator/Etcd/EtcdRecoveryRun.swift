@@ -1,6 +1,6 @@
-import Bytes
-import EtcdStore
-import Metadata
+import MartletBytes
+import MartletEtcdStore
+import MartletMetadata
 
 /// In each life etcd loses entries, and brokers recover the log: several at a time, not always the newest one, and some are killed
 /// in the middle. No broker goes back, exactly those refuse the new log that are ahead of it, and no offset, leader epoch or

@@ -1,9 +1,9 @@
-import Bytes
-import Controller
-import EtcdStore
-import KafkaMessages
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletController
+import MartletEtcdStore
+import MartletKafkaMessages
+import MartletMetadata
 
 /// The control plane of a large cluster: each broker has its own metadata log, image and controller, over one model of etcd.
 /// There are no logs of partitions, and no faults of the network.

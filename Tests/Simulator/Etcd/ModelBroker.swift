@@ -1,6 +1,6 @@
-import Bytes
-import EtcdStore
-import Metadata
+import MartletBytes
+import MartletEtcdStore
+import MartletMetadata
 
 /// A broker as far as the metadata log sees it: it follows, and makes one proposal at a time.
 final class ModelBroker {

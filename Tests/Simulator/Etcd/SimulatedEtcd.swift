@@ -1,7 +1,7 @@
-import Bytes
-import EtcdStore
-import Metadata
-import Runtime
+import MartletBytes
+import MartletEtcdStore
+import MartletMetadata
+import MartletRuntime
 import Synchronization
 
 /// An etcd for the brokers of a simulation. Requests and responses take a little time, and are lost while it is away.

@@ -1,5 +1,5 @@
-import Bytes
-import ObjectStorage
+import MartletBytes
+import MartletObjectStorage
 
 /// An object store in memory that does everything that `ObjectStore` allows a real one to do.
 ///

@@ -1,5 +1,5 @@
-import ObjectStorage
-import Runtime
+import MartletObjectStorage
+import MartletRuntime
 
 /// The objects and the faults of one bucket, which all processes of a simulation share.
 package final class SimulatedBucket: Sendable {

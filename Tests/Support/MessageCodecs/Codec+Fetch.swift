@@ -1,5 +1,5 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 
 extension Codec {
     static let fetchRequest = Codec(name: "FetchRequest") { bytes, version throws(DecodeError) in

@@ -1,5 +1,5 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 
 extension Codec {
     static let produceRequest = Codec(name: "ProduceRequest") { bytes, version throws(DecodeError) in

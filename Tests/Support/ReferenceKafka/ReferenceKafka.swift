@@ -1,8 +1,8 @@
 import Foundation
 import Glibc
+import MartletTestSupport
 import MartletTesting
 import Synchronization
-import TestSupport
 
 /// Apache Kafka from the folder that KAFKA_HOME names: one broker for all tests of a process, on a reserved port, in a temporary
 /// folder, ended with the process.

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaConnections
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletRuntime
 
 /// A broker of a test: it gets frames and responds to them by the link that they came from.
 package protocol ScriptedBroker: AnyObject {

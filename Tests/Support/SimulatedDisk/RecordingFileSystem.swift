@@ -1,4 +1,4 @@
-import Files
+import MartletFiles
 import Synchronization
 
 /// Any file system, with a record of what was done to it and in which order, so that a test can prove that nothing was

@@ -1,5 +1,5 @@
-import Bytes
 import Glibc
+import MartletBytes
 
 /// The calls of `FileSystem` and `File`.
 public enum FileOperation: String, Sendable, CaseIterable {

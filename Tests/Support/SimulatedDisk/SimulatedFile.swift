@@ -1,5 +1,5 @@
-import Files
 import Glibc
+import MartletFiles
 import Synchronization
 
 /// An open file of a `SimulatedFileSystem`.

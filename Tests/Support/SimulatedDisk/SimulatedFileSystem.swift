@@ -1,6 +1,6 @@
-import Bytes
-import Files
 import Glibc
+import MartletBytes
+import MartletFiles
 import Synchronization
 
 /// A model of a Linux disk in memory, the same for the same seed and the same calls.

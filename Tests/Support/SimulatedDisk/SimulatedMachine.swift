@@ -1,6 +1,6 @@
-import Bytes
-import Files
 import Glibc
+import MartletBytes
+import MartletFiles
 import Synchronization
 
 /// What all handles of a `SimulatedFileSystem` share: the disk, its faults, and whether the power is gone.

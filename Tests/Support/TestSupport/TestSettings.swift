@@ -1,5 +1,5 @@
-import Bytes
 import Glibc
+import MartletBytes
 
 /// What environment variables say about seeds and about the tier that runs.
 package enum TestSettings {

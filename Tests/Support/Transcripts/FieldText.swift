@@ -1,5 +1,5 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 
 /// Messages as text: the fields that differ from their defaults, so that a story shows what matters.
 public struct FieldText: Sendable {

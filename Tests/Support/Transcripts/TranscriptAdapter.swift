@@ -1,5 +1,5 @@
-public import Coordination
-public import KafkaProtocol
+public import MartletCoordination
+public import MartletKafkaProtocol
 
 /// How a machine takes part in transcripts: what a line asks of it, and how its responses and records read.
 public protocol TranscriptAdapter {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The ids that a chapter hands out: counted, and written `#1`, `#2` in stories.
 final class TranscriptIDs {

@@ -1,4 +1,4 @@
-import KafkaProtocol
+import MartletKafkaProtocol
 
 /// A request that has no response yet.
 struct TranscriptRequest {

@@ -1,6 +1,6 @@
-import Bytes
-import Coordination
-import KafkaProtocol
+import MartletBytes
+import MartletCoordination
+import MartletKafkaProtocol
 
 /// Plays one chapter: hands the inputs to a coordinator of its own, and gathers what comes of each.
 ///

@@ -1,13 +1,13 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaProtocol
+import MartletAdminCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import MirrorTools
-import Mirroring
-import PlainText
-import ServerAdmin
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletMirrorTools
+import MartletMirroring
+import MartletPlainText
+import MartletServerAdmin
 
 extension CheckList {
     private static let allowsEveryone = "allow.everyone.if.no.acl.found"

@@ -1,12 +1,12 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
-import MirrorTools
-import Mirroring
-import PlainText
-import ServerAdmin
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMirrorTools
+import MartletMirroring
+import MartletPlainText
+import MartletServerAdmin
 
 /// What an import will bring, how long it takes, and what has to be done by hand. It follows from the facts alone.
 package struct CheckList {

@@ -1,16 +1,16 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
+import MartletAdminCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import MirrorTools
-import Mirroring
-import Records
-import Runtime
-import ServerAdmin
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletMirrorTools
+import MartletMirroring
+import MartletRecords
+import MartletRuntime
+import MartletServerAdmin
 
 /// Collects the facts for an import, with one request after another. It changes nothing.
 package final class ImportExamination {

@@ -1,11 +1,11 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaMessages
-import Metadata
-import MirrorTools
-import Mirroring
-import PlainText
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletMetadata
+import MartletMirrorTools
+import MartletMirroring
+import MartletPlainText
 
 /// What an import has found out about the two clusters. A fact that a cluster did not report is nil or empty, and `failedQueries` says why.
 package struct ImportFacts {

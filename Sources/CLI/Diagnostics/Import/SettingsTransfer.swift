@@ -1,6 +1,6 @@
-import Admin
-import KafkaClientCore
+import MartletAdminCore
 import MartletConfiguration
+import MartletKafkaClientCore
 
 /// What becomes of the settings that the source's operator has made for brokers and groups.
 package struct SettingsTransfer {

@@ -1,12 +1,12 @@
-import ArgumentParsing
-import Files
 import Glibc
+import MartletArgumentParsing
 import MartletConfiguration
+import MartletFiles
 import MartletLogging
-import PlainText
-import RegularExpressions
-import Runtime
-import ServerEnvironment
+import MartletPlainText
+import MartletRegularExpressions
+import MartletRuntime
+import MartletServerEnvironment
 
 extension BrokerOptions {
     /// The input for the broker's configuration: these options, the environment and the file.

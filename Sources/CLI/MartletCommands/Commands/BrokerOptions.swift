@@ -1,5 +1,5 @@
-import ArgumentParsing
-import Runtime
+import MartletArgumentParsing
+import MartletRuntime
 
 /// The options for a broker that is to be started or checked.
 struct BrokerOptions: ParsableArguments {

@@ -1,5 +1,5 @@
-import Admin
-import ArgumentParsing
+import MartletAdminCore
+import MartletArgumentParsing
 
 struct CompletionCommand: SelfDescribingCommand {
     static var configuration: CommandConfiguration {

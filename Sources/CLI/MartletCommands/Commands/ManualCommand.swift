@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 struct ManualCommand: SelfDescribingCommand {
     static var configuration: CommandConfiguration {

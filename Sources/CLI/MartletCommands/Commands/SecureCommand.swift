@@ -1,10 +1,10 @@
-import ArgumentParsing
-import CommandSession
-import EtcdGateway
-import OfflineTools
-import PlainText
-import TLS
-import TextFormats
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletEtcdGateway
+import MartletOfflineTools
+import MartletPlainText
+import MartletTLS
+import MartletTextFormats
 
 struct SecureCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 /// A command that prints a text about the program itself.
 protocol SelfDescribingCommand: ParsableCommand {

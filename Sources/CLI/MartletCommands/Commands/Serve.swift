@@ -1,15 +1,15 @@
-import ArgumentParsing
-import Broker
-import BrokerCore
-import CommandSession
 import Glibc
+import MartletArgumentParsing
+import MartletBroker
+import MartletBrokerCore
+import MartletCommandSession
 import MartletConfiguration
 import MartletLogging
-import OfflineTools
-import PlainText
-import ProtobufSchemas
-import Runtime
-import ServerEnvironment
+import MartletOfflineTools
+import MartletPlainText
+import MartletProtobufSchemas
+import MartletRuntime
+import MartletServerEnvironment
 
 /// Runs a broker until SIGTERM, SIGINT or SIGHUP, then stops it cleanly.
 ///

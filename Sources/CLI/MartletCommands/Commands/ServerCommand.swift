@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 import MartletLogging
 
 struct ServerCommand: ParsableCommand {

@@ -1,11 +1,11 @@
-import Admin
-import ArgumentParsing
-import CommandSession
 import Glibc
-import KafkaConnections
-import PlainText
-import ServerAdmin
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaConnections
+import MartletPlainText
+import MartletServerAdmin
+import MartletTextFormats
 
 struct UserCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

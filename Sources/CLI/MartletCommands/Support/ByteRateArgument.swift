@@ -1,5 +1,5 @@
-import Admin
-import ArgumentParsing
+import MartletAdminCore
+import MartletArgumentParsing
 
 /// Bytes in a second: `50MiB`, or `50M` for the same.
 struct ByteRateArgument: ExpressibleByArgument, Equatable {

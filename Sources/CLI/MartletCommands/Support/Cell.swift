@@ -1,4 +1,4 @@
-import PlainText
+import MartletPlainText
 
 /// Figures in tables, with a dash for those that are unknown.
 enum Cell {

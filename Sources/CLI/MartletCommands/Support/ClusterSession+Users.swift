@@ -1,9 +1,9 @@
-import Admin
-import Bytes
-import CommandSession
-import Metadata
-import PlainText
-import ServerAdmin
+import MartletAdminCore
+import MartletBytes
+import MartletCommandSession
+import MartletMetadata
+import MartletPlainText
+import MartletServerAdmin
 
 extension ClusterSession {
     /// Prints a note if the cluster has no password for a user, whose name may be misspelt. Certificates and tokens name users

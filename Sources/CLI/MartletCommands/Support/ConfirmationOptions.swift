@@ -1,6 +1,6 @@
-import ArgumentParsing
-import CommandSession
-import PlainText
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletPlainText
 
 /// For commands that do something that cannot be undone. They ask first on a terminal.
 struct ConfirmationOptions: ParsableArguments {

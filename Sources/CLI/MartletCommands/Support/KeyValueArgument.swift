@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 /// An argument of the form `KEY=VALUE`.
 struct KeyValueArgument: ExpressibleByArgument {

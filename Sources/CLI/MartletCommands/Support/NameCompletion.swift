@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 extension ValueKind {
     static let topic = dynamic("topic")

@@ -1,5 +1,5 @@
-import ArgumentParsing
-import TextFormats
+import MartletArgumentParsing
+import MartletTextFormats
 
 /// For commands that say what they have done, as text or as JSON.
 struct OutputOptions: ParsableArguments {

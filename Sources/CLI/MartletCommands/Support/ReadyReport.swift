@@ -1,11 +1,11 @@
-import Broker
-import CommandSession
 import Glibc
+import MartletBroker
+import MartletCommandSession
 import MartletConfiguration
 import MartletLogging
-import PlainText
-import Runtime
-import TextFormats
+import MartletPlainText
+import MartletRuntime
+import MartletTextFormats
 
 /// Tells whoever has started the broker that clients can connect, and where. An error is only logged; the broker continues.
 struct ReadyReport {

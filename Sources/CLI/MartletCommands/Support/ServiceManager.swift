@@ -1,5 +1,5 @@
 import Glibc
-import Runtime
+import MartletRuntime
 
 /// Reports the broker's state to the service manager, by systemd's `sd_notify` protocol: a datagram with lines of
 /// `NAME=VALUE`, sent to the socket in `NOTIFY_SOCKET`. Does nothing if that variable is not set.

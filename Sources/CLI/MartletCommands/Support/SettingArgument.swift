@@ -1,5 +1,5 @@
-import Admin
-import ArgumentParsing
+import MartletAdminCore
+import MartletArgumentParsing
 
 /// `KEY=VALUE` for a setting, whose value may have a unit: `retention.ms=7d`.
 struct SettingArgument: ExpressibleByArgument {

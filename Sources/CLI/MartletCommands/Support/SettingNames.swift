@@ -1,8 +1,8 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
 import MartletConfiguration
+import MartletKafkaClientCore
 
 extension SettingsOwner {
     /// The names of the settings that this owner can have. Empty if they depend on the broker.

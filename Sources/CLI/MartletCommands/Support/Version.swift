@@ -1,5 +1,5 @@
-import BrokerCore
-import CProgram
+import CMartletProgram
+import MartletBrokerCore
 
 /// The version of the program.
 enum Version {

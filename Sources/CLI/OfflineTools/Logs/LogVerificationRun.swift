@@ -1,6 +1,6 @@
-import Files
 import Glibc
-import LogStorage
+import MartletFiles
+import MartletLogStorage
 
 /// Verifies partitions beside which a broker may run. What looks damaged is read a second time before it counts.
 package struct LogVerificationRun {

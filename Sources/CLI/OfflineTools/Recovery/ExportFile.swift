@@ -1,5 +1,5 @@
-import EtcdStore
-import Files
+import MartletEtcdStore
+import MartletFiles
 
 /// The file that `martlet cluster export` writes for a stopped broker.
 package struct ExportFile {

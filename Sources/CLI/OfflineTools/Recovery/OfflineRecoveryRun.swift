@@ -1,9 +1,9 @@
-import Broker
-import Bytes
-import EtcdStore
-import Files
+import MartletBroker
+import MartletBytes
 import MartletConfiguration
-import Runtime
+import MartletEtcdStore
+import MartletFiles
+import MartletRuntime
 
 /// `martlet cluster recover` with the exports of stopped brokers: compares them with etcd, reports the plan, and stores it.
 package struct OfflineRecoveryRun {

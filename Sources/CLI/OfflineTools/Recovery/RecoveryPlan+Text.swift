@@ -1,9 +1,9 @@
-import Authorization
-import Bytes
-import EtcdStore
+import MartletAuthorization
+import MartletBytes
 import MartletCollections
-import Metadata
-import PlainText
+import MartletEtcdStore
+import MartletMetadata
+import MartletPlainText
 
 extension CopyComparison {
     /// A table of the copies, and a line for everything that is missing.

@@ -1,7 +1,7 @@
-import EtcdGateway
-import PlainText
-import Runtime
-import TLS
+import MartletEtcdGateway
+import MartletPlainText
+import MartletRuntime
+import MartletTLS
 
 /// The certificates and the settings of one secured broker.
 package struct SecuredBroker {

@@ -1,7 +1,7 @@
-import EtcdGateway
-import PlainText
-import Runtime
-import TLS
+import MartletEtcdGateway
+import MartletPlainText
+import MartletRuntime
+import MartletTLS
 
 /// The files, settings and commands for an etcd that asks for a certificate and for a login.
 ///

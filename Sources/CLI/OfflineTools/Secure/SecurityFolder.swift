@@ -1,11 +1,11 @@
-import Cryptography
-import Files
 import Glibc
 import MartletConfiguration
-import PlainText
-import Runtime
-import SASL
-import TLS
+import MartletCryptography
+import MartletFiles
+import MartletPlainText
+import MartletRuntime
+import MartletSASL
+import MartletTLS
 
 /// `DIR/security`, with its certificate authority. Only their owner can read its files.
 package struct SecurityFolder {

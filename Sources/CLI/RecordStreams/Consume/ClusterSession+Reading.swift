@@ -1,12 +1,12 @@
-import Admin
-import ArgumentParsing
-import Bytes
-import CommandSession
-import KafkaClientCore
-import KafkaProtocol
-import PlainText
-import Runtime
-import TopicRecords
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletPlainText
+import MartletRuntime
+import MartletTopicRecords
 
 extension ClusterSession {
     /// Finds the partitions of topics, sorted, or ends the command. Only its name selects an internal topic.

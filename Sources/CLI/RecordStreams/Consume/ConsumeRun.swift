@@ -1,7 +1,7 @@
-import ArgumentParsing
-import Bytes
-import CommandSession
-import KafkaClientCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
 
 /// Writes the records within some bounds to standard output.
 package final class ConsumeRun: ConsumerDelegate {

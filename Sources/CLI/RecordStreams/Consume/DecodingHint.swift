@@ -1,9 +1,9 @@
-import Bytes
-import CommandSession
-import KafkaClientCore
-import RegistryProtocol
-import SchemaRegistry
-import TopicRecords
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletRegistryProtocol
+import MartletSchemaRegistry
+import MartletTopicRecords
 
 /// Suggests `--decode` once, if one of the first values names a schema.
 struct DecodingHint {

@@ -1,7 +1,7 @@
-import ArgumentParsing
-import Bytes
-import CommandSession
-import KafkaClientCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
 
 /// Prints the records that a member of a group reads, and commits their offsets after they are printed.
 package final class GroupConsumeRun: GroupConsumerDelegate {

@@ -1,12 +1,12 @@
-import ArgumentParsing
-import Bytes
-import KafkaClientCore
-import PlainText
-import Records
-import RegistryProtocol
-import SchemaRegistry
-import TextFormats
-import TopicRecords
+import MartletArgumentParsing
+import MartletBytes
+import MartletKafkaClientCore
+import MartletPlainText
+import MartletRecords
+import MartletRegistryProtocol
+import MartletSchemaRegistry
+import MartletTextFormats
+import MartletTopicRecords
 
 /// The format in which records are printed.
 package enum OutputFormat {

@@ -1,5 +1,5 @@
-import ArgumentParsing
-import KafkaClientCore
+import MartletArgumentParsing
+import MartletKafkaClientCore
 
 /// A time, or a duration for that long ago.
 package struct PastTimeArgument: ExpressibleByArgument {

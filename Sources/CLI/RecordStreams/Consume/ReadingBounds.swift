@@ -1,8 +1,8 @@
-import Admin
-import Bytes
-import CommandSession
-import KafkaClientCore
-import Runtime
+import MartletAdminCore
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletRuntime
 
 /// The offsets at which the reading of each partition starts and ends.
 package struct ReadingBounds {

@@ -1,7 +1,7 @@
-import PlainText
-import Records
-import TextFormats
-import TopicRecords
+import MartletPlainText
+import MartletRecords
+import MartletTextFormats
+import MartletTopicRecords
 
 /// The records of `martlet log dump`.
 extension [UInt8] {

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaClientCore
-import TopicRecords
+import MartletBytes
+import MartletKafkaClientCore
+import MartletTopicRecords
 
 /// Collects output, so that many records are written at once.
 package struct RecordOutput {

@@ -1,7 +1,7 @@
-import ArgumentParsing
-import CommandSession
-import SchemaClient
-import TopicRecords
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletSchemaClient
+import MartletTopicRecords
 
 extension SchemaDecoder {
     private static let maximumWarnings = 10

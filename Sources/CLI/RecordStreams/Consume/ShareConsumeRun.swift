@@ -1,9 +1,9 @@
-import ArgumentParsing
-import Bytes
-import CommandSession
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// Prints the records that a member of a share group gets, and acknowledges them after they are printed.
 package final class ShareConsumeRun: ShareConsumerDelegate {

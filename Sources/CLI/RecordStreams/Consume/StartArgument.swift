@@ -1,6 +1,6 @@
-import ArgumentParsing
-import KafkaClientCore
-import PlainText
+import MartletArgumentParsing
+import MartletKafkaClientCore
+import MartletPlainText
 
 /// Where to start reading, as given on the command line.
 package enum StartArgument: ExpressibleByArgument, Equatable {

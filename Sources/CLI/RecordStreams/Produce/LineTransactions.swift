@@ -1,8 +1,8 @@
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import KafkaProtocol
-import PlainText
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletPlainText
 
 /// Ends the transactions of `martlet produce`, and tracks which lines of the input are committed.
 final class LineTransactions {

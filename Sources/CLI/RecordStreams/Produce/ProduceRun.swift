@@ -1,13 +1,13 @@
-import ArgumentParsing
-import Bytes
-import CommandSession
 import Glibc
-import KafkaClientCore
-import KafkaProtocol
-import PlainText
-import Runtime
-import SchemaClient
-import TopicRecords
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletPlainText
+import MartletRuntime
+import MartletSchemaClient
+import MartletTopicRecords
 
 /// Reads lines from standard input and writes them as records until the input ends.
 package final class ProduceRun {

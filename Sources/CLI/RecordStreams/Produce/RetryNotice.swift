@@ -1,9 +1,9 @@
-import ArgumentParsing
-import Bytes
-import CommandSession
-import KafkaClientCore
-import PlainText
-import Runtime
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletPlainText
+import MartletRuntime
 
 /// Prints on standard error that a partition cannot be written to: once after five seconds of retries, and once when
 /// writing succeeds again. Lost connections are reported by `OutageNotice`.

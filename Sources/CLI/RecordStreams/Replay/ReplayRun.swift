@@ -1,12 +1,12 @@
-import ArgumentParsing
-import Bytes
-import CommandSession
-import KafkaClientCore
-import PlainText
-import RegistryProtocol
-import SchemaRegistry
-import TextFormats
-import TopicRecords
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletPlainText
+import MartletRegistryProtocol
+import MartletSchemaRegistry
+import MartletTextFormats
+import MartletTopicRecords
 
 /// Takes the steps of a search to its end, and writes the matches to a topic or only counts them.
 package final class ReplayRun {

@@ -1,6 +1,6 @@
-import KafkaConnections
-import KafkaProtocol
-import Runtime
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// An operation that is retried with backoff until it succeeds, fails permanently, or times out.
 final class Attempts<Response> {

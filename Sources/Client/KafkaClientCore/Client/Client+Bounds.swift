@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 extension Client {
     /// Requests the log start offsets and high watermarks. Fails if one of them is missing.

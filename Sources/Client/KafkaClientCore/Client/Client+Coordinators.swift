@@ -1,8 +1,8 @@
-import Bytes
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletNetworking
 
 extension Client {
     /// Sends a request to a coordinator, wherever that is by then, and again while it may still succeed.

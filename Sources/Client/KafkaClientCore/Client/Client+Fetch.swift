@@ -1,10 +1,10 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// A partition in a fetch request.
-package struct WantedRecords {
+package struct WantedRecords: Equatable {
     package let partition: TopicPartition
     /// Zero if the cluster has no ids of topics.
     let topicId: UUID
@@ -22,6 +22,11 @@ package struct WantedRecords {
 extension Client {
     package typealias Fetched = [TopicPartition: FetchResponseView.Partition]
 
+    struct FetchResult {
+        let sessionID: Int32
+        let partitions: Fetched
+    }
+
     /// Sends one fetch without a session, on the connection for fetches. A broker serves the partitions in this order, as far as
     /// those of a topic stand together.
     ///
@@ -30,13 +35,28 @@ extension Client {
         _ wanted: [WantedRecords], from node: Int32, _ parameters: FetchParameters, partitionMaximumBytes: Int32,
         completion: @escaping (Result<Fetched, ClientError>) -> Void
     ) {
-        let byName = Dictionary(grouping: wanted, by: \.partition.topic)
+        fetch(
+            FetchSession.Request(changed: wanted), for: wanted, from: node, parameters,
+            partitionMaximumBytes: partitionMaximumBytes
+        ) { completion($0.map(\.partitions)) }
+    }
+
+    /// - Parameter all: the partitions of the session, which the response may name.
+    func fetch(
+        _ session: FetchSession.Request, for all: [WantedRecords], from node: Int32, _ parameters: FetchParameters,
+        partitionMaximumBytes: Int32, completion: @escaping (Result<FetchResult, ClientError>) -> Void
+    ) {
+        var parameters = parameters
+        parameters.sessionId = session.id
+        parameters.sessionEpoch = session.epoch
+        let byName = Dictionary(grouping: session.changed, by: \.partition.topic)
+        let forgotten = Dictionary(grouping: session.forgotten, by: \.partition.topic)
         var seen: Set<String> = []
-        let topics = wanted.filter { seen.insert($0.partition.topic).inserted }
+        let topics = session.changed.filter { seen.insert($0.partition.topic).inserted }
         // Version 13 names topics by id only.
         let versions = FetchRequestView.versions
         let request = OutgoingRequest(
-            apiKey: .fetch, versions: topics.contains(where: \.topicId.isZero) ? versions.lowerBound...12 : versions,
+            apiKey: .fetch, versions: all.contains(where: \.topicId.isZero) ? versions.lowerBound...12 : versions,
             deadline: loop.now + .milliseconds(Int64(parameters.maxWaitMs)) + configuration.requestTimeout,
             encode: { (writer, version) throws(EncodeError) in
                 var request = try FetchRequestWriter(
@@ -56,10 +76,15 @@ extension Client {
                     }
                     request.endTopic(into: &writer)
                 }
-                try request.beginForgottenTopics(count: 0, into: &writer)
+                try request.beginForgottenTopics(count: forgotten.count, into: &writer)
+                for (name, entries) in forgotten {
+                    try request.forgottenTopic(
+                        name: name, topicId: entries[0].topicId, partitions: entries.map(\.partition.partition),
+                        into: &writer)
+                }
                 try request.end(into: &writer)
             },
-            complete: { completion($0.mapError(ClientError.init).flatMap { Client.read($0, of: topics) }) })
+            complete: { completion($0.mapError(ClientError.init).flatMap { Client.read($0, of: all) }) })
         do throws(ClientError) {
             try transmit(request, to: .node(node), purpose: .fetch)
         } catch {
@@ -92,7 +117,9 @@ extension Client {
         }
     }
 
-    private static func read(_ received: ReceivedResponse, of topics: [WantedRecords]) -> Result<Fetched, ClientError> {
+    private static func read(_ received: ReceivedResponse, of topics: [WantedRecords]) -> Result<
+        FetchResult, ClientError
+    > {
         guard let response = try? FetchResponseView(received.body, version: received.version) else {
             return .failure(ClientError(.malformedResponse, "a response to Fetch that cannot be read"))
         }
@@ -108,7 +135,7 @@ extension Client {
                 fetched[TopicPartition(topic: name, partition: partitionResponse.header.index)] = partitionResponse
             }
         }
-        return .success(fetched)
+        return .success(FetchResult(sessionID: response.sessionId, partitions: fetched))
     }
 
     /// Learns where a partition is led, after an error in the response to a fetch.

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// An offset that was looked up.
 public struct ListedOffset: Sendable, Equatable {
@@ -26,6 +26,24 @@ extension Client {
             client: self, wanted: wanted, isolationLevel: isolationLevel, waitsForPartitions: waitsForPartitions,
             deadline: loop.now + (timeout ?? configuration.callTimeout), completion: completion)
         lookup.start()
+    }
+
+    /// Looks up the same position in each partition. It fails if it does for any of them.
+    package func offsets(
+        of partitions: some Sequence<TopicPartition>, at position: StartPosition, isolationLevel: IsolationLevel,
+        completion: @escaping (Result<[TopicPartition: Int64], ClientError>) -> Void
+    ) {
+        let wanted = Dictionary(uniqueKeysWithValues: partitions.map { ($0, position) })
+        listOffsets(wanted, isolationLevel: isolationLevel) { results in
+            var offsets: [TopicPartition: Int64] = [:]
+            for (partition, result) in results {
+                switch result {
+                case .success(let found): offsets[partition] = found.offset
+                case .failure(let error): return completion(.failure(error))
+                }
+            }
+            completion(.success(offsets))
+        }
     }
 }
 

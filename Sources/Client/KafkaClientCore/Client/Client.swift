@@ -1,7 +1,7 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// The broker to which a request is sent.
 public enum Destination: Sendable, Hashable {

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
 
 /// The client's view of a cluster: its brokers, topics and partition leaders.
 public struct ClusterMetadata: Sendable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The key of a coordinator: a group or a transactional id.
 package struct CoordinatorKey: Hashable, CustomStringConvertible {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 extension Sequence<TopicPartition> {
     /// Grouped as in requests: the topics sorted, each with its partitions in their order here.

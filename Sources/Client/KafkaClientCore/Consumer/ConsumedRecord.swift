@@ -1,4 +1,4 @@
-import Records
+import MartletRecords
 
 /// A record that was fetched. Key, value and headers are borrowed: they are valid during the call that hands it over.
 public struct ConsumedRecord {

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaProtocol
-import Records
+import MartletBytes
+import MartletKafkaProtocol
+import MartletRecords
 
 extension Consumer {
     /// Hands over the records of one partition of a response, from the position on.

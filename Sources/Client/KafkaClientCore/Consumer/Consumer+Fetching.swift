@@ -1,8 +1,8 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Records
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletNetworking
+import MartletRecords
 
 extension Consumer {
     private struct RequestedPartition {
@@ -54,14 +54,24 @@ extension Consumer {
 
     private func transmit(_ requested: [RequestedPartition], to node: Int32) {
         busyBrokers.insert(node)
+        let wanted = requested.map(\.wanted)
+        var request = FetchSession.Request(changed: wanted)
+        if configuration.usesFetchSessions {
+            let entries = requested.map { FetchSession.Entry(wanted: $0.wanted, generation: $0.generation) }
+            request = sessions[node, default: FetchSession()].request(for: entries)
+        }
         client.fetch(
-            requested.map(\.wanted), from: node, parameters, partitionMaximumBytes: configuration.partitionMaximumBytes
-        ) { [weak self] result in
+            request, for: wanted, from: node, parameters, partitionMaximumBytes: configuration.partitionMaximumBytes
+        ) { [weak self, request] result in
             guard let self else { return }
             busyBrokers.remove(node)
             switch result {
-            case .success(let fetched): settle(requested, fetched)
-            case .failure(let error): retry(requested, error)
+            case .success(let response):
+                sessions[node]?.succeeded(sessionID: response.sessionID)
+                handle(response.partitions, of: requested, isIncremental: request.isIncremental)
+            case .failure(let error):
+                sessions[node]?.failed()
+                retry(requested, error)
             }
             scheduleStep()
         }
@@ -69,7 +79,7 @@ extension Consumer {
 
     private var parameters: FetchParameters {
         var parameters = FetchParameters()
-        parameters.maxWaitMs = Int32(clamping: configuration.maximumWait.milliseconds)
+        parameters.maxWaitMs = Int32(clamping: min(configuration.maximumWait, waitLimit).milliseconds)
         parameters.minBytes = configuration.minimumBytes
         parameters.maxBytes = configuration.maximumBytes
         parameters.isolationLevel = configuration.isolationLevel.rawValue
@@ -87,10 +97,12 @@ extension Consumer {
         positions[entry.partition]?.generation == entry.generation
     }
 
-    private func settle(_ requested: [RequestedPartition], _ fetched: Client.Fetched) {
+    private func handle(_ fetched: Client.Fetched, of requested: [RequestedPartition], isIncremental: Bool) {
         for entry in requested where isCurrent(entry) {
             if let partitionResponse = fetched[entry.partition] {
                 handleResponse(partitionResponse, to: entry)
+            } else if isIncremental {
+                positions[entry.partition]?.phase = .ready
             } else {
                 wait(entry.partition)
             }
@@ -134,7 +146,14 @@ extension Consumer {
                 position.history.restart(at: position.offset, leaderEpoch: entry.wanted.leaderEpoch)
             }
         }
-        if demand != .nothing, !position.isPaused { deliver(partition, partitionResponse) }
+        guard demand != .nothing, !position.isPaused else {
+            // A fetch session counts this response as delivered. Without a new generation, the broker would never
+            // mention an idle partition again, and the delegate would not learn its position.
+            let generation = makeGeneration()
+            positions[partition]?.generation = generation
+            return
+        }
+        deliver(partition, partitionResponse)
     }
 
     private func handleOutOfRange(_ entry: RequestedPartition) {

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaProtocol
-import Records
+import MartletBytes
+import MartletKafkaProtocol
+import MartletRecords
 
 /// Notices when a position no longer belongs to the log that it was found in.
 extension Consumer {

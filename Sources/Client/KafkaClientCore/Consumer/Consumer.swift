@@ -1,8 +1,8 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Records
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletNetworking
+import MartletRecords
 
 /// Receives the records that a consumer fetched.
 public protocol ConsumerDelegate: AnyObject {
@@ -53,6 +53,8 @@ public final class Consumer {
             if demand == .more { scheduleStep() }
         }
     }
+    /// Shortens the wait of fetches. A partition that is resumed has to wait for the end of the fetch that is under way.
+    package var waitLimit = Interval.forever
     /// The size of the batches whose records are being handed over.
     package internal(set) var fetchedBytes = 0
 
@@ -62,6 +64,7 @@ public final class Consumer {
     var order: [TopicPartition] = []
     /// Brokers that have a fetch of ours.
     var busyBrokers: Set<Int32> = []
+    var sessions: [Int32: FetchSession] = [:]
     let scratch = CodecScratch()
     /// Set when the delegate changed what is read while it was handed records.
     var isInterrupted = false

@@ -1,4 +1,4 @@
-import Runtime
+import MartletNetworking
 
 /// How records are fetched. Defaults are those of Kafka's own consumer, apart from where to start, which is given with
 /// each assignment.
@@ -22,6 +22,8 @@ public struct ConsumerConfiguration: Sendable {
     public var rereadsReplacedLogs = false
     /// How long after an error a partition is tried again; nil is never.
     public var failureBackoff: Interval?
+    /// Whether brokers remember the partitions between fetches (KIP-227). That suits a consumer that runs for long.
+    public var usesFetchSessions = false
     /// Whether checksums are compared.
     public var checksRecords = true
     /// A batch that unpacks to more is an error.

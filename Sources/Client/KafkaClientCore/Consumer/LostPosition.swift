@@ -1,5 +1,5 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 
 /// A consumer's position that no longer means what it did.
 public struct LostPosition: Equatable, Sendable, CustomStringConvertible {

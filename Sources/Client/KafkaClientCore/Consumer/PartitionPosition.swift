@@ -1,5 +1,5 @@
-import KafkaConnections
-import Runtime
+import MartletKafkaConnections
+import MartletNetworking
 
 /// How far the reading of one partition is.
 struct PartitionPosition {

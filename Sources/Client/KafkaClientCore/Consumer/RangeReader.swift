@@ -1,7 +1,7 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// Offsets by partition.
 public typealias OffsetRanges = [TopicPartition: Range<Int64>]

@@ -1,5 +1,5 @@
-import Bytes
-import Records
+import MartletBytes
+import MartletRecords
 
 /// What a consumer knows of the log that its offsets in one partition belong to. It does no I/O.
 ///

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletNetworking
 
 extension Client {
     /// Fetches all committed offsets of a group; a group that does not exist has none.
@@ -12,7 +12,7 @@ extension Client {
     }
 
     /// Fetches a group's committed offsets. Partitions without one are not in the result.
-    func committedOffsets(
+    package func committedOffsets(
         of group: String, in partitions: [TopicPartition],
         completion: @escaping (Result<[TopicPartition: GroupOffset], ClientError>) -> Void
     ) {

@@ -1,14 +1,15 @@
-import Bytes
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// Sends the heartbeats of a `ConsumerMembership`. Each has all fields, so a lost request or response needs no special care.
 final class ConsumerMember: GroupMember {
     private let client: Client
     private let configuration: GroupConsumerConfiguration
     private var membership: ConsumerMembership
+    private var topics: [String]
     private var onChange: (MembershipChange) -> Void = { _ in }
     private var isClosed = false
     private var isHeartbeatUnderWay = false
@@ -17,18 +18,27 @@ final class ConsumerMember: GroupMember {
     private var backoff: Backoff
 
     init(client: Client, configuration: GroupConsumerConfiguration) {
-        (self.client, self.configuration) = (client, configuration)
+        self.client = client
+        self.configuration = configuration
+        topics = configuration.topics
         membership = ConsumerMembership(id: "\(UUID.random(using: &client.generator))")
         (lastResponse, backoff) = (client.loop.now, client.configuration.backoff)
     }
 
     var identity: MemberIdentity {
-        MemberIdentity(group: configuration.group, id: membership.id, epoch: membership.epoch)
+        MemberIdentity(
+            group: configuration.group, id: membership.id, epoch: membership.epoch, instanceID: configuration.instanceID
+        )
     }
 
     func start(_ onChange: @escaping (MembershipChange) -> Void) {
         self.onChange = onChange
         beat()
+    }
+
+    func subscribe(to topics: [String]) {
+        self.topics = topics
+        beat(after: .zero)
     }
 
     func released() {
@@ -43,7 +53,7 @@ final class ConsumerMember: GroupMember {
         if membership.needsMetadata { client.refreshMetadata() }
     }
 
-    func commitFailed(_ error: ErrorCode) -> ErrorCode {
+    func commitFailed(_ error: ErrorCode, by sender: MemberIdentity) -> ErrorCode {
         // TxnOffsetCommit calls a stale epoch an illegal generation.
         guard [.staleMemberEpoch, .illegalGeneration, .unknownMemberId, .fencedMemberEpoch].contains(error) else {
             return error
@@ -54,12 +64,16 @@ final class ConsumerMember: GroupMember {
 
     func leave(completion: @escaping () -> Void) {
         isClosed = true
-        send(request(epoch: -1), timeout: .seconds(5)) { _ in completion() }
+        // With -2 a static member says that it will come back, and its partitions wait for it until its session ends.
+        send(request(epoch: configuration.instanceID == nil ? -1 : -2), timeout: .seconds(5)) { _ in completion() }
     }
 
     private func request(epoch: Int32) -> ConsumerGroupHeartbeatRequest {
         var request = ConsumerGroupHeartbeatRequest()
-        (request.groupId, request.memberId, request.memberEpoch) = (configuration.group, membership.id, epoch)
+        request.groupId = configuration.group
+        request.memberId = membership.id
+        request.memberEpoch = epoch
+        request.instanceId = configuration.instanceID
         return request
     }
 
@@ -82,7 +96,8 @@ final class ConsumerMember: GroupMember {
         let claimed = membership.claimed
         var request = request(epoch: membership.epoch)
         request.rebalanceTimeoutMs = Int32(clamping: configuration.rebalanceTimeout.milliseconds)
-        request.subscribedTopicNames = configuration.topics
+        request.subscribedTopicNames = topics
+        request.serverAssignor = configuration.serverAssignor
         request.topicPartitions = Dictionary(grouping: claimed, by: \.topicID).map { id, keys in
             var topic = ConsumerGroupHeartbeatRequest.TopicPartitions()
             (topic.topicId, topic.partitions) = (id, keys.map(\.partition))
@@ -114,7 +129,10 @@ final class ConsumerMember: GroupMember {
         let code = if case .broker(let code) = error.code { code } else { ErrorCode.none }
         let isRemoved =
             [.unknownMemberId, .fencedMemberEpoch].contains(code) || code == .groupIdNotFound && membership.epoch > 0
-        guard isRemoved || error.isRetriable else { return onChange(.failed(error)) }
+        // A process that was killed holds its instance id until its session ends, and its successor waits for that.
+        let awaitsInstanceID =
+            code == .unreleasedInstanceId && client.loop.now - lastResponse < configuration.sessionTimeout + .seconds(5)
+        guard isRemoved || awaitsInstanceID || error.isRetriable else { return onChange(.failed(error)) }
         if code.meansOtherCoordinator { client.forgetCoordinator(of: .group(configuration.group)) }
         beat(after: backoff.next(using: &client.generator))
         if isRemoved || client.loop.now - lastResponse >= configuration.sessionTimeout {

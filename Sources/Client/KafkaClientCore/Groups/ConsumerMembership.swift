@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// One member of a group whose coordinator assigns the partitions (KIP-848): no I/O, no clock.
 struct ConsumerMembership {

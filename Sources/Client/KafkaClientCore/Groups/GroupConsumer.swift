@@ -1,7 +1,7 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// Receives the assignments of a group member, and its records.
 public protocol GroupConsumerDelegate: ConsumerDelegate {
@@ -27,6 +27,9 @@ public final class GroupConsumer {
     public let consumer: Consumer
     public weak var delegate: (any GroupConsumerDelegate)? { didSet { consumer.delegate = delegate } }
 
+    /// What the member subscribes to, sorted.
+    public private(set) var topics: [String]
+
     let commits: OffsetCommitter
     private let client: Client
     private let member: any GroupMember
@@ -39,7 +42,9 @@ public final class GroupConsumer {
     private var isClosed = false
 
     public init(client: Client, configuration: GroupConsumerConfiguration) {
-        (self.client, self.configuration) = (client, configuration)
+        self.client = client
+        self.configuration = configuration
+        topics = configuration.topics.sorted()
         consumer = Consumer(client: client, configuration: configuration.fetching)
         member =
             configuration.usesConsumerProtocol
@@ -49,10 +54,23 @@ public final class GroupConsumer {
     }
 
     public func start() {
-        client.track(topics: configuration.topics)
+        client.track(topics: topics)
         client.observeMetadata(for: self) { [weak self] in self?.metadataChanged() }
         scheduleCommit()
         member.start { [weak self] in self?.handle($0) }
+    }
+
+    /// Replaces the subscription after `start`. The added topics count as new ones, which are read from their start.
+    public func subscribe(to newTopics: Set<String>) {
+        guard !isClosed, newTopics != Set(topics) else { return }
+        for removed in Set(topics).subtracting(newTopics) {
+            firstSeen[removed] = nil
+            client.forget(topic: removed)
+        }
+        for added in newTopics.subtracting(topics) { firstSeen[added] = (id: .zero, partitionCount: 0) }
+        topics = newTopics.sorted()
+        client.track(topics: topics)
+        member.subscribe(to: topics)
     }
 
     /// Commits the offsets of the next records to read. It fails with `partitionsLost` unless all partitions are the member's.
@@ -86,14 +104,14 @@ public final class GroupConsumer {
 
     private func metadataChanged() {
         guard !isClosed else { return }
-        for name in configuration.topics where firstSeen[name] == nil {
+        for name in topics where firstSeen[name] == nil {
             if let topic = client.metadata.topics[name] {
                 firstSeen[name] = (id: topic.id, partitionCount: topic.partitions.count)
             } else if client.isMissing(name) {
                 firstSeen[name] = (id: .zero, partitionCount: 0)
             }
         }
-        let refusal = configuration.topics.compactMap(client.reason).first { !$0.isRetriable }
+        let refusal = topics.compactMap(client.reason).first { !$0.isRetriable }
         if let refusal { fail(refusal) } else { member.metadataChanged() }
     }
 

@@ -1,11 +1,18 @@
-import Runtime
+import MartletNetworking
 
 /// How a member of a group behaves. Defaults are those of Kafka's own consumer, where it has the same.
 public struct GroupConsumerConfiguration: Sendable {
     public var group: String
     /// Whether the coordinator assigns the partitions (KIP-848), and not a member: `group.protocol=consumer`.
     public var usesConsumerProtocol = false
+    /// The first subscription. `GroupConsumer.subscribe` changes it.
     public var topics: [String]
+    /// Makes the member static (KIP-345): `group.instance.id`.
+    public var instanceID: String?
+    /// For the classic protocol: `partition.assignment.strategy`.
+    public var classicAssignor = ClassicAssignor.range
+    /// For the consumer protocol: `group.remote.assignor`. Nil leaves the choice to the broker.
+    public var serverAssignor: String?
     /// A member without a heartbeat for this long is removed: `session.timeout.ms`.
     public var sessionTimeout = Interval.seconds(45)
     /// For how long a rebalance waits for a member that has to give up its partitions.

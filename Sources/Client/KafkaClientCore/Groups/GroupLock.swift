@@ -1,8 +1,8 @@
-import Bytes
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// The exclusive use of a group's offsets, for a program that reads them, acts, and commits new ones.
 ///

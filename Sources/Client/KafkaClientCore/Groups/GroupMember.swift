@@ -1,5 +1,5 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 
 /// How a commit names the member that makes it.
 struct MemberIdentity {
@@ -7,6 +7,8 @@ struct MemberIdentity {
     let id: String
     /// In a classic group, the generation.
     let epoch: Int32
+    /// Nil unless the member is static.
+    var instanceID: String?
 }
 
 /// Membership in a group by one of Kafka's protocols.
@@ -14,11 +16,13 @@ protocol GroupMember: AnyObject {
     var identity: MemberIdentity { get }
 
     func start(_ onChange: @escaping (MembershipChange) -> Void)
+    func subscribe(to topics: [String])
     /// All partitions that were revoked or lost have been given up.
     func released()
     func metadataChanged()
-    /// Learns from the error of a commit, and returns the error that it stands for.
-    func commitFailed(_ error: ErrorCode) -> ErrorCode
+    /// Learns from the error of a commit, and returns the error that it stands for. STALE_MEMBER_EPOCH has the commit
+    /// repeated.
+    func commitFailed(_ error: ErrorCode, by sender: MemberIdentity) -> ErrorCode
     func leave(completion: @escaping () -> Void)
 }
 

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
-import Runtime
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// Commits a member's offsets while it owns their partitions. One commit at a time, so that none overtakes an earlier one.
 final class OffsetCommitter {
@@ -130,7 +130,8 @@ final class OffsetCommitter {
         if let partition = commit.offsets.keys.filter({ owned[$0] == nil || commit.losses != losses }).min() {
             return responded(.failure(ClientError(.partitionsLost, "\(what): \(partition) is not this member's")))
         }
-        commit.send(offsets, member.identity) { [self] result in
+        let sender = member.identity
+        commit.send(offsets, sender) { [self] result in
             if case .success(let codes) = result,
                 codes.contains(.unknownTopicOrPartition) || codes.contains(.unknownTopicId)
             {
@@ -142,7 +143,7 @@ final class OffsetCommitter {
                     guard let code = codes.first(where: { $0 != .none }) else {
                         return codes.count == offsets.count ? .success(()) : .failure(.leftOut("a partition"))
                     }
-                    return .failure(ClientError(member.commitFailed(code), doing: what))
+                    return .failure(ClientError(member.commitFailed(code, by: sender), doing: what))
                 })
         }
     }
@@ -162,7 +163,10 @@ extension Client {
         for index in request.topics.indices {
             request.topics[index].topicId = topicIDs[request.topics[index].name] ?? .zero
         }
-        (request.groupId, request.memberId, request.generationIdOrMemberEpoch) = (member.group, member.id, member.epoch)
+        request.groupId = member.group
+        request.memberId = member.id
+        request.generationIdOrMemberEpoch = member.epoch
+        request.groupInstanceId = member.instanceID
         callCoordinator(
             of: .group(member.group), request, timeout: min(configuration.requestTimeout, .seconds(10)),
             versions: topicIDs.values.contains(.zero) ? OffsetCommitRequest.byName : OffsetCommitRequest.versions

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// The requests of a transactional producer. Each follows the coordinator, and is repeated while it may still succeed.
 extension Client {
@@ -98,6 +98,7 @@ extension Client {
         request.producerEpoch = transaction.identity.epoch
         request.memberId = member.id
         request.generationId = member.epoch
+        request.groupInstanceId = member.instanceID
         request.topics = Dictionary(grouping: offsets, by: \.key.topic).map { name, entries in
             var topic = TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic()
             topic.name = name

@@ -1,6 +1,6 @@
-import Bytes
-import Records
-import Runtime
+import MartletBytes
+import MartletNetworking
+import MartletRecords
 
 /// How a producer packs its batches.
 struct BatchPacking {

@@ -1,7 +1,7 @@
-import KafkaProtocol
 import MartletCollections
-import Records
-import Runtime
+import MartletKafkaProtocol
+import MartletNetworking
+import MartletRecords
 
 /// The batches of one partition, in order, and what becomes of them.
 ///

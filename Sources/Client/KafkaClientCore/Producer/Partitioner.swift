@@ -1,4 +1,38 @@
-/// Chooses partitions as Kafka's own producer does, so that a key lands on the same partition with either client.
+import CMartletZlib
+
+/// How a key chooses its partition. All producers of a topic need the same choice to keep each key in one partition.
+public enum KeyHash: Sendable {
+    /// Java's producer, and librdkafka's `murmur2_random`.
+    case murmur2
+    /// librdkafka's default, `consistent_random`. It treats an empty key like none.
+    case crc32
+    /// Sarama's default, and librdkafka's `fnv1a_random`.
+    case fnv1a
+    /// Gets the key and the number of partitions.
+    case custom(@Sendable (_ key: [UInt8], _ partitionCount: Int) -> Int)
+
+    func applies(to key: UnsafeRawBufferPointer) -> Bool {
+        if case .crc32 = self { !key.isEmpty } else { true }
+    }
+
+    /// A custom function may return a partition that does not exist.
+    package func partition(ofKey key: UnsafeRawBufferPointer, count: Int) -> Int32 {
+        precondition(count > 0, "a topic has a partition")
+        let hash: UInt32
+        switch self {
+        case .murmur2: hash = MartletKafkaClientCore.murmur2(key) & 0x7FFF_FFFF
+        case .crc32:
+            hash = UInt32(CMartletZlib.crc32(0, key.assumingMemoryBound(to: UInt8.self).baseAddress, UInt32(key.count)))
+        case .fnv1a:
+            let bits = key.reduce(UInt32(0x811C_9DC5)) { hash, byte in (hash ^ UInt32(byte)) &* 0x0100_0193 }
+            hash = Int32(bitPattern: bits).magnitude
+        case .custom(let choose): return Int32(clamping: choose(Array(key), count))
+        }
+        return Int32(truncatingIfNeeded: Int(hash) % count)
+    }
+}
+
+/// Chooses partitions as Kafka's own producer does.
 package struct Partitioner {
     /// Records without a key stay on one partition until it got this many bytes, so that batches fill up.
     private let stickyBytes: Int
@@ -6,15 +40,9 @@ package struct Partitioner {
 
     init(stickyBytes: Int) { self.stickyBytes = max(1, stickyBytes) }
 
-    /// The partition of a key among `count`.
+    /// The partition of a key among `count`, as Java's producer chooses it.
     package static func partition(ofKey key: [UInt8], count: Int) -> Int32 {
-        key.withUnsafeBytes { partition(ofKey: $0, count: count) }
-    }
-
-    static func partition(ofKey key: UnsafeRawBufferPointer, count: Int) -> Int32 {
-        precondition(count > 0, "a topic has a partition")
-        let positive = murmur2(key) & 0x7FFF_FFFF
-        return Int32(truncatingIfNeeded: Int(positive) % count)
+        key.withUnsafeBytes { KeyHash.murmur2.partition(ofKey: $0, count: count) }
     }
 
     /// The partition for a record of `size` bytes without a key. `available` are those with a leader, `count` is that

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// From records to batches.
 extension Producer {
@@ -76,8 +76,8 @@ extension Producer {
         let index: Int32
         if let partition = record.partition {
             index = partition
-        } else if let key = record.key {
-            index = Partitioner.partition(ofKey: key, count: count)
+        } else if let key = record.key, configuration.keyHash.applies(to: key) {
+            index = configuration.keyHash.partition(ofKey: key, count: count)
         } else {
             index = partitioner.stickyPartition(
                 topic: name, size: record.sizeEstimate, available: topic.available, count: count,

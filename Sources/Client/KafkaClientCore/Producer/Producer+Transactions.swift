@@ -1,5 +1,5 @@
-import Bytes
-import Runtime
+import MartletBytes
+import MartletNetworking
 
 /// Carries out the steps of `ProducerTransactionState`. A transaction begins with its first record.
 extension Producer {

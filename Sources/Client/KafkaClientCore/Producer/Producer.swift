@@ -1,8 +1,8 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Records
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletNetworking
+import MartletRecords
 
 /// Writes records: gathers them into batches by partition, sends those to the partitions' leaders, and reports each
 /// record's offset or error.
@@ -52,6 +52,8 @@ public final class Producer {
     /// Called with the reason whenever a partition's records could not be written, and are tried again. For people to
     /// read.
     public var onRetry: ((TopicPartition, ClientError) -> Void)?
+    /// Called for records that are reported together. The error is nil if they were written.
+    package var onReport: ((_ topic: String, _ recordCount: Int, _ error: ClientError?) -> Void)?
     /// Set before the first record, if at all.
     package var externalBuffer: ExternalBuffer?
     /// Records that were accepted and not yet reported.
@@ -242,6 +244,7 @@ public final class Producer {
 extension Producer {
     func report(_ unrouted: UnroutedRecord, error: ClientError) {
         outstandingRecords -= 1
+        onReport?(unrouted.record.topic, 1, error)
         let size = unrouted.record.borrowed { $0.sizeEstimate }
         for index in flushes.indices where unrouted.ordinal < flushes[index].end { flushes[index].remaining -= 1 }
         release(bytes: size, unhandledError: unrouted.delivery == nil ? error : nil)
@@ -264,10 +267,12 @@ extension Producer {
         case .failure(let error):
             stopSending(after: batch.id)
             let error = batch.isInDoubt ? error.inDoubt : error
+            onReport?(partition.topic, batch.records.count, error)
             let isUnhandled = batch.records.contains { $0.delivery == nil }
             release(bytes: batch.bufferedBytes, unhandledError: isUnhandled ? error : nil)
             for record in batch.records { record.delivery?(.failure(error)) }
         case .success(let (baseOffset, logAppendTimeMs)):
+            onReport?(partition.topic, batch.records.count, nil)
             release(bytes: batch.bufferedBytes, unhandledError: nil)
             for (index, record) in batch.records.enumerated() {
                 guard let delivery = record.delivery else { continue }

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaProtocol
-import Records
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletNetworking
+import MartletRecords
 
 /// A batch that is complete and waits for, or is on, its way.
 struct ProducerBatch {

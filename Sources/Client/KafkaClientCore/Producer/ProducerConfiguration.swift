@@ -1,5 +1,5 @@
-import Records
-import Runtime
+import MartletNetworking
+import MartletRecords
 
 /// How records are gathered and delivered. Defaults are those of Kafka's own producer.
 public struct ProducerConfiguration: Sendable {
@@ -17,6 +17,7 @@ public struct ProducerConfiguration: Sendable {
     /// Whether brokers recognise batches that are sent again, so that each record is written once and in order. Needs
     /// `acks` to be `all`.
     public var isIdempotent = true
+    public var keyHash = KeyHash.murmur2
     public var compression = Compression.none
     /// Nil is the codec's default.
     public var compressionLevel: Int?

@@ -1,5 +1,5 @@
-import KafkaConnections
-import Runtime
+import MartletKafkaConnections
+import MartletNetworking
 
 /// A producer's batches for one partition.
 final class ProducerPartition {

@@ -1,5 +1,5 @@
-import Bytes
-import Records
+import MartletBytes
+import MartletRecords
 
 /// A record to be written.
 public struct ProducerRecord: Sendable {

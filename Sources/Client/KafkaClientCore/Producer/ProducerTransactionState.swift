@@ -1,5 +1,5 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 
 /// Decides a transactional producer's next request to its coordinator, and interprets the responses. It does no I/O.
 struct ProducerTransactionState {

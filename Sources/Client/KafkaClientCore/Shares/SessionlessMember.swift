@@ -1,8 +1,8 @@
-import Bytes
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// Takes records of a share group without joining it. Their locks outlast the connection, so another client that knows `id` can
 /// acknowledge them. Only Martlet serves this; it is for the HTTP API.
@@ -54,7 +54,7 @@ package struct SessionlessMember {
                 _ = client.loop.schedule(after: Self.loadRetryDelay) {
                     acknowledge(types, in: key, loadDeadline: loadDeadline, completion: completion)
                 }
-            } else if error.isAboutEndedLock, types.count > 1 {
+            } else if error.isAboutSingleRecord, types.count > 1 {
                 acknowledgeInHalves(types, in: key, completion: completion)
             } else {
                 failAll(with: error)
@@ -105,7 +105,7 @@ extension ClientError {
             .broker(.coordinatorLoadInProgress), "the leader of \(partition) cannot load the group's state; try again")
     }
 
-    /// Whether an acknowledgement has failed because its member does not hold the record. A new leader that does not know
-    /// of the delivery says INVALID_REQUEST.
-    package var isAboutEndedLock: Bool { code == .broker(.invalidRecordState) || code == .broker(.invalidRequest) }
+    /// Whether an acknowledgement has failed because of its record: the member does not hold it, or it is not due. A new
+    /// leader that does not know of the delivery says INVALID_REQUEST too.
+    package var isAboutSingleRecord: Bool { code == .broker(.invalidRecordState) || code == .broker(.invalidRequest) }
 }

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Records
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletNetworking
+import MartletRecords
 
 /// Names a delivered record for its acknowledgement.
 package struct ShareReceipt: Sendable {

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// Sends the heartbeats of a member of a share group. Locks do not depend on membership, so nothing is given up when it ends.
 final class ShareGroupMember {

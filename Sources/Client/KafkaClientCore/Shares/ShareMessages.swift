@@ -1,7 +1,7 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Records
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
 
 /// What a request says about a record. Only ShareAcknowledge can express the cases other than `standard`.
 package enum ShareAcknowledgement: Equatable {

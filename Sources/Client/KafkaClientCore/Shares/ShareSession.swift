@@ -1,8 +1,8 @@
-import Bytes
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// A share consumer's session at one broker. After a failure a new one begins, and the records of the old one are given up.
 final class ShareSession {

@@ -1,5 +1,5 @@
-import KafkaConnections
-import Runtime
+import MartletKafkaConnections
+import MartletNetworking
 
 /// The settings shared by all parts of a client. Defaults are those of Kafka's own clients.
 public struct ClientConfiguration: Sendable {

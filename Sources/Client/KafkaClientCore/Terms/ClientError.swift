@@ -1,5 +1,5 @@
-import KafkaConnections
-import KafkaProtocol
+import MartletKafkaConnections
+import MartletKafkaProtocol
 
 /// Why an operation on a cluster failed.
 public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {

@@ -1,14 +1,15 @@
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// Fills a `RecordQueue` from the core's consumer.
 final class ConsumerDriver: Driver {
     /// What is read.
     enum Source {
-        case group(GroupConsumerConfiguration, commitsAutomatically: Bool)
+        case group(GroupConsumerConfiguration, pattern: TopicPattern?, commitsAutomatically: Bool)
         /// `ends` is nil for reading without an end.
         case partitions(
             ConsumerConfiguration, starts: RecordQueue.Offsets, ends: RecordQueue.Offsets?, readsAddedPartitions: Bool)
@@ -16,45 +17,60 @@ final class ConsumerDriver: Driver {
 
     private struct Reading {
         var isPaused = false
+        var isThrottled = false
         /// It is not read any more, but the application does not know yet.
         var isRevoked = false
         /// The offset after what the queue has got.
         var fetched: Int64?
+        /// Where `untilEnd` stops.
         var end: Int64?
+        /// The end of the log that the queue knows.
+        var logEnd: Int64?
 
         var isFinished: Bool { if let fetched, let end { fetched >= end } else { false } }
     }
 
     /// How far well compressed responses may overfill the queue.
     private static let overflowBytes = 64 << 20
+    /// How long fetches wait while a partition is throttled. That partition can go on only with the next fetch.
+    private static let throttledFetchWait = Interval.milliseconds(50)
 
     let client: Client
     let group: GroupConsumer?
     private let consumer: Consumer
     private let queue: Shared<RecordQueue>
-    private let warn: (String) -> Void
+    private let reporter: Reporter
     private var commitsAutomatically = false
     private var partitions: [CorePartition: Reading] = [:]
     private var topicIDs: [String: UUID] = [:]
     private var missingTopics: Set<String> = []
     private var releases = Deque<(partitions: [CorePartition], done: () -> Void)>()
     private lazy var pool = Shared(BufferPool(limit: 2 * Int(consumer.configuration.maximumBytes)))
+    private var stalledCommits = StalledCommits()
+    private var wakeUp: ClientTimer?
     private var builder: FetchedChunk.Builder?
     /// The size at which the builder has to end.
     private var builderLimit = 0
 
-    init(_ context: LoopContext, _ source: Source, _ queue: Shared<RecordQueue>) {
-        (client, self.queue, warn) = (context.makeClient(), queue, context.settings.warn)
+    init(_ context: LoopContext, source: Source, queue: Shared<RecordQueue>) {
+        client = context.makeClient()
+        reporter = context.settings.reporter
+        self.queue = queue
         switch source {
-        case .group(let configuration, let commitsAutomatically):
+        case .group(let configuration, let pattern, let commitsAutomatically):
             let group = GroupConsumer(client: client, configuration: configuration)
-            (self.group, consumer, self.commitsAutomatically) = (group, group.consumer, commitsAutomatically)
+            self.group = group
+            self.commitsAutomatically = commitsAutomatically
+            consumer = group.consumer
             group.delegate = self
             group.start()
+            if let pattern { scheduleDiscovery(of: pattern) }
         case .partitions(let configuration, let starts, let ends, let readsAddedPartitions):
-            (group, consumer) = (nil, Consumer(client: client, configuration: configuration))
+            group = nil
+            consumer = Consumer(client: client, configuration: configuration)
             consumer.delegate = self
             for partition in starts.keys { partitions[partition] = Reading(end: ends?[partition]) }
+            queue.withLock { $0.assignment = Set(starts.keys.map(TopicPartition.init)) }
             move(to: starts)
             if readsAddedPartitions { consumer.assignAddedPartitions() }
         }
@@ -72,14 +88,21 @@ final class ConsumerDriver: Driver {
 
     func resumeFetching() { if !queue.withLock({ $0.isFull }) { consumer.demand = .more } }
 
-    /// The application has processed the oldest `revoked` or `lost` event.
+    /// Ends a task's wait at its deadline. One task at a time waits, so an earlier timer is no longer needed.
+    func wake(_ promise: Promise<Void>, after wait: Interval) {
+        if let wakeUp { client.loop.cancel(wakeUp) }
+        wakeUp = client.loop.schedule(after: wait) { promise.resolve(.success(())) }
+    }
+
+    /// The application has handled the oldest `revoked` or `lost` event.
     func release() {
         guard let release = releases.popFirst() else { return }
         release.done()
         for partition in release.partitions {
             partitions[partition] = nil
-            queue.withLock { $0.remove(partition) }
+            queue.withLock { $0.progress.remove(partition) }
         }
+        updateWaitLimit()
     }
 
     func seek(_ offsets: RecordQueue.Offsets) throws(KafkaError) {
@@ -87,15 +110,13 @@ final class ConsumerDriver: Driver {
         move(to: offsets)
     }
 
-    func rewind() { move(to: queue.withLock { $0.beginRewind() }) }
-
     /// What was fetched is given up, so that it takes no memory from other partitions.
     func pause(_ paused: Set<CorePartition>) throws(KafkaError) {
         try requireAssigned(paused)
         queue.withLock { $0.discard(paused) }
         for partition in paused {
             partitions[partition]?.isPaused = true
-            if let offset = queue.withLock({ $0.position(of: partition) }) {
+            if let offset = queue.withLock({ $0.progress[partition]?.position }) {
                 fetch(partition, from: offset)
             } else {
                 consumer.pause(partition)
@@ -108,7 +129,32 @@ final class ConsumerDriver: Driver {
         try requireAssigned(resumed)
         for partition in resumed {
             partitions[partition]?.isPaused = false
-            consumer.resume(partition)
+            updatePause(of: partition)
+        }
+    }
+
+    func throttle(_ partition: CorePartition, isThrottled: Bool) {
+        partitions[partition]?.isThrottled = isThrottled
+        updatePause(of: partition)
+        updateWaitLimit()
+    }
+
+    private func updatePause(of partition: CorePartition) {
+        guard let reading = partitions[partition] else { return }
+        if reading.isPaused || reading.isThrottled { consumer.pause(partition) } else { consumer.resume(partition) }
+    }
+
+    private func updateWaitLimit() {
+        consumer.waitLimit = partitions.values.contains(where: \.isThrottled) ? Self.throttledFetchWait : .forever
+    }
+
+    private func scheduleDiscovery(of pattern: TopicPattern) {
+        _ = client.loop.schedule(after: pattern.discoveryInterval) { [weak self] in
+            self?.client.describeCluster { [weak self] result in
+                // After an error the subscription stays as it is until the next round.
+                if let topics = try? pattern.topics(in: result.get()) { self?.group?.subscribe(to: topics) }
+                self?.scheduleDiscovery(of: pattern)
+            }
         }
     }
 
@@ -126,11 +172,12 @@ final class ConsumerDriver: Driver {
 
     private func fetch(_ partition: CorePartition, from offset: Int64) {
         partitions[partition]?.fetched = offset
+        partitions[partition]?.logEnd = nil
         guard let reading = partitions[partition], !reading.isRevoked, !reading.isFinished else {
             return consumer.unassign(partition)
         }
         consumer.assign(partition, from: .offset(offset))
-        if reading.isPaused { consumer.pause(partition) }
+        updatePause(of: partition)
     }
 
     private func noteCompletion() {
@@ -139,14 +186,21 @@ final class ConsumerDriver: Driver {
     }
 
     /// Passes the collected records on.
-    private func finishChunk(of partition: CorePartition, at position: Int64) {
+    private func finishChunk(of partition: CorePartition, at position: Int64, end: Int64? = nil) {
         let isEmpty = builder == nil
-        guard let reading = partitions[partition], !isEmpty || reading.fetched != position else { return }
+        guard let reading = partitions[partition] else { return }
+        guard !isEmpty || reading.fetched != position || reading.logEnd != end else { return }
+        partitions[partition]?.logEnd = end
         let chunk = (builder.take() ?? FetchedChunk.Builder(capacity: 0)).finish(
             partition, nextOffset: min(position, reading.end ?? .max))
+        if let fetched = reading.fetched, chunk.position(after: 0) < fetched { forgetLog(of: partition) }
         partitions[partition]?.fetched = position
+        if !isEmpty {
+            reporter.count("kafka_consumer_records_total", ["topic": partition.topic], by: chunk.entries.count)
+        }
         let isFull = queue.withLock { queue in
             queue.append(chunk)
+            queue.progress[partition]?.end = end
             return queue.isFull
         }
         if isFull, consumer.demand == .more { consumer.demand = .pending }
@@ -155,9 +209,18 @@ final class ConsumerDriver: Driver {
         noteCompletion()
     }
 
+    /// Drops the records and the progress of a log that was replaced. Committing them would skip records of the new one.
+    private func forgetLog(of partition: CorePartition) {
+        partitions[partition]?.fetched = nil
+        queue.withLock { queue in
+            queue.discard([partition])
+            queue.progress.remove(partition)
+        }
+    }
+
     /// The end of a deleted topic would never be reached.
     private func awaitTopic(_ topic: String) {
-        warn("waiting for topic \(topic)")
+        reporter.log(.warning, "a consumer waits for a topic", ["topic": topic])
         _ = client.loop.schedule(after: client.configuration.callTimeout) { [weak self] in
             guard let self, client.isMissing(topic),
                 partitions.contains(where: { $0.topic == topic && $1.end != nil && !$1.isFinished })
@@ -178,7 +241,7 @@ final class ConsumerDriver: Driver {
             consumer.close()
             queue.withLock {
                 $0.fail(KafkaError(.topicDeleted(name)))
-                for partition in replaced { $0.remove(partition) }
+                for partition in replaced { $0.progress.remove(partition) }
             }
         }
     }
@@ -197,23 +260,32 @@ extension ConsumerDriver: GroupConsumerDelegate {
     }
 
     func consumer(_ consumer: Consumer, reached position: Int64, end: Int64, of partition: CorePartition) {
-        finishChunk(of: partition, at: position)
+        finishChunk(of: partition, at: position, end: end)
+        guard reporter.metrics != nil, let handedOut = queue.withLock({ $0.progress[partition]?.position }) else {
+            return
+        }
+        reporter.gauge(
+            "kafka_consumer_lag", ["topic": partition.topic, "partition": "\(partition.partition)"],
+            value: end > handedOut ? end &- handedOut : 0)
     }
 
     func consumer(_ consumer: Consumer, lost position: LostPosition) {
         let partition = position.partition
-        if case .truncated(let end) = position.reason {
-            warn("\(position): going on at offset \(end)")
-            fetch(partition, from: queue.withLock { $0.truncate(partition, to: end) })
-            // The next response has to move the queue's position back, even if it has no records.
-            partitions[partition]?.fetched = nil
-        } else {
-            warn("\(position): going on at the configured offsetReset")
+        reporter.log(
+            .warning, "a consumer's position is not in the log", ["partition": "\(partition)", "error": "\(position)"])
+        switch position.reason {
+        case .truncated(let end): fetch(partition, from: queue.withLock { $0.truncate(partition, to: end) })
+        case .rewritten, .topicReplaced: forgetLog(of: partition)
+        // After retention the fetched records are still good. `finishChunk` notices if the log has become shorter instead.
+        case .outOfRange: break
         }
         queue.withLock { $0.append(.offsetReset(TopicPartition(partition), from: position.offset)) }
     }
 
-    func consumer(_ consumer: Consumer, added partition: CorePartition) { partitions[partition] = Reading() }
+    func consumer(_ consumer: Consumer, added partition: CorePartition) {
+        partitions[partition] = Reading()
+        queue.withLock { _ = $0.assignment.insert(TopicPartition(partition)) }
+    }
 
     func consumer(_ consumer: Consumer, failed partition: CorePartition, with error: ClientError) {
         // A replaced topic ends the whole consumer, not one partition.
@@ -227,29 +299,52 @@ extension ConsumerDriver: GroupConsumerDelegate {
     }
 
     func groupConsumer(_ consumer: GroupConsumer, assigned added: [CorePartition]) {
+        guard !added.isEmpty else { return }
+        report("assigned", partitions: added, level: .info, of: consumer)
         for partition in added { partitions[partition] = Reading() }
-        if !added.isEmpty { queue.withLock { $0.append(.assigned(added.map(TopicPartition.init))) } }
+        queue.withLock { $0.append(.assigned(added.map(TopicPartition.init))) }
     }
 
     func groupConsumer(
         _ consumer: GroupConsumer, revoking revoked: [CorePartition], areLost: Bool, done: @escaping () -> Void
     ) {
         guard !revoked.isEmpty else { return done() }
-        if areLost { warn("this member of group \(consumer.configuration.group) has lost its partitions") }
+        report(areLost ? "lost" : "revoked", partitions: revoked, level: areLost ? .warning : .info, of: consumer)
         for partition in revoked { partitions[partition]?.isRevoked = true }
         releases.append((revoked, done))
-        queue.withLock {
-            $0.discard(Set(revoked))
-            $0.append((areLost ? ConsumerEvent.lost : ConsumerEvent.revoked)(revoked.map(TopicPartition.init)))
+        let named = revoked.map(TopicPartition.init)
+        queue.withLock { queue in
+            queue.discard(Set(revoked))
+            for partition in revoked where areLost { queue.progress[partition]?.isLost = true }
+            queue.append(areLost ? .lost(named) : .revoked(named))
         }
     }
 
+    private func report(_ change: String, partitions: [CorePartition], level: KafkaLogLevel, of member: GroupConsumer) {
+        let group = member.configuration.group
+        let names = partitions.map(\.description).joined(separator: " ")
+        reporter.log(level, "partitions were \(change)", ["group": group, "partitions": names])
+        reporter.count("kafka_consumer_rebalances_total", ["group": group, "change": change])
+    }
+
     func processedOffsets(of consumer: GroupConsumer) -> [CorePartition: Int64] {
-        commitsAutomatically ? queue.withLock { $0.processedOffsets } : [:]
+        let (isTransactional, progress, offsets) = queue.withLock {
+            ($0.isTransactional, $0.progress.all, $0.offsetsToCommit)
+        }
+        guard commitsAutomatically, !isTransactional else { return [:] }
+        for stalled in stalledCommits.update(with: progress, now: client.loop.now) {
+            reporter.log(
+                .warning, "commits wait for a record that is not marked as processed",
+                ["partition": "\(stalled.partition)", "offset": "\(stalled.offsetToCommit)"])
+        }
+        return offsets
     }
 
     func groupConsumer(_ consumer: GroupConsumer, couldNotCommit error: ClientError) {
-        warn("records may be read again: \(error)")
+        let group = consumer.configuration.group
+        reporter.log(
+            .warning, "a commit has failed, so records may be read again", ["group": group, "error": "\(error)"])
+        reporter.count("kafka_consumer_failed_commits_total", ["group": group])
     }
 
     func groupConsumer(_ consumer: GroupConsumer, failed error: ClientError) {

@@ -1,5 +1,5 @@
-import Bytes
 public import FoundationEssentials
+import MartletBytes
 
 /// A record that was read. ``Topic/decode(_:)`` gives its key and value their types.
 ///
@@ -7,6 +7,12 @@ public import FoundationEssentials
 public struct ConsumerRecord: Sendable, CustomStringConvertible {
     let chunk: FetchedChunk
     let index: Int
+    var ticket = RecordTicket.none
+
+    /// The consumer's position after this record.
+    var nextOffset: Int64 { chunk.position(after: index + 1) }
+    /// Milliseconds since 1970; negative if it has none.
+    package var timestampMs: Int64 { chunk.entries[index].timestamp }
 
     public var topic: String { chunk.partition.topic }
     public var partition: Int { Int(chunk.partition.partition) }
@@ -32,17 +38,44 @@ public struct ConsumerRecord: Sendable, CustomStringConvertible {
     public var description: String { "\(chunk.partition)@\(offset)" }
 }
 
+extension ConsumerRecord {
+    /// Makes a record for a unit test, without a broker. Marking it does nothing, and no transaction can consume it.
+    public init(
+        topic: String, partition: Int = 0, offset: Int64 = 0, key: [UInt8]? = nil, value: [UInt8]?,
+        headers: [Header] = [], timestamp: Date? = nil
+    ) {
+        var builder = FetchedChunk.Builder(capacity: 0)
+        builder.append(
+            offset: min(offset, .max - 1), timestamp: timestamp?.milliseconds ?? -1, key: key, value: value,
+            headers: headers)
+        self.init(chunk: builder.finish(TopicPartition(topic, partition).core, nextOffset: .max), index: 0)
+    }
+
+    /// Makes a record for a unit test as if `record` had been written, and read at this offset.
+    public init(_ record: ProducerRecord, offset: Int64 = 0) {
+        self.init(
+            topic: record.topic, partition: record.partition ?? 0, offset: offset, key: record.key, value: record.value,
+            headers: record.headers, timestamp: record.timestamp)
+    }
+}
+
 /// One or more consecutive records of one partition.
 public struct ConsumerBatch: RandomAccessCollection, Sendable {
     let chunk: FetchedChunk
     let range: Range<Int>
+    let firstTicket: RecordTicket
+
+    /// Its share of the chunk's memory, in bytes.
+    package var size: Int { chunk.size * range.count / chunk.entries.count }
 
     public var topicPartition: TopicPartition { TopicPartition(chunk.partition) }
     public var startIndex: Int { 0 }
     public var endIndex: Int { range.count }
 
     public subscript(index: Int) -> ConsumerRecord {
-        ConsumerRecord(chunk: chunk, index: range[range.lowerBound + index])
+        var ticket = firstTicket
+        ticket.number += index
+        return ConsumerRecord(chunk: chunk, index: range[range.lowerBound + index], ticket: ticket)
     }
 }
 
@@ -51,7 +84,8 @@ public enum ConsumerEvent: Sendable {
     case records(ConsumerBatch)
     /// The group has added these partitions to the member's. Their records come after this: it is the time to load their state, or to seek.
     case assigned([TopicPartition])
-    /// The group takes these partitions away, and waits until the next event is requested: it is the last chance to commit.
+    /// The group takes these partitions away, and waits until the next event is requested: it is the last chance to
+    /// mark or commit their records.
     case revoked([TopicPartition])
     /// These partitions may belong to another member already, and cannot be committed.
     case lost([TopicPartition])

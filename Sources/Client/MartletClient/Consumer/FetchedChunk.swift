@@ -1,6 +1,6 @@
-import Bytes
-import KafkaClientCore
-import Records
+import MartletBytes
+import MartletKafkaClientCore
+import MartletRecords
 
 /// A copy of one partition's records from one response, which their `ConsumerRecord`s share.
 final class FetchedChunk: Sendable {
@@ -36,6 +36,24 @@ final class FetchedChunk: Sendable {
                     headerCount: record.headers.count))
             guard !record.headers.isEmpty else { return }
             for header in record.headers { _ = (write(header.key), write(header.value)) }
+        }
+
+        mutating func append(offset: Int64, timestamp: Int64, key: [UInt8]?, value: [UInt8]?, headers: [Header]) {
+            let keyPosition = write(copyOf: key)
+            let valuePosition = write(copyOf: value)
+            entries.append(
+                Entry(
+                    offset: offset, timestamp: timestamp, key: keyPosition, value: valuePosition,
+                    headerCount: headers.count))
+            for header in headers {
+                _ = write(copyOf: Array(header.key.utf8))
+                _ = write(copyOf: header.value)
+            }
+        }
+
+        private mutating func write(copyOf field: [UInt8]?) -> Int {
+            guard let field else { return write(nil) }
+            return field.withUnsafeBytes { write($0) }
         }
 
         /// Leaves out the records from `nextOffset` on.
@@ -92,6 +110,7 @@ final class FetchedChunk: Sendable {
             position += 4 + max(length(at: position), 0)
             return field(at: position)
         }
+        guard entry.headerCount > 0 else { return [] }
         return (0..<entry.headerCount).map { _ in Header(String(decoding: next() ?? [], as: UTF8.self), next()) }
     }
 

@@ -1,11 +1,16 @@
-import KafkaClientCore
-import Runtime
+import MartletKafkaClientCore
+import MartletNetworking
 
 extension KafkaConsumer {
     /// What a consumer reads.
     public enum Subscription: Sendable {
         /// Its share of the topics' partitions, from the group's committed offsets. It waits for topics that do not exist yet.
         case group(String, topics: [String])
+        /// As ``group(_:topics:)``, for all topics whose whole name matches a regular expression in Swift's syntax.
+        ///
+        /// Internal topics never match. A new topic is found within ``Configuration/topicDiscoveryInterval``, and is read
+        /// from its start.
+        case groupMatching(String, pattern: String)
         /// All partitions of the topics, without a group. Without `untilEnd`, those that are added later are read from their start.
         ///
         /// With `untilEnd` the sequences end after what was written before the consumer started. They wait for the transactions that
@@ -17,10 +22,23 @@ extension KafkaConsumer {
 
     /// Who assigns a group's partitions.
     public enum GroupProtocol: CaseIterable, Sendable {
-        /// A member, by the range assignor. In each rebalance all members give up all partitions.
+        /// A member. In each rebalance all members give up all partitions, unless the assignor is `cooperativeSticky`.
         case classic
         /// The broker (KIP-848), from Kafka 4.0 on. Only the partitions that move are given up.
         case consumer
+    }
+
+    /// How a group divides its partitions. All members of a classic group need the same one.
+    public enum Assignor: Sendable {
+        /// Each member gets a run of each topic's partitions. Topics with equally many partitions are divided alike.
+        case range
+        /// The partitions of all topics are dealt to the members in turn. It needs the classic protocol.
+        case roundRobin
+        /// Members keep their partitions as far as the balance allows, and go on reading during a rebalance (KIP-429). It
+        /// needs the classic protocol.
+        case cooperativeSticky
+        /// The broker spreads all partitions evenly, and moves few. It needs the consumer protocol.
+        case uniform
     }
 
     /// What a consumer sees of transactions.
@@ -42,7 +60,18 @@ extension KafkaConsumer {
         public var isolation = Isolation.readCommitted
         /// By default classic: `group.protocol`.
         public var groupProtocol = GroupProtocol.classic
-        /// Whether processed records are committed without a call, by default true: `enable.auto.commit`.
+        /// By default `range` for the classic protocol, and the broker's choice for the consumer protocol:
+        /// `partition.assignment.strategy`, `group.remote.assignor`.
+        public var assignor: Assignor?
+        /// Makes the member static (KIP-345): `group.instance.id`. A process that restarts with the same id within
+        /// ``sessionTimeout`` gets its partitions back without a rebalance. Until then nobody reads them.
+        ///
+        /// Each running process needs an id of its own. Of two with one id, one fails with `fenced`.
+        public var instanceID: String?
+        /// How often a subscription by pattern looks for new topics, by default every 10 s.
+        public var topicDiscoveryInterval = Duration.seconds(10)
+        /// Whether the records that are marked as processed are committed without a call, by default true:
+        /// `enable.auto.commit`.
         public var commitsAutomatically = true
         /// By default 1 s: `auto.commit.interval.ms`.
         public var commitInterval = Duration.seconds(1)
@@ -75,10 +104,12 @@ extension KafkaConsumer {
             if case .offset? = offsetReset { throw KafkaError(.invalidArgument, "offsetReset cannot be an offset") }
             if case .offset(..<0)? = start { throw KafkaError(.invalidArgument, "an offset must not be negative") }
             var core = ConsumerConfiguration()
-            (core.isolationLevel, core.offsetReset, core.failureBackoff) = (
-                isolation.core, offsetReset?.core, .seconds(1)
-            )
-            (core.minimumBytes, core.maximumBytes) = (Int32(clamping: fetchMinimumBytes), Int32(fetchBytes))
+            core.isolationLevel = isolation.core
+            core.offsetReset = offsetReset?.core
+            core.failureBackoff = .seconds(1)
+            core.minimumBytes = Int32(clamping: fetchMinimumBytes)
+            core.maximumBytes = Int32(fetchBytes)
+            core.usesFetchSessions = true
             core.resumesAfterTruncation = offsetReset != nil
             core.partitionMaximumBytes = Int32(clamping: partitionFetchBytes)
             core.maximumWait = try fetchWait.interval("fetchWait", minimum: .zero)
@@ -87,13 +118,24 @@ extension KafkaConsumer {
 
         func checked(group: String, topics: [String]) throws(KafkaError) -> GroupConsumerConfiguration {
             try require(id: group, "the name of a group")
-            try require(!topics.isEmpty, "a member of a group needs a topic")
+            if let instanceID { try require(id: instanceID, "instanceID") }
             for topic in topics { try require(topic: topic) }
             try require(heartbeatInterval < sessionTimeout, "heartbeatInterval must be shorter than sessionTimeout")
             var core = GroupConsumerConfiguration(group: group, topics: Set(topics).sorted())
-            (core.usesConsumerProtocol, core.start, core.fetching) = (
-                groupProtocol == .consumer, start?.core, try checked()
-            )
+            core.usesConsumerProtocol = groupProtocol == .consumer
+            core.instanceID = instanceID
+            core.start = start?.core
+            core.fetching = try checked()
+            switch (groupProtocol, assignor) {
+            case (_, nil): break
+            case (.classic, .range): core.classicAssignor = .range
+            case (.classic, .roundRobin): core.classicAssignor = .roundRobin
+            case (.classic, .cooperativeSticky): core.classicAssignor = .cooperativeSticky
+            case (.consumer, .range): core.serverAssignor = "range"
+            case (.consumer, .uniform): core.serverAssignor = "uniform"
+            case (_, let other?):
+                throw KafkaError(.invalidArgument, "the \(groupProtocol) protocol has no assignor \(other)")
+            }
             core.commitInterval = try commitInterval.interval("commitInterval")
             core.sessionTimeout = try sessionTimeout.interval("sessionTimeout")
             core.heartbeatInterval = try heartbeatInterval.interval("heartbeatInterval")

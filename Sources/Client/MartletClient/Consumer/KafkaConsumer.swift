@@ -1,32 +1,36 @@
-import Bytes
-import KafkaClientCore
+import MartletBytes
+import MartletKafkaClientCore
 
 /// Reads records, alone or as a member of a group. It comes from ``KafkaClient/withConsumer(_:from:configuration:_:)``.
 ///
-/// ``records``, ``batches`` and ``events`` are views of one stream, which one task at a time iterates. An element counts as
-/// processed when the next is requested, and only then is it committed: see <doc:DeliveryGuarantees>. Any task may seek, pause and resume.
+/// Reading a record never commits it. A record counts as processed when the handler of ``forEachRecord(_:)`` has returned,
+/// when you have passed it to ``markProcessed(_:)``, or when a transaction has consumed it. See <doc:DeliveryGuarantees>.
+///
+/// All ways of reading are views of one stream, which one task at a time reads. Any task may make the other calls.
 public struct KafkaConsumer: Sendable {
     let driver: DriverHandle<ConsumerDriver>
     let queue: Shared<RecordQueue>
-    private let isMember: Bool
-    private let commitsAutomatically: Bool
-    private let isolation: Isolation
+    let isMember: Bool
+    let commitsAutomatically: Bool
     let maximumBatchRecords: Int
+    let partitionFetchBytes: Int
+    private let isolation: Isolation
 
-    static func open(_ subscription: Subscription, _ configuration: Configuration, admin: KafkaAdmin)
-        async throws -> KafkaConsumer
+    static func open(_ subscription: Subscription, _ configuration: Configuration, client: KafkaClient) async throws
+        -> KafkaConsumer
     {
-        let source = try await source(for: subscription, configuration, admin)
+        let source = try await source(for: subscription, configuration, client: client)
         let queue = Shared(RecordQueue(limit: configuration.fetchBytes))
+        let driver = DriverHandle(on: client.driver.thread) { ConsumerDriver($0, source: source, queue: queue) }
+        try await driver.checkIsOpen()
         let isMember = if case .group = source { true } else { false }
         return KafkaConsumer(
-            driver: try await .open(on: admin.driver.thread) { ConsumerDriver($0, source, queue) }, queue: queue,
-            isMember: isMember,
-            commitsAutomatically: configuration.commitsAutomatically, isolation: configuration.isolation,
-            maximumBatchRecords: configuration.maximumBatchRecords)
+            driver: driver, queue: queue, isMember: isMember, commitsAutomatically: configuration.commitsAutomatically,
+            maximumBatchRecords: configuration.maximumBatchRecords,
+            partitionFetchBytes: configuration.partitionFetchBytes, isolation: configuration.isolation)
     }
 
-    private static func source(for subscription: Subscription, _ configuration: Configuration, _ admin: KafkaAdmin)
+    private static func source(for subscription: Subscription, _ configuration: Configuration, client: KafkaClient)
         async throws -> ConsumerDriver.Source
     {
         func source(reading partitions: [TopicPartition], untilEnd: Bool, readsAddedPartitions: Bool) async throws
@@ -36,60 +40,84 @@ public struct KafkaConsumer: Sendable {
             guard let start = configuration.start else {
                 throw KafkaError(.invalidArgument, "a consumer without a group needs a start")
             }
-            let ends = try await admin.offsets(of: partitions, at: .latest, .readUncommitted)
-            let starts = try await admin.offsets(of: partitions, at: start, fetching.isolationLevel)
+            let ends = try await client.offsets(of: partitions, at: .latest, isolation: .readUncommitted)
+            let starts = try await client.offsets(of: partitions, at: start, isolation: fetching.isolationLevel)
             return .partitions(
                 fetching, starts: starts, ends: untilEnd ? ends : nil, readsAddedPartitions: readsAddedPartitions)
         }
         switch subscription {
         case .group(let group, let topics):
+            try require(!topics.isEmpty, "a member of a group needs a topic")
             return .group(
-                try configuration.checked(group: group, topics: topics),
+                try configuration.checked(group: group, topics: topics), pattern: nil,
+                commitsAutomatically: configuration.commitsAutomatically)
+        case .groupMatching(let group, let text):
+            let interval = try configuration.topicDiscoveryInterval.interval("topicDiscoveryInterval")
+            let pattern = TopicPattern(text: text, discoveryInterval: interval)
+            let topics = try await pattern.topics(in: client.metadata(of: nil))
+            return .group(
+                try configuration.checked(group: group, topics: Array(topics)), pattern: pattern,
                 commitsAutomatically: configuration.commitsAutomatically)
         case .topics(let topics, let untilEnd):
             var partitions: [TopicPartition] = []
-            for topic in topics { partitions += try await admin.partitions(of: topic).map { $0.id } }
+            for topic in topics {
+                partitions += try await client.describePartitions(of: topic).map {
+                    TopicPartition(topic, Int($0.index))
+                }
+            }
             return try await source(reading: partitions, untilEnd: untilEnd, readsAddedPartitions: !untilEnd)
         case .partitions(let partitions, let untilEnd):
             return try await source(reading: partitions, untilEnd: untilEnd, readsAddedPartitions: false)
         }
     }
 
-    /// The records, those of each partition in order.
-    public var records: Records { Records(consumer: self) }
-    /// The records in batches of what has arrived, up to ``Configuration/maximumBatchRecords``.
-    public var batches: Batches { Batches(consumer: self) }
-    /// The batches, and the rebalances between them.
-    public var events: Events { Events(consumer: self) }
+    // MARK: Ending
 
-    /// Commits all records that were handed out, including the current ones, and waits until that is stored.
+    /// Ends the reading for a graceful shutdown. Any thread may call it.
     ///
-    /// - Throws: `partitionsLost` if another member has taken over; `invalidState` without a group.
-    public func commit() async throws {
-        try await commit(offsets: queue.withLock { $0.offsetsToCommit() }.get())
+    /// The record in hand is finished, and then the handlers return and the sequences end. At the end of the consumer's
+    /// scope, the processed records are committed as usual.
+    public func finish() { queue.withLock { $0.isFinished = true } }
+
+    /// Whether no more records follow, because of ``finish()`` or of `untilEnd`.
+    public var hasEnded: Bool { queue.withLock { $0.hasEnded } }
+
+    func leave() async throws {
+        guard isMember else { return }
+        try await driver.finish(isUrgent: true) { driver, reply in driver.group?.leave { reply(.success(())) } }
     }
 
-    /// Commits for each partition the offset of the next record to read. For a consumer without automatic commits.
-    ///
-    /// - Throws: as ``commit()``.
-    public func commit(_ offsets: [TopicPartition: Int64]) async throws {
-        if isMember, commitsAutomatically {
-            throw KafkaError(.invalidState, "automatic commits would replace these offsets")
-        }
-        try require(offsets.values.allSatisfy { $0 >= 0 }, "an offset must not be negative")
-        try await commit(offsets: offsets.mapKeys { $0.core })
-    }
+    // MARK: Positions
+
+    /// The partitions that the consumer reads, sorted. For a member it follows the ``events`` that were read, or passed
+    /// over by another way of reading.
+    public var assignment: [TopicPartition] { queue.withLock { $0.assignment }.sorted() }
 
     /// The offset of the next record to be handed out; nil if the partition is not assigned, or nothing was fetched yet.
-    public func position(of partition: TopicPartition) -> Int64? { queue.withLock { $0.position(of: partition.core) } }
+    public func position(of partition: TopicPartition) -> Int64? {
+        queue.withLock { $0.progress[partition.core]?.position }
+    }
+
+    /// How many offsets lie between ``position(of:)`` and the end of the partition, as the last fetch has seen that.
+    ///
+    /// It sends no request. It is nil before the first fetch, and after a seek until the next one. The markers of
+    /// transactions count too. For a reader of committed records, the end is the first open transaction.
+    public func lag(of partition: TopicPartition) -> Int64? {
+        queue.withLock { queue in
+            guard let progress = queue.progress[partition.core], let end = progress.end else { return nil }
+            return end > progress.position ? end &- progress.position : 0
+        }
+    }
 
     /// Reads a partition from another position. After it returns, no record from the old position is handed out.
+    ///
+    /// The new position counts as processed. Marks of the records that were handed out before have no effect.
     ///
     /// - Throws: `invalidState` if the partition is not assigned; the error of looking up the position.
     public func seek(_ partition: TopicPartition, to position: Position) async throws {
         try await driver.perform { driver throws(KafkaError) in try driver.requireAssigned([partition.core]) }
         let offsets = try await driver.call { [isolation] in
-            $0.client.offsets(of: [partition], at: position, isolation.core, $1)
+            $0.client.offsets(of: [partition], at: position, isolation: isolation.core, reply: $1)
         }
         try await driver.perform { driver throws(KafkaError) in try driver.seek(offsets) }
     }
@@ -108,54 +136,11 @@ public struct KafkaConsumer: Sendable {
         try await driver.perform { driver throws(KafkaError) in try driver.resume(Set(partitions.map { $0.core })) }
     }
 
-    func leave() async throws(KafkaError) {
-        guard isMember else { return }
-        try await driver.finish(isUrgent: true) { driver, reply in driver.group?.leave { reply(.success(())) } }
-    }
-
-    func checkForTransactions(on thread: ClientThread) throws(KafkaError) {
-        guard isMember, !commitsAutomatically, thread.isSame(as: driver.thread) else {
-            throw KafkaError(
-                .invalidState,
-                "a transaction needs a member of a group, from the same client, with commitsAutomatically = false")
-        }
-    }
-
-    /// The records that can be handed out without waiting.
-    @inline(__always)
-    func takeRecords(atMost count: Int) -> ConsumerBatch? {
-        // Cancellation may have cut the work on the last records short, so they do not count as processed.
-        Task.isCancelled ? nil : queue.withLock { $0.takeRecords(atMost: count) }
-    }
-
-    func nextEvent(recordLimit: Int) async throws(KafkaError) -> ConsumerEvent? {
-        while true {
-            if let batch = takeRecords(atMost: recordLimit) { return .records(batch) }
-            if Task.isCancelled { throw .cancelled }
-            switch queue.withLock({ $0.advance() }) {
-            case .tryAgain: continue
-            case .deliver(let event): return event
-            case .release: try await driver.perform { $0.release() }
-            case .resumeFetching: driver.post { $0.resumeFetching() }
-            case .wait(let promise): try await promise.value()
-            case .fail(let error): throw error
-            case .end: return nil
-            }
-        }
-    }
-
-    func nextBatch(recordLimit: Int) async throws(KafkaError) -> ConsumerBatch? {
-        while let event = try await nextEvent(recordLimit: recordLimit) {
-            if case .records(let batch) = event { return batch }
-        }
-        return nil
-    }
-
-    private func commit(offsets: RecordQueue.Offsets) async throws(KafkaError) {
-        guard isMember else {
-            throw KafkaError(.invalidState, "only a member of a group commits; see KafkaAdmin.setOffsets")
-        }
-        try await driver.call(isChange: true) { driver, reply in driver.group?.commit(offsets) { reply($0) } }
-        queue.withLock { $0.committed(offsets) }
+    /// Stops or resumes the fetching of a partition, for a reader with a buffer of its own. Unlike ``pause(_:)``, it keeps
+    /// what is fetched already.
+    ///
+    /// - Parameter isFull: is asked on the client's thread. So the last state counts, in whichever order calls arrive.
+    package func throttle(_ partition: TopicPartition, while isFull: @escaping @Sendable () -> Bool) {
+        driver.post { $0.throttle(partition.core, isThrottled: isFull()) }
     }
 }

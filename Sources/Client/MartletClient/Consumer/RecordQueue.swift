@@ -1,17 +1,15 @@
-import Bytes
+import MartletBytes
 import MartletCollections
 
-/// What a consumer's task and its driver share: what is fetched, what is handed out, and what is processed.
-///
-/// What was handed out counts as processed when more is requested.
+/// What a consumer's tasks and its driver share: the fetched records, the events, and the progress.
 struct RecordQueue {
-    typealias Offsets = [CorePartition: Int64]
+    typealias Offsets = ConsumerProgress.Offsets
 
     /// What the task has to do when `takeRecords` has nothing for it.
     enum Step {
         case tryAgain
         case deliver(ConsumerEvent)
-        /// Tell the driver that the last `revoked` or `lost` event is processed.
+        /// Tell the driver that the last `revoked` or `lost` event is handled.
         case release
         case resumeFetching
         case wait(Promise<Void>)
@@ -19,130 +17,126 @@ struct RecordQueue {
         case end
     }
 
-    enum Item {
+    private enum Item {
         case chunk(FetchedChunk)
         case failure(KafkaError)
     }
 
-    /// Counts of the records of the chunk that is being read.
+    /// The chunk that is being read.
     private struct Cursor {
         let chunk: FetchedChunk
-        var processed = 0
-        var delivered = 0
-        var limit: Int
+        let slot: Int
+        /// The indices of the records that are not handed out yet.
+        var rest: Range<Int>
     }
 
-    private struct Progress {
-        /// Of the next record to hand out, unless the cursor is in this partition.
-        var position: Int64
-        /// Where to go back to if a transaction is aborted.
-        var committed: Int64
-    }
-
+    var progress = ConsumerProgress()
+    /// The partitions according to the events that were handed out.
+    var assignment: Set<TopicPartition> = []
     /// Whether nothing more will be fetched.
     var isComplete = false { didSet { wake() } }
-    private let limit: Int
+    /// Whether nothing more is handed out, because the application has asked for that.
+    var isFinished = false { didSet { wake() } }
+    /// Is thrown in place of the end, if a reader has failed with records in a buffer of its own.
+    var errorAfterFinish: KafkaError?
+    /// Whether transactions commit the offsets. An automatic commit beside them could replace a newer offset.
+    var isTransactional = false
+    private(set) var failure: KafkaError?
     private(set) var bytes = 0
     /// Whether the driver has to wait for `resumeFetching`.
     private(set) var isFull = false
+    private let limit: Int
     private var items = Deque<Item>()
     /// They overtake records.
     private var events = Deque<ConsumerEvent>()
     private var cursor: Cursor?
-    private var partitions: [CorePartition: Progress] = [:]
     private var isReleasing = false
-    /// Whether a partition has gone with records that were handed out and not committed.
-    private var hasOrphans = false
-    private var failure: KafkaError?
     private var waiter: Promise<Void>?
 
     init(limit: Int) { self.limit = limit }
 
+    var hasEnded: Bool { isFinished || isComplete && items.isEmpty && events.isEmpty && cursor?.rest.isEmpty != false }
+
+    var offsetsToCommit: Offsets {
+        Offsets(uniqueKeysWithValues: progress.all.map { ($0.partition, $0.offsetToCommit) })
+    }
+
     // MARK: For the task
 
+    private var mayHandOutRecords: Bool { events.isEmpty && !isReleasing && !isFinished }
+
+    /// Takes records of the chunk that is being read.
     mutating func takeRecords(atMost count: Int) -> ConsumerBatch? {
-        guard let first = cursor?.delivered, let limit = cursor?.limit else { return nil }
-        cursor?.processed = first
-        guard first < limit, events.isEmpty, !isReleasing else { return nil }
-        let end = first + min(count, limit - first)
-        cursor?.delivered = end
-        return cursor.map { ConsumerBatch(chunk: $0.chunk, range: first..<end) }
+        guard let current = cursor, !current.rest.isEmpty, mayHandOutRecords else { return nil }
+        let taken = current.rest.prefix(count)
+        cursor?.rest = taken.upperBound..<current.rest.upperBound
+        return progress.handOut(taken, of: current.chunk, slot: current.slot)
+    }
+
+    /// Takes records of any partitions, up to the next event or error.
+    mutating func takeFetchedRecords(atMost count: Int) -> [ConsumerRecord] {
+        var records: [ConsumerRecord] = []
+        while records.count < count, mayHandOutRecords {
+            if let batch = takeRecords(atMost: count - records.count) {
+                records += batch
+            } else if !openNextChunk() {
+                break
+            }
+        }
+        return records
     }
 
     mutating func advance() -> Step {
         if let failure { return .fail(failure) }
+        if isFinished { return errorAfterFinish.map(Step.fail) ?? .end }
         if exchange(&isReleasing, with: false) { return .release }
-        if let event = events.popFirst() {
-            switch event {
-            case .revoked, .lost: isReleasing = true
-            case .records, .assigned, .offsetReset: break
-            }
-            return .deliver(event)
-        }
-        if let cursor, cursor.delivered < cursor.limit { return .tryAgain }
-        closeCursor()
-        if isFull, bytes < limit {
-            isFull = false
-            return .resumeFetching
-        }
-        switch items.popFirst() {
-        case .failure(let error): return .fail(error)
-        case .chunk(let chunk):
-            bytes -= chunk.size
-            // A chunk begins before the last commit if the log has become shorter. An abort must not jump over its records.
-            if let committed = partitions[chunk.partition]?.committed {
-                partitions[chunk.partition]?.committed = min(committed, chunk.position(after: 0))
-            }
-            cursor = Cursor(chunk: chunk, limit: chunk.entries.count)
-            return .tryAgain
-        case nil where isComplete: return .end
-        case nil where waiter?.isResolved == false:
+        if let event = takeEvent() { return .deliver(event) }
+        if cursor?.rest.isEmpty == false { return .tryAgain }
+        if takeRoom() { return .resumeFetching }
+        if openNextChunk() { return .tryAgain }
+        if case .failure(let error)? = items.popFirst() { return .fail(error) }
+        if isComplete { return .end }
+        guard waiter?.isResolved != false else {
             return .fail(KafkaError(.invalidState, "another task is reading this consumer"))
-        case nil:
-            let promise = Promise<Void>()
-            waiter = promise
-            return .wait(promise)
         }
+        let promise = Promise<Void>()
+        waiter = promise
+        return .wait(promise)
     }
 
-    /// The offsets after all that was handed out, which counts as processed from now on.
-    mutating func offsetsToCommit() -> Result<Offsets, KafkaError> {
-        if let failure { return .failure(failure) }
-        if let delivered = cursor?.delivered { cursor?.processed = delivered }
-        return .success(processedOffsets)
+    /// Returns true once when a full queue has room again. The caller then has to resume the driver's fetching.
+    mutating func takeRoom() -> Bool {
+        guard isFull, bytes < limit else { return false }
+        isFull = false
+        return true
     }
 
-    /// Fails if the transaction may have results of records that another member will read again.
-    mutating func transactionalOffsets() -> Result<Offsets, KafkaError> {
-        hasOrphans
-            ? .failure(KafkaError(.partitionsLost, "a partition was revoked before its records were committed"))
-            : offsetsToCommit()
-    }
-
-    mutating func committed(_ offsets: Offsets) {
-        for (partition, offset) in offsets { partitions[partition]?.committed = offset }
-    }
-
-    func position(of partition: CorePartition) -> Int64? {
-        guard let cursor, cursor.delivered > 0, cursor.chunk.partition == partition else {
-            return partitions[partition]?.position
+    private mutating func takeEvent() -> ConsumerEvent? {
+        let event = events.popFirst()
+        switch event {
+        case .assigned(let partitions): assignment.formUnion(partitions)
+        case .revoked(let partitions), .lost(let partitions):
+            assignment.subtract(partitions)
+            isReleasing = true
+        case .records, .offsetReset, nil: break
         }
-        return cursor.chunk.position(after: cursor.delivered)
+        return event
+    }
+
+    /// Returns false unless the next item is a chunk.
+    private mutating func openNextChunk() -> Bool {
+        cursor = nil
+        guard case .chunk(let chunk)? = items.first else { return false }
+        _ = items.popFirst()
+        bytes -= chunk.size
+        cursor = progress.open(chunk).map { Cursor(chunk: chunk, slot: $0, rest: chunk.entries.indices) }
+        return true
     }
 
     // MARK: For the driver
 
-    var processedOffsets: Offsets {
-        var offsets = partitions.mapValues { $0.position }
-        if let cursor { offsets[cursor.chunk.partition] = cursor.chunk.position(after: cursor.processed) }
-        return offsets
-    }
-
     mutating func append(_ chunk: FetchedChunk) {
-        if partitions[chunk.partition] == nil {
-            partitions[chunk.partition] = Progress(
-                position: chunk.position(after: 0), committed: chunk.position(after: 0))
-        }
+        if progress[chunk.partition] == nil { progress.restart(chunk.partition, at: chunk.position(after: 0)) }
         items.append(.chunk(chunk))
         bytes += chunk.size
         isFull = isFull || bytes >= limit
@@ -164,14 +158,12 @@ struct RecordQueue {
     /// From now on nothing is handed out but this error.
     mutating func fail(_ error: KafkaError) {
         failure = failure ?? error.with { $0.isRetriable = false }
-        discard(Set(partitions.keys))
+        discard(Set(progress.all.map(\.partition)))
     }
 
     /// Removes what was fetched from these partitions and not handed out.
     mutating func discard(_ discarded: Set<CorePartition>) {
-        if let current = cursor, discarded.contains(current.chunk.partition) {
-            if current.delivered == 0 { cursor = nil } else { cursor?.limit = current.delivered }
-        }
+        if let current = cursor, discarded.contains(current.chunk.partition) { cursor = nil }
         for item in exchange(&items, with: []) {
             switch item {
             case .chunk(let chunk) where discarded.contains(chunk.partition): bytes -= chunk.size
@@ -184,41 +176,15 @@ struct RecordQueue {
 
     mutating func move(to offsets: Offsets) {
         discard(Set(offsets.keys))
-        for (partition, offset) in offsets {
-            // An abort still has to bring back the records that were handed out before.
-            let uncommitted = partitions[partition].flatMap {
-                position(of: partition) == $0.committed ? nil : $0.committed
-            }
-            partitions[partition] = Progress(position: offset, committed: min(uncommitted ?? offset, offset))
-        }
-        if let current = cursor?.chunk.partition, offsets[current] != nil { cursor = nil }
+        for (partition, offset) in offsets { progress.restart(partition, at: offset) }
     }
 
     /// Discards what was fetched from a log that was truncated to `end`, and returns the offset to fetch next.
     mutating func truncate(_ partition: CorePartition, to end: Int64) -> Int64 {
         discard([partition])
-        return min(position(of: partition) ?? end, end)
-    }
-
-    /// Returns where the partitions with uncommitted records have to be moved to.
-    mutating func beginRewind() -> Offsets {
-        hasOrphans = false
-        return partitions.mapValues { $0.committed }.filter { position(of: $0) != $1 }
-    }
-
-    mutating func remove(_ partition: CorePartition) {
-        if position(of: partition) != partitions[partition]?.committed { hasOrphans = true }
-        if cursor?.chunk.partition == partition { cursor = nil }
-        partitions[partition] = nil
-    }
-
-    private mutating func closeCursor() {
-        guard let cursor = cursor.take(), let before = partitions[cursor.chunk.partition] else { return }
-        let position = cursor.chunk.position(after: cursor.delivered)
-        // Markers of transactions are nothing to go back for.
-        let isClean = cursor.delivered == 0 && before.committed == before.position
-        partitions[cursor.chunk.partition] = Progress(
-            position: position, committed: isClean ? position : before.committed)
+        let position = min(progress[partition]?.position ?? end, end)
+        progress[partition]?.move(to: position)
+        return position
     }
 
     private mutating func wake() { waiter.take()?.resolve(.success(())) }

@@ -1,17 +1,18 @@
-import KafkaConnections
+import MartletKafkaConnections
 
 /// Lets tasks call a driver on its event loop. After the driver is closed, all calls throw `closed`.
-struct DriverHandle<Target: Driver>: Sendable {
-    let thread: ClientThread
-    private let id: Int
+package struct DriverHandle<Target: Driver>: Sendable {
+    package let thread: ClientThread
+    private let id = uniqueNumber()
 
-    static func open(on thread: ClientThread, _ make: @escaping @Sendable (LoopContext) -> Target)
-        async throws(KafkaError) -> Self
-    {
-        let id = Promise<Int>()
-        thread.post { [reply = Reply(id)] in reply(.success($0.add(make($0)))) }
-        return DriverHandle(thread: thread, id: try await id.value(onCancel: {}))
+    /// Has the driver made, and does not wait for that. If the thread has ended, `make` is never called.
+    package init(on thread: ClientThread, _ make: @escaping @Sendable (LoopContext) -> Target) {
+        self.thread = thread
+        thread.post { [id] context in context.add(make(context), id: id) }
     }
+
+    /// Throws `closed` unless the driver exists.
+    func checkIsOpen() async throws { try await perform { _ in } }
 
     func close() async {
         let closed = Promise<Void>()
@@ -24,7 +25,7 @@ struct DriverHandle<Target: Driver>: Sendable {
     }
 
     /// For work that waits for nothing. Cancellation does not affect it.
-    func perform(_ job: @escaping @Sendable (Target) throws(KafkaError) -> Void) async throws(KafkaError) {
+    func perform(_ job: @escaping @Sendable (Target) throws(KafkaError) -> Void) async throws {
         try await start(isChange: false) { target, reply in
             reply.resolve(Result { () throws(KafkaError) in try job(target) })
         }.value(onCancel: {})
@@ -32,19 +33,19 @@ struct DriverHandle<Target: Driver>: Sendable {
 
     /// Cancellation ends the call at once, while the work goes on.
     ///
-    /// - Parameter isChange: whether an interrupted call is in doubt.
-    func call<Value>(isChange: Bool = false, _ job: @escaping @Sendable (Target, Reply<Value>) -> Void)
-        async throws(KafkaError) -> Value
+    /// - Parameter isChange: whether the call is in doubt if the client closes meanwhile.
+    package func call<Value>(isChange: Bool = false, _ job: @escaping @Sendable (Target, Reply<Value>) -> Void)
+        async throws -> Value
     {
-        if Task.isCancelled { throw .cancelled }
-        return try await start(isChange: isChange, job).value(ifCancelled: .cancelled.with { $0.isInDoubt = isChange })
+        try Task.checkCancellation()
+        return try await start(isChange: isChange, job).value()
     }
 
     /// A call with a second driver of the same thread.
     func call<Other>(with other: DriverHandle<Other>, _ job: @escaping @Sendable (Target, Other, Reply<Void>) -> Void)
-        async throws(KafkaError)
+        async throws
     {
-        precondition(thread.isSame(as: other.thread), "drivers are numbered by thread")
+        precondition(thread.isSame(as: other.thread), "a job runs on one thread")
         let promise = Promise<Void>()
         thread.post { [reply = Reply(promise)] in
             if let target = $0.drivers[id] as? Target, let other = $0.drivers[other.id] as? Other {
@@ -54,17 +55,16 @@ struct DriverHandle<Target: Driver>: Sendable {
         try await promise.value()
     }
 
-    /// For work that should complete in a cancelled task too. It has `closeTimeout` from the cancellation on, or from now.
-    func finish(isUrgent: Bool = false, _ job: @escaping @Sendable (Target, Reply<Void>) -> Void)
-        async throws(KafkaError)
-    {
+    /// For work that should complete in a cancelled task too. It has `closeTimeout` from the cancellation on, and then
+    /// fails with an error that is in doubt.
+    ///
+    /// - Parameter isUrgent: whether that time runs from now.
+    func finish(isUrgent: Bool = false, _ job: @escaping @Sendable (Target, Reply<Void>) -> Void) async throws {
         let promise = start(isChange: true, job)
-        let error = isUrgent ? KafkaError(.unavailable, "no response within closeTimeout") : .cancelled
+        let timeout = KafkaError(.unavailable, "no response within closeTimeout").with { $0.isInDoubt = true }
         let startTimer: @Sendable () -> Void = {
-            thread.post {
-                _ = $0.loop.schedule(after: $0.settings.closeTimeout) {
-                    promise.resolve(.failure(error.with { $0.isInDoubt = true }))
-                }
+            thread.post { context in
+                _ = context.loop.schedule(after: context.settings.closeTimeout) { promise.resolve(.failure(timeout)) }
             }
         }
         if isUrgent { startTimer() }

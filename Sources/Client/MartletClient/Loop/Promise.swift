@@ -1,9 +1,9 @@
-import KafkaClientCore
+package import MartletKafkaClientCore
 import Synchronization
 
 /// A result that any thread may provide, and that one task awaits. The first result counts.
 final class Promise<Value: Sendable>: Sendable {
-    typealias Outcome = Result<Value, KafkaError>
+    private typealias Outcome = Result<Value, any Error>
 
     private struct State {
         var outcome: Outcome?
@@ -16,24 +16,28 @@ final class Promise<Value: Sendable>: Sendable {
 
     /// - Returns: whether this is the first result.
     @discardableResult
-    func resolve(_ outcome: Outcome) -> Bool {
+    func resolve(_ result: Result<Value, KafkaError>) -> Bool { complete(with: result.mapError { $0 }) }
+
+    /// - Throws: the result's error, or `CancellationError` if the task is cancelled before there is a result.
+    func value() async throws -> Value {
+        try await value(onCancel: { self.complete(with: .failure(CancellationError())) })
+    }
+
+    /// - Parameter onCancel: has to make sure that a result follows.
+    func value(onCancel: @Sendable () -> Void) async throws -> Value {
+        let outcome = await withTaskCancellationHandler(
+            operation: { await withCheckedContinuation { register($0) } }, onCancel: onCancel)
+        return try outcome.get()
+    }
+
+    @discardableResult
+    private func complete(with outcome: Outcome) -> Bool {
         let (isFirst, waiter) = state.withLock { state in
             defer { state.outcome = state.outcome ?? outcome }
             return (state.outcome == nil, state.waiter.take())
         }
         waiter?.resume(returning: outcome)
         return isFirst
-    }
-
-    func value(ifCancelled error: KafkaError = .cancelled) async throws(KafkaError) -> Value {
-        try await value(onCancel: { self.resolve(.failure(error)) })
-    }
-
-    /// - Parameter onCancel: has to make sure that a result follows.
-    func value(onCancel: @Sendable () -> Void) async throws(KafkaError) -> Value {
-        let outcome = await withTaskCancellationHandler(
-            operation: { await withCheckedContinuation { register($0) } }, onCancel: onCancel)
-        return try outcome.get()
     }
 
     private func register(_ waiter: CheckedContinuation<Outcome, Never>) {
@@ -47,17 +51,20 @@ final class Promise<Value: Sendable>: Sendable {
 }
 
 /// The event loop's side of a promise. If it is dropped without a result, the call fails, so no task waits for a closed client.
-final class Reply<Value: Sendable>: Sendable {
+package final class Reply<Value: Sendable>: Sendable {
     private let promise: Promise<Value>
     private let isChange: Bool
 
-    init(_ promise: Promise<Value>, isChange: Bool = false) { (self.promise, self.isChange) = (promise, isChange) }
+    init(_ promise: Promise<Value>, isChange: Bool = false) {
+        self.promise = promise
+        self.isChange = isChange
+    }
 
     deinit { promise.resolve(.failure(.closed.with { [isChange] in $0.isInDoubt = isChange })) }
 
     var isAwaited: Bool { !promise.isResolved }
 
-    func callAsFunction(_ result: Result<Value, ClientError>) { resolve(result.mapError(KafkaError.init)) }
+    package func callAsFunction(_ result: Result<Value, ClientError>) { resolve(result.mapError(KafkaError.init)) }
 
-    func resolve(_ outcome: Promise<Value>.Outcome) { promise.resolve(outcome) }
+    package func resolve(_ result: Result<Value, KafkaError>) { promise.resolve(result) }
 }

@@ -1,6 +1,6 @@
-import KafkaClientCore
-import Records
-import Runtime
+import MartletKafkaClientCore
+import MartletNetworking
+import MartletRecords
 
 extension KafkaProducer {
     /// When a record counts as written.
@@ -16,6 +16,34 @@ extension KafkaProducer {
         case none, gzip, snappy, lz4, zstd
     }
 
+    /// How a key chooses its record's partition. All producers of a topic need the same one, or a key's records are
+    /// spread over several partitions. Records without a key fill a batch for one partition after another.
+    public enum Partitioner: Sendable {
+        /// As in Java's producer, Kafka Streams and franz-go. librdkafka calls it `murmur2_random`.
+        case murmur2
+        /// The default of librdkafka, and so of Confluent's clients for Python, Go and .NET: `consistent_random`. It
+        /// treats an empty key like none.
+        case crc32
+        /// The default of Sarama. librdkafka calls it `fnv1a_random`.
+        case fnv1a
+        /// Returns a partition below `partitionCount`, or the record fails with `notFound`. It runs on the client's thread.
+        case custom(@Sendable (_ key: [UInt8], _ partitionCount: Int) -> Int)
+
+        /// The partition that the producer chooses for a key. `partitionCount` must be positive.
+        public func partition(ofKey key: [UInt8], partitionCount: Int) -> Int {
+            key.withUnsafeBytes { Int(core.partition(ofKey: $0, count: partitionCount)) }
+        }
+
+        fileprivate var core: KeyHash {
+            switch self {
+            case .murmur2: .murmur2
+            case .crc32: .crc32
+            case .fnv1a: .fnv1a
+            case .custom(let choose): .custom(choose)
+            }
+        }
+    }
+
     /// How records are batched and delivered.
     public struct Configuration: Sendable {
         /// By default `all`: `acks`. The property's value 0 is taken as 1, since every record has a result.
@@ -23,6 +51,8 @@ extension KafkaProducer {
         /// Whether brokers recognize a retried record (KIP-98), by default true: `enable.idempotence`. It needs `acks`
         /// to be `all`.
         public var isIdempotent = true
+        /// By default that of Java's producer: librdkafka's `partitioner`.
+        public var partitioner = Partitioner.murmur2
         /// By default none: `compression.type`.
         public var compression = Compression.none
         /// Nil for Kafka's default: `compression.zstd.level` and the like.
@@ -41,6 +71,9 @@ extension KafkaProducer {
         public var deliveryTimeout = Duration.seconds(120)
         /// When the broker aborts an open transaction, by default after 60 s: `transaction.timeout.ms`.
         public var transactionTimeout = Duration.seconds(60)
+        /// Changes the headers of each record. It runs in the task that sends the record, so it can add that task's
+        /// trace context: see <doc:Services>.
+        public var injectHeaders: (@Sendable (inout [Header]) -> Void)?
 
         public init() {}
 
@@ -55,8 +88,9 @@ extension KafkaProducer {
             }
             core.acks = acks == .all ? .all : .leader
             core.isIdempotent = isIdempotent
+            core.keyHash = partitioner.core
             core.transactionalId = transactionalID
-            core.compression = Records.Compression(name: compression.rawValue) ?? .none
+            core.compression = MartletRecords.Compression(name: compression.rawValue) ?? .none
             core.compressionLevel = compressionLevel
             if let level = compressionLevel {
                 try require(core.compression.allows(level: level), "compression \(compression) has no level \(level)")

@@ -1,37 +1,36 @@
-import KafkaClientCore
+import MartletKafkaClientCore
 
 /// Writes records. Any number of tasks may share it; the records of one task reach each partition in order.
 ///
-/// It comes from ``KafkaClient/withProducer(configuration:_:)``, or from
-/// ``TransactionalProducer/withTransaction(consuming:_:)``.
+/// It is ``KafkaClient/producer``, or comes from ``KafkaClient/withProducer(configuration:_:)`` or from
+/// ``TransactionalProducer/withTransaction(_:)``.
 public struct KafkaProducer: Sendable {
     let driver: DriverHandle<ProducerDriver>
     let buffer: Shared<SendBuffer>
-    let maximumRequestBytes: Int
     /// The number of its transaction; nil without one.
     var transactionNumber: Int?
+    private let maximumRequestBytes: Int
+    private let injectHeaders: (@Sendable (inout [Header]) -> Void)?
 
-    static func open(on thread: ClientThread, configuration: ProducerConfiguration) async throws(KafkaError)
-        -> KafkaProducer
-    {
-        let buffer = Shared(SendBuffer(limit: configuration.bufferMemory))
-        let driver = try await DriverHandle.open(on: thread) {
-            ProducerDriver($0, configuration: configuration, buffer: buffer)
-        }
-        return KafkaProducer(driver: driver, buffer: buffer, maximumRequestBytes: configuration.maximumRequestSize)
+    init(on thread: ClientThread, core: ProducerConfiguration, injectHeaders: (@Sendable (inout [Header]) -> Void)?) {
+        let buffer = Shared(SendBuffer(limit: core.bufferMemory))
+        self.buffer = buffer
+        self.injectHeaders = injectHeaders
+        driver = DriverHandle(on: thread) { ProducerDriver($0, configuration: core, buffer: buffer) }
+        maximumRequestBytes = core.maximumRequestSize
     }
 
     /// Writes a record, and waits until it is acknowledged. Concurrent calls share batches.
     ///
     /// - Throws: if it was not written within ``Configuration/deliveryTimeout``, or never can be. Waiting for memory
     ///   or metadata does not count towards that timeout. A cancelled call does not take back a record that is in the
-    ///   buffer: see ``KafkaError/isInDoubt``.
+    ///   buffer, so after a `CancellationError` it may be written.
     @discardableResult
     public func send(_ record: ProducerRecord) async throws -> RecordMetadata {
         let result = Promise<RecordMetadata>()
         let wait = try admit(record, isAwaited: true, delivery: { result.resolve($0) })
         if let wait { try await awaitMemory(wait) }
-        return try await result.value(ifCancelled: .cancelled.with { $0.isInDoubt = true })
+        return try await result.value()
     }
 
     /// Writes records together, and returns their offsets in the same order. It is not atomic: that takes a
@@ -55,8 +54,7 @@ public struct KafkaProducer: Sendable {
             return written
         } catch let error as KafkaError {
             // A failed record's error covers only that record. Any other accepted record puts the call in doubt.
-            let isResultOfRecord = areAccepted && error.code != .cancelled
-            let otherRecords = isResultOfRecord ? results.count - 1 : results.count
+            let otherRecords = areAccepted ? results.count - 1 : results.count
             throw error.with { $0.isInDoubt = error.isInDoubt || otherRecords > 0 }
         }
     }
@@ -67,8 +65,8 @@ public struct KafkaProducer: Sendable {
     /// - Parameters:
     ///   - record: what to write.
     ///   - onDelivery: gets the result on the client's thread, and must not block. Without it, a record that cannot be
-    ///     written makes all later calls throw, and the end of the producer's scope too. In a transaction any failed
-    ///     record does that, even with a handler.
+    ///     written is logged, and makes the next ``flush()`` or the end of the producer's scope throw. Later records are
+    ///     still written. In a transaction any failed record aborts the transaction, even with a handler.
     /// - Throws: if the record was not accepted; `onDelivery` is not called then.
     public func enqueue(
         _ record: ProducerRecord, onDelivery: (@Sendable (Result<RecordMetadata, KafkaError>) -> Void)? = nil
@@ -79,22 +77,44 @@ public struct KafkaProducer: Sendable {
 
     /// Waits until all records that were accepted so far have their results.
     ///
-    /// - Throws: if a record that was enqueued without `onDelivery` was not written. In a transaction, if any was not.
-    public func flush() async throws { try await driver.call(isChange: true) { $0.flush($1) } }
+    /// A failure is thrown to one caller, who need not be the task that has enqueued the record. So tasks that share a
+    /// producer, and each depend on their own records, use ``send(contentsOf:)``.
+    ///
+    /// - Throws: if a record that was enqueued without `onDelivery` has failed, and no earlier flush has thrown that. In a
+    ///   transaction, if any record has failed.
+    public func flush() async throws {
+        try await driver.call(isChange: true) { $0.flush($1) }
+        try throwLoss()
+    }
 
     /// Accepts no more records, and waits for the results of the others.
     ///
     /// - Parameter isUrgent: whether `closeTimeout` runs from now, rather than from a cancellation of the task.
-    func finish(isUrgent: Bool) async throws(KafkaError) {
+    func finish(isUrgent: Bool) async throws {
         buffer.withLock { $0.beginDraining() }
         try await driver.finish(isUrgent: isUrgent) { $0.flush($1) }
+        try throwLoss()
+    }
+
+    /// The caller takes the loss, and not the driver: a flush that is cancelled must leave it for the next one.
+    private func throwLoss() throws(KafkaError) {
+        if let loss = buffer.withLock({ $0.takeLoss() }) { throw loss }
     }
 
     /// Hands a record to the buffer. Returns what to wait for if there is no memory for it yet.
-    private func admit(_ record: ProducerRecord, isAwaited: Bool, delivery: StagedRecords.Delivery?) throws(KafkaError)
+    private func admit(_ record: ProducerRecord, isAwaited: Bool, delivery: StagedRecords.Delivery?) throws
         -> SendBuffer.Wait?
     {
-        if Task.isCancelled { throw .cancelled }
+        try Task.checkCancellation()
+        guard let injectHeaders else { return try stage(record, isAwaited: isAwaited, delivery: delivery) }
+        var record = record
+        injectHeaders(&record.headers)
+        return try stage(record, isAwaited: isAwaited, delivery: delivery)
+    }
+
+    private func stage(_ record: ProducerRecord, isAwaited: Bool, delivery: StagedRecords.Delivery?) throws(KafkaError)
+        -> SendBuffer.Wait?
+    {
         let entry = StagedRecords.Entry(record, delivery: delivery)
         do throws(KafkaError) {
             try SendBuffer.validate(record, entry: entry, maximumRequestBytes: maximumRequestBytes)
@@ -114,7 +134,7 @@ public struct KafkaProducer: Sendable {
         }
     }
 
-    private func awaitMemory(_ wait: SendBuffer.Wait) async throws(KafkaError) {
+    private func awaitMemory(_ wait: SendBuffer.Wait) async throws {
         defer { buffer.withLock { $0.withdraw(ticket: wait.ticket) } }
         try await wait.promise.value()
     }

@@ -1,6 +1,6 @@
-import KafkaClientCore
-import KafkaConnections
-import Runtime
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletNetworking
 
 /// Moves records from a `SendBuffer` to the core's producer, and their results back.
 final class ProducerDriver: Driver {
@@ -8,6 +8,7 @@ final class ProducerDriver: Driver {
 
     let producer: Producer
     private let client: Client
+    private let reporter: Reporter
     private let buffer: Shared<SendBuffer>
     /// Empty records, which are swapped with the staged ones so that both keep their memory.
     private var spare = StagedRecords()
@@ -17,11 +18,16 @@ final class ProducerDriver: Driver {
 
     init(_ context: LoopContext, configuration: ProducerConfiguration, buffer: Shared<SendBuffer>) {
         self.buffer = buffer
+        reporter = context.settings.reporter
         client = context.makeClient(createsTopics: true)
         producer = Producer(client: client, configuration: configuration)
         producer.externalBuffer = Producer.ExternalBuffer(
             isFull: { [weak self] in self?.isFull ?? false },
             release: { [weak self] bytes, error in self?.release(bytes: bytes, unhandledError: error) })
+        producer.onReport = { [reporter] topic, count, error in
+            let label = error == nil ? "kafka_producer_records_total" : "kafka_producer_failed_records_total"
+            reporter.count(label, ["topic": topic], by: count)
+        }
     }
 
     private var isTransactional: Bool { producer.configuration.transactionalId != nil }
@@ -44,16 +50,10 @@ final class ProducerDriver: Driver {
         }
     }
 
-    /// Replies when all records that were accepted so far are reported, with the first loss if there is one.
+    /// Replies when all records that were accepted so far are reported.
     func flush(_ reply: Reply<Void>) {
         collect()
-        producer.flush { [buffer] in
-            if let loss = buffer.withLock({ $0.firstLoss }) {
-                reply.resolve(.failure(loss))
-            } else {
-                reply.resolve(.success(()))
-            }
-        }
+        producer.flush { reply.resolve(.success(())) }
     }
 
     /// Aborts the transaction. It succeeds only if another transaction can follow.
@@ -94,9 +94,12 @@ final class ProducerDriver: Driver {
         if let unhandledError {
             var loss = KafkaError(unhandledError)
             loss.message = "an enqueued record was not written: \(loss.message)"
-            // Only a new transaction lets a failed producer take records again.
+            // Repeating a flush does not send the record again. Repeating a transaction does.
             loss.isRetriable = loss.isRetriable && isTransactional
             buffer.withLock { _ = $0.recordLoss(loss) }
+            if !isTransactional {
+                reporter.log(.error, "enqueued records were not written", ["error": "\(unhandledError)"])
+            }
         }
         let update = buffer.withLock { $0.release(bytes: bytes) }
         isFull = update.isFull

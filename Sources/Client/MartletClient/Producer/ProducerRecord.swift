@@ -1,12 +1,12 @@
-import Bytes
 public import FoundationEssentials
-import KafkaClientCore
-import KafkaMessages
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
 
 /// A record to be written. ``Topic`` makes them from typed keys and values.
 public struct ProducerRecord: Sendable {
     public var topic: String
-    /// Records with the same key go to the same partition, the one that Java's producer chooses (murmur2).
+    /// Records with the same key go to the same partition, which ``KafkaProducer/Configuration/partitioner`` chooses.
     public var key: [UInt8]?
     /// Nil is a tombstone, which deletes the key from a compacted topic.
     public var value: [UInt8]?
@@ -73,7 +73,15 @@ public struct RecordMetadata: Hashable, Sendable {
     public var timestamp: Date { Date(milliseconds: milliseconds) }
     private let milliseconds: Int64
 
-    init(_ core: KafkaClientCore.RecordMetadata) {
+    /// For the tests of code that handles results.
+    public init(topic: String, partition: Int, offset: Int64, timestamp: Date) {
+        self.topic = topic
+        self.partition = partition
+        self.offset = offset
+        milliseconds = timestamp.milliseconds ?? -1
+    }
+
+    init(_ core: MartletKafkaClientCore.RecordMetadata) {
         topic = core.partition.topic
         partition = Int(core.partition.partition)
         offset = core.offset

@@ -1,4 +1,4 @@
-import KafkaClientCore
+import MartletKafkaClientCore
 
 /// Admits the records of a `KafkaProducer`. Its tasks and its driver share this value under a lock.
 ///
@@ -15,7 +15,7 @@ import KafkaClientCore
 ///
 /// *Collected* covers the core's states *unrouted*, *batched* and *in flight*. `acks` defines what success promises.
 ///
-/// The buffer has states too. When it is `failed`, it refuses new records. In a transaction the core also becomes
+/// The buffer has states too. When its transaction has `failed`, it refuses new records. The core then becomes
 /// `stopped`, and does not send the records behind the failed one.
 ///
 /// After a crash the coordinator aborts an open transaction, with its reported records. If a broker crashes, collected
@@ -25,8 +25,7 @@ struct SendBuffer {
     /// any state but `closed` back to `open`.
     private enum State {
         case open
-        /// A record without a handler, or any record of a transaction, has failed for good (`firstLoss`). It may be
-        /// written all the same. Later records get this error.
+        /// A record of the transaction has failed for good (`firstLoss`). Later records get this error.
         case failed(refusal: KafkaError)
         /// The body of the producer's scope, or of its transaction, has ended. What was accepted still gets its result.
         case draining
@@ -72,9 +71,9 @@ struct SendBuffer {
     private var state = State.open
     /// The number of the newest transaction; nil without transactions.
     private var transaction: Int?
-    /// The error of the first lost record that had no handler; in a transaction, of the first of any. It outlasts the
-    /// state `failed`, because the last flush throws it.
-    private(set) var firstLoss: KafkaError?
+    /// The error of the first lost record that had no handler, until a flush has thrown it. In a transaction it is that of
+    /// the first of any, and stays.
+    private var firstLoss: KafkaError?
     /// `buffer.memory` in bytes. The last record that is accepted may exceed it.
     private let limit: Int
     /// Bytes of the staged and the collected records.
@@ -173,18 +172,20 @@ struct SendBuffer {
 
     // MARK: Changes of the state
 
-    /// Fails the producer, or its transaction. Returns the first loss, which is the cause of later ones.
+    /// Keeps a record's error for the next flush, and fails the transaction if there is one. Returns the first loss, which
+    /// in a transaction is the cause of later ones.
     @discardableResult
     mutating func recordLoss(_ error: KafkaError) -> KafkaError {
         if let firstLoss { return firstLoss }
         firstLoss = error
-        guard case .open = state else { return error }
-        // A later record is not at fault, so it gets another code. A transaction fails as a whole, with one error.
-        let refusal = transaction == nil ? KafkaError(.invalidState, error.message) : error
-        state = .failed(refusal: refusal)
-        refuseWaiters(with: refusal)
+        guard case .open = state, transaction != nil else { return error }
+        state = .failed(refusal: error)
+        refuseWaiters(with: error)
         return error
     }
+
+    /// The error for a flush to throw.
+    mutating func takeLoss() -> KafkaError? { transaction == nil ? firstLoss.take() : firstLoss }
 
     /// Fails a transaction that is still open because of an invalid record. Otherwise a caller that ignores the error
     /// would commit the transaction without that record.

@@ -1,5 +1,5 @@
-import KafkaClientCore
-import Records
+import MartletKafkaClientCore
+import MartletRecords
 
 /// Records on their way from tasks to the event loop. Keys and values are copied, so that the thread which has
 /// allocated them frees them.

@@ -1,11 +1,23 @@
-import AvroSchemas
 public import FoundationEssentials
-import SchemaCore
 
 /// Turns keys or values into bytes and back. See <doc:Serialization>.
 public struct Serde<Value: Sendable>: Sendable {
-    let serialize: @Sendable (Value, SerdeContext) async throws -> [UInt8]?
-    let deserialize: @Sendable ([UInt8]?, SerdeContext) async throws -> Value
+    private let serialize: @Sendable (Value, SerdeContext) async throws -> [UInt8]?
+    private let deserialize: @Sendable ([UInt8]?, SerdeContext) async throws -> Value
+
+    /// Returns the bytes of a key or a value, or nil for null. ``Topic`` calls this for both parts of a record.
+    ///
+    /// - Throws: what the format throws.
+    public func encode(_ value: Value, context: SerdeContext) async throws -> [UInt8]? {
+        try await serialize(value, context)
+    }
+
+    /// Reads a key or a value. Nil stands for null.
+    ///
+    /// - Throws: what the format throws.
+    public func decode(_ bytes: [UInt8]?, context: SerdeContext) async throws -> Value {
+        try await deserialize(bytes, context)
+    }
 }
 
 /// The record that a ``Serde`` works on.
@@ -14,17 +26,25 @@ public struct SerdeContext: Sendable {
     /// Whether it is about the key, and not the value.
     public let isKey: Bool
     public let headers: [Header]
+
+    var part: String { isKey ? "key" : "value" }
+
+    public init(topic: String, isKey: Bool, headers: [Header] = []) {
+        self.topic = topic
+        self.isKey = isKey
+        self.headers = headers
+    }
 }
 
 extension Serde {
-    /// A format of your own. What the closures throw becomes a ``KafkaError`` with the code `serialization`.
+    /// A format of your own. ``Topic`` turns what the closures throw into a ``KafkaError`` with the code `serialization`.
     public init(
         encode: @escaping @Sendable (Value, SerdeContext) async throws -> [UInt8],
         decode: @escaping @Sendable ([UInt8], SerdeContext) async throws -> Value
     ) {
         serialize = { try await encode($0, $1) }
         deserialize = { bytes, context in
-            guard let bytes else { throw PayloadError("it is null, which only Serde.optional allows") }
+            guard let bytes else { throw KafkaError(.serialization, "it is null, which only Serde.optional allows") }
             return try await decode(bytes, context)
         }
     }
@@ -46,8 +66,20 @@ extension Serde<String> {
     /// UTF-8. Other bytes are an error.
     public static var string: Self {
         Self(encode: { text, _ in Array(text.utf8) }) { bytes, _ in
-            guard let text = String(validating: bytes, as: UTF8.self) else { throw PayloadError("it is not UTF-8") }
+            guard let text = String(validating: bytes, as: UTF8.self) else {
+                throw KafkaError(.serialization, "it is not UTF-8")
+            }
             return text
+        }
+    }
+}
+
+extension Serde<Int64> {
+    /// Eight bytes, the most significant first, as Java's `LongSerializer` writes them.
+    public static var int64: Self {
+        Self(encode: { number, _ in withUnsafeBytes(of: number.bigEndian, Array.init) }) { bytes, _ in
+            guard bytes.count == 8 else { throw KafkaError(.serialization, "it has \(bytes.count) bytes, not 8") }
+            return Int64(bigEndian: bytes.withUnsafeBytes { $0.loadUnaligned(as: Int64.self) })
         }
     }
 }

@@ -3,11 +3,13 @@ public import FoundationEssentials
 /// A topic with the types of its keys and values.
 public struct Topic<Key: Sendable, Value: Sendable>: Sendable {
     public let name: String
-    private let key: Serde<Key>
-    private let value: Serde<Value>
+    public let keySerde: Serde<Key>
+    public let valueSerde: Serde<Value>
 
     public init(_ name: String, key: Serde<Key>, value: Serde<Value>) {
-        (self.name, self.key, self.value) = (name, key, value)
+        self.name = name
+        keySerde = key
+        valueSerde = value
     }
 
     /// Makes a record for this topic.
@@ -19,12 +21,12 @@ public struct Topic<Key: Sendable, Value: Sendable>: Sendable {
     {
         var context = SerdeContext(topic: name, isKey: true, headers: headers)
         do {
-            let key = try await self.key.serialize(key, context)
+            let key = try await keySerde.encode(key, context: context)
             context = SerdeContext(topic: name, isKey: false, headers: headers)
             return ProducerRecord(
-                topic: name, key: key, value: try await self.value.serialize(value, context), headers: headers,
+                topic: name, key: key, value: try await valueSerde.encode(value, context: context), headers: headers,
                 partition: partition, timestamp: timestamp)
-        } catch {
+        } catch  where !(error is CancellationError) {
             throw KafkaError(error, doing: "encoding a \(context.part) for \(name)")
         }
     }
@@ -36,10 +38,10 @@ public struct Topic<Key: Sendable, Value: Sendable>: Sendable {
     public func decode(_ record: ConsumerRecord) async throws -> (key: Key, value: Value) {
         var context = SerdeContext(topic: record.topic, isKey: true, headers: record.headers)
         do {
-            let key = try await key.deserialize(record.key, context)
+            let key = try await keySerde.decode(record.key, context: context)
             context = SerdeContext(topic: record.topic, isKey: false, headers: context.headers)
-            return (key, try await value.deserialize(record.value, context))
-        } catch {
+            return (key, try await valueSerde.decode(record.value, context: context))
+        } catch  where !(error is CancellationError) {
             throw KafkaError(error, doing: "decoding the \(context.part) of \(record)").with {
                 ($0.partition, $0.offset) = (record.topicPartition, record.offset)
             }
@@ -49,8 +51,7 @@ public struct Topic<Key: Sendable, Value: Sendable>: Sendable {
 
 extension KafkaError {
     fileprivate init(_ error: any Error, doing what: String) {
-        self =
-            error as? KafkaError ?? (error is CancellationError ? .cancelled : KafkaError(.serialization, "\(error)"))
+        self = error as? KafkaError ?? KafkaError(.serialization, "\(error)")
         message = "\(what): \(message)"
     }
 }

@@ -1,6 +1,6 @@
-import KafkaClientCore
-import KafkaMessages
 import MartletCollections
+import MartletKafkaClientCore
+import MartletKafkaMessages
 
 /// Works on a topic as on a queue, as a member of a share group (KIP-932). See <doc:Queues>.
 ///
@@ -35,24 +35,32 @@ public struct KafkaShareConsumer: Sendable {
 
         public func makeAsyncIterator() -> Self { self }
 
-        /// Waits for a record, also while brokers are away. It never returns nil.
+        /// Waits for a record, also while brokers are away. It returns nil only after ``KafkaShareConsumer/finish()``.
         ///
-        /// - Throws: `cancelled`, or a final error such as `authorization`.
+        /// - Throws: `CancellationError`, or a final error such as `authorization`.
         public func next(isolation: isolated (any Actor)? = #isolation) async throws -> Delivery? {
-            while true {
+            while !consumer.isFinished.withLock({ $0 }) {
                 if !Task.isCancelled, let (record, receipt) = consumer.queue.withLock({ $0.popFirst() }) {
                     return Delivery(record: record, receipt: receipt, driver: consumer.driver)
                 }
                 try await consumer.driver.call { $0.awaitRecords($1) }
             }
+            return nil
         }
     }
 
     let driver: DriverHandle<ShareDriver>
     let queue: ShareDriver.Queue
+    let isFinished = Shared(false)
 
     /// The records, in no order unless the group has one by key. More are fetched only when all are handed out and another is requested.
     public var deliveries: Deliveries { Deliveries(consumer: self) }
+
+    /// Ends ``deliveries`` for a graceful shutdown. The records in hand can still be acknowledged. Any thread may call it.
+    public func finish() {
+        isFinished.withLock { $0 = true }
+        driver.post { $0.finish() }
+    }
 
     /// Waits until the acknowledgements so far are durable. They are sent without this call, too.
     ///
@@ -81,16 +89,17 @@ extension KafkaClient {
             !topics.isEmpty && maximumRecords > 0, "a share consumer needs a topic, and a positive maximumRecords")
         for topic in topics { try require(topic: topic) }
         let queue = ShareDriver.Queue([])
-        let driver = try await DriverHandle.open(on: admin.driver.thread) {
+        let driver = DriverHandle(on: self.driver.thread) {
             ShareDriver($0, group: group, topics: topics, limit: maximumRecords, queue)
         }
+        try await driver.checkIsOpen()
         return try await withCleanUp {
             try await body(KafkaShareConsumer(driver: driver, queue: queue))
         } cleanUp: {
             do {
                 try await driver.finish(isUrgent: true) { driver, reply in driver.leave { reply(.success(())) } }
             } catch {
-                configuration.onWarning("closing a share consumer: \(error)")
+                reporter.log(.warning, "a consumer has not left its group", ["error": "\(error)"])
             }
             await driver.close()
         }

@@ -1,5 +1,6 @@
-import KafkaClientCore
+import MartletBytes
 import MartletCollections
+import MartletKafkaClientCore
 
 /// Fetches with the core's share consumer while a task waits.
 final class ShareDriver: Driver, ShareConsumerDelegate {
@@ -9,23 +10,30 @@ final class ShareDriver: Driver, ShareConsumerDelegate {
     private let client: Client
     private let queue: Queue
     private let limit: Int32
-    private let warn: (String) -> Void
+    private let reporter: Reporter
+    private var isFinished = false
     private var waiters: [Reply<Void>] = []
     private var failure: KafkaError?
     private var builder: FetchedChunk.Builder?
     private var receipts: [ShareReceipt] = []
 
     init(_ context: LoopContext, group: String, topics: [String], limit: Int, _ queue: Queue) {
-        (client, self.queue, self.limit, warn) = (
-            context.makeClient(), queue, Int32(clamping: limit), context.settings.warn
-        )
+        client = context.makeClient()
+        self.queue = queue
+        self.limit = Int32(clamping: limit)
+        reporter = context.settings.reporter
         consumer = ShareConsumer(client: client, group: group, topics: topics)
         consumer.delegate = self
     }
 
     func awaitRecords(_ reply: Reply<Void>) {
         waiters = waiters.filter(\.isAwaited) + [reply]
-        if failure != nil || !queue.withLock({ $0.isEmpty }) { wake() } else { consumer.demand = limit }
+        if isFinished || failure != nil || !queue.withLock({ $0.isEmpty }) { wake() } else { consumer.demand = limit }
+    }
+
+    func finish() {
+        isFinished = true
+        wake()
     }
 
     /// Withdraws the records that no task has taken, and leaves the group.
@@ -53,10 +61,13 @@ final class ShareDriver: Driver, ShareConsumerDelegate {
                 $0.append((ConsumerRecord(chunk: chunk, index: index), receipt))
             }
         }
+        reporter.count("kafka_consumer_records_total", ["topic": partition.topic], by: receipts.count)
         wake()
     }
 
-    func shareConsumer(_ consumer: ShareConsumer, warned error: ClientError) { warn("\(error)") }
+    func shareConsumer(_ consumer: ShareConsumer, warned error: ClientError) {
+        reporter.log(.warning, "a share consumer has a problem", ["error": "\(error)"])
+    }
 
     func shareConsumer(_ consumer: ShareConsumer, failed error: ClientError) {
         failure = failure ?? KafkaError(error)

@@ -1,11 +1,11 @@
-import FoundationEssentials
-import Runtime
+package import FoundationEssentials
+import MartletNetworking
 
 extension Date {
-    init(milliseconds: Int64) { self.init(timeIntervalSince1970: Double(milliseconds) / 1_000) }
+    package init(milliseconds: Int64) { self.init(timeIntervalSince1970: Double(milliseconds) / 1_000) }
 
     /// Nil for a time that a record cannot have.
-    var milliseconds: Int64? {
+    package var milliseconds: Int64? {
         timeIntervalSince1970 < 0 ? nil : Int64(exactly: (timeIntervalSince1970 * 1_000).rounded())
     }
 }
@@ -20,20 +20,20 @@ extension Duration {
 }
 
 extension Dictionary {
-    func mapKeys<Other>(_ transform: (Key) -> Other) -> [Other: Value] {
+    package func mapKeys<Other>(_ transform: (Key) -> Other) -> [Other: Value] {
         [Other: Value](map { (transform($0), $1) }) { $1 }
     }
 }
 
-func require(_ condition: Bool, _ problem: @autoclosure () -> String) throws(KafkaError) {
+package func require(_ condition: Bool, _ problem: @autoclosure () -> String) throws(KafkaError) {
     if !condition { throw KafkaError(.invalidArgument, problem()) }
 }
 
 /// Brokers check the characters.
-func require(topic: String) throws(KafkaError) {
+package func require(topic: String) throws(KafkaError) {
     try require((1...249).contains(topic.utf8.count), "the name of a topic has 1 to 249 characters")
 }
 
-func require(id: String, _ name: String) throws(KafkaError) {
+package func require(id: String, _ name: String) throws(KafkaError) {
     try require((1...Int(Int16.max)).contains(id.utf8.count), "\(name) must have 1 to 32,767 bytes")
 }

@@ -1,13 +1,11 @@
 public import FoundationEssentials
-import KafkaClientCore
-import KafkaProtocol
+package import MartletKafkaClientCore
+import MartletKafkaProtocol
 
-/// Why a call failed, and whether to repeat it. See <doc:Errors>.
+/// Why a call failed, and whether to repeat it. A cancelled call throws `CancellationError` instead. See <doc:Errors>.
 public struct KafkaError: LocalizedError, Equatable, Sendable, CustomStringConvertible {
     /// The kind of an error.
     public enum Code: Sendable {
-        /// The task was cancelled.
-        case cancelled
         /// The scope of the client, producer, consumer or transaction has ended.
         case closed
         /// A setting or an argument is wrong.
@@ -31,7 +29,7 @@ public struct KafkaError: LocalizedError, Equatable, Sendable, CustomStringConve
         case partitionsLost
         /// A record of a share group was acknowledged too late, and is delivered again.
         case lockLost
-        /// Another producer has the transactional id, or the transaction has timed out.
+        /// Another producer has the transactional id, or the transaction has timed out. Or another member has the instance id.
         case fenced
         /// The transaction failed for a passing reason.
         case transactionAborted
@@ -62,7 +60,6 @@ public struct KafkaError: LocalizedError, Equatable, Sendable, CustomStringConve
     public var description: String { isInDoubt ? "\(message) (it may have taken effect)" : message }
     public var errorDescription: String? { description }
 
-    static let cancelled = KafkaError(.cancelled, "the task was cancelled")
     static let closed = KafkaError(.closed, "it was used after the end of the with… call that it came from")
 
     /// For a ``Serde`` of your own, and for tests of error handling.
@@ -71,7 +68,7 @@ public struct KafkaError: LocalizedError, Equatable, Sendable, CustomStringConve
         isRetriable = code == .unavailable || code == .transactionAborted
     }
 
-    init(_ error: ClientError) {
+    package init(_ error: ClientError) {
         self.init(Code(error), error.message)
         isInDoubt = error.isInDoubt
         if case .broker(let code) = error.code { brokerError = "\(code)" }
@@ -108,7 +105,9 @@ extension KafkaError.Code {
             case .broker(.topicAlreadyExists): .topicExists
             case .broker(.invalidTopicException): .invalidArgument
             case .broker(.offsetOutOfRange), .logTruncated: .offsetOutOfRange
-            case .broker(.producerFenced), .broker(.invalidProducerEpoch), .broker(.invalidProducerIdMapping): .fenced
+            case .broker(.producerFenced), .broker(.invalidProducerEpoch), .broker(.invalidProducerIdMapping),
+                .broker(.fencedInstanceId), .broker(.unreleasedInstanceId):
+                .fenced
             case .broker: error.isRetriable ? .unavailable : .rejected
             }
     }

@@ -1,7 +1,6 @@
-import Bytes
 public import FoundationEssentials
-import KafkaClientCore
-import Runtime
+package import MartletBytes
+import MartletKafkaClientCore
 
 /// One partition of a topic. Partitions are numbered from 0.
 public struct TopicPartition: Hashable, Comparable, Sendable, CustomStringConvertible {
@@ -10,9 +9,9 @@ public struct TopicPartition: Hashable, Comparable, Sendable, CustomStringConver
 
     public init(_ topic: String, _ partition: Int) { (self.topic, self.partition) = (topic, partition) }
 
-    init(_ core: CorePartition) { self.init(core.topic, Int(core.partition)) }
+    package init(_ core: CorePartition) { self.init(core.topic, Int(core.partition)) }
 
-    var core: CorePartition { CorePartition(topic: topic, partition: Int32(clamping: partition)) }
+    package var core: CorePartition { CorePartition(topic: topic, partition: Int32(clamping: partition)) }
 
     /// As in Kafka's logs: `orders-3`.
     public var description: String { "\(topic)-\(partition)" }
@@ -22,7 +21,7 @@ public struct TopicPartition: Hashable, Comparable, Sendable, CustomStringConver
     }
 }
 
-typealias CorePartition = Bytes.TopicPartition
+package typealias CorePartition = MartletBytes.TopicPartition
 
 /// A place in a partition.
 public enum Position: Hashable, Sendable {

@@ -1,10 +1,10 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaProtocol
-import Mirroring
-import Runtime
-import ServerAdmin
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletMirroring
+import MartletRuntime
+import MartletServerAdmin
 
 /// The offsets of groups, translated by what is committed of the tables.
 extension ExportRound {

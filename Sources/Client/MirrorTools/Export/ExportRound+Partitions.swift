@@ -1,6 +1,6 @@
-import Bytes
-import KafkaClientCore
-import Mirroring
+import MartletBytes
+import MartletKafkaClientCore
+import MartletMirroring
 
 /// Whether a partition can be mirrored, and from where.
 extension ExportRound {

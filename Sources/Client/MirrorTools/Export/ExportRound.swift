@@ -1,10 +1,10 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaProtocol
+import MartletAdminCore
+import MartletBytes
 import MartletConfiguration
-import Mirroring
-import ServerAdmin
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletMirroring
+import MartletServerAdmin
 
 /// One round of an export: it surveys both clusters, creates and aligns the mirrored topics, hands new partitions to the exporter, and commits
 /// the offsets of groups. No topic of the target is changed before it is known to have only this mirror's records.

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaClientCore
-import KafkaProtocol
-import Mirroring
-import Runtime
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletMirroring
+import MartletRuntime
 
 /// One transaction at the target: records, and the entries of the journal that say where they are.
 ///

@@ -1,4 +1,4 @@
-import KafkaClientCore
+import MartletKafkaClientCore
 
 /// What keeps an export from going on as it is.
 enum ExportTrouble: Error {

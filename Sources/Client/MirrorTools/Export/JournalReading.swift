@@ -1,7 +1,7 @@
-import Bytes
-import KafkaClientCore
-import Mirroring
-import PlainText
+import MartletBytes
+import MartletKafkaClientCore
+import MartletMirroring
+import MartletPlainText
 
 /// Reads the tables of an export from its journal. It reads only while somebody holds it.
 final class JournalReading {

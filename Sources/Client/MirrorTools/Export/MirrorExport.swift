@@ -1,11 +1,11 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import Metadata
-import Mirroring
-import PlainText
-import Runtime
-import TextFormats
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletMetadata
+import MartletMirroring
+import MartletPlainText
+import MartletRuntime
+import MartletTextFormats
 
 /// `mirror run` into a cluster that is not Martlet. A `RecordExporter` mirrors the records, and `ExportRound`s keep all else in line.
 package final class MirrorExport {

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaClientCore
-import KafkaProtocol
-import Mirroring
-import Records
-import Runtime
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletMirroring
+import MartletRecords
+import MartletRuntime
 
 /// Mirrors the committed records of partitions into another cluster. While one transaction is written, the next one's records are read.
 ///

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaClientCore
-import Mirroring
+import MartletBytes
+import MartletKafkaClientCore
+import MartletMirroring
 
 /// The comparison of one partition: what is left to read on each side, and the source's offsets of the mirrored topic's records.
 final class PartitionCheck {

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaClientCore
-import KafkaProtocol
-import Mirroring
-import PlainText
-import Runtime
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletMirroring
+import MartletPlainText
+import MartletRuntime
 
 /// Reads partitions and their mirrors side by side, a few at a time, and holds back the side that is ahead.
 final class Verification: ConsumerDelegate {

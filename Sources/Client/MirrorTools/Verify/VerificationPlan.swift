@@ -1,12 +1,12 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaMessages
+import MartletAdminCore
+import MartletBytes
 import MartletConfiguration
-import Mirroring
-import PlainText
-import ServerAdmin
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletMirroring
+import MartletPlainText
+import MartletServerAdmin
 
 /// Finds out which partitions `mirror verify` compares and how far, and has them compared.
 package final class VerificationPlan {

@@ -1,7 +1,7 @@
-import Bytes
-import Mirroring
-import PlainText
-import TextFormats
+import MartletBytes
+import MartletMirroring
+import MartletPlainText
+import MartletTextFormats
 
 /// What `mirror verify` has found.
 package struct VerificationReport {

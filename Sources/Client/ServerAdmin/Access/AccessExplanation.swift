@@ -1,8 +1,8 @@
-import Admin
-import Authorization
-import Bytes
-import Metadata
-import TextFormats
+import MartletAdminCore
+import MartletAuthorization
+import MartletBytes
+import MartletMetadata
+import MartletTextFormats
 
 /// Whether somebody may do something, and why.
 package struct AccessExplanation {

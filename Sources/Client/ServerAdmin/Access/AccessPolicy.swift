@@ -1,10 +1,10 @@
-import Admin
-import Authorization
-import Bytes
-import KafkaClientCore
+import MartletAdminCore
+import MartletAuthorization
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import TextFormats
+import MartletKafkaClientCore
+import MartletMetadata
+import MartletTextFormats
 
 /// The rules of a cluster, with the settings of its first broker.
 package struct AccessPolicy {

@@ -1,9 +1,9 @@
-import Admin
-import Authorization
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAdminCore
+import MartletAuthorization
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// Reads and changes ACLs.
 public struct AclAdmin {

@@ -1,13 +1,13 @@
-import Admin
-import Bytes
-import Cryptography
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import PlainText
-import SASL
-import TextFormats
+import MartletAdminCore
+import MartletBytes
+import MartletCryptography
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPlainText
+import MartletSASL
+import MartletTextFormats
 
 /// Reads and changes the users who log in with a password.
 public struct UserAdmin {

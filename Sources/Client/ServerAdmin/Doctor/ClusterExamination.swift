@@ -1,11 +1,11 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
+import MartletAdminCore
+import MartletBytes
 import MartletConfiguration
-import Runtime
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
 
 /// Collects the facts about a cluster for a diagnosis, with one request after another. Facts whose request fails stay
 /// unknown.

@@ -1,10 +1,10 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// The facts about a running cluster, as seen by a client.
 package struct ClusterFacts: Sendable {

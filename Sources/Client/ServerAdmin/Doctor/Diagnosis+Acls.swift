@@ -1,9 +1,9 @@
-import Admin
-import Authorization
-import Bytes
-import Metadata
-import PlainText
-import Runtime
+import MartletAdminCore
+import MartletAuthorization
+import MartletBytes
+import MartletMetadata
+import MartletPlainText
+import MartletRuntime
 
 extension Diagnosis {
     mutating func examineAcls(of cluster: ClusterFacts) {

@@ -1,5 +1,5 @@
-import KafkaMessages
-import PlainText
+import MartletKafkaMessages
+import MartletPlainText
 
 /// Checks of the backup in an object store.
 extension Diagnosis {

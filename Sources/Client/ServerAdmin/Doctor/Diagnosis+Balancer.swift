@@ -1,5 +1,5 @@
-import KafkaMessages
-import PlainText
+import MartletKafkaMessages
+import MartletPlainText
 
 /// Shows the balancer's plan.
 extension Diagnosis {

@@ -1,5 +1,5 @@
-import Admin
-import PlainText
+import MartletAdminCore
+import MartletPlainText
 
 /// Checks of what the brokers of a cluster say about etcd.
 extension Diagnosis {

@@ -1,5 +1,5 @@
-import Admin
-import TextFormats
+import MartletAdminCore
+import MartletTextFormats
 
 /// A problem, and what to do about it.
 package struct Finding: Sendable, Equatable {

@@ -1,8 +1,8 @@
-import Admin
-import KafkaClientCore
-import KafkaMessages
-import Mirroring
-import Runtime
+import MartletAdminCore
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletMirroring
+import MartletRuntime
 
 /// Sends commands to the mirrors of Martlet's brokers.
 public struct MirrorAdmin {

@@ -1,8 +1,8 @@
-import Admin
-import KafkaMessages
-import Mirroring
-import PlainText
-import TextFormats
+import MartletAdminCore
+import MartletKafkaMessages
+import MartletMirroring
+import MartletPlainText
+import MartletTextFormats
 
 extension MirroredTopicStatus {
     package var isPromoted: Bool { partitions.allSatisfy { $0.mirroringState == .promoted } }

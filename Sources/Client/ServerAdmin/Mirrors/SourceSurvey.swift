@@ -1,11 +1,11 @@
-import Admin
-import Authorization
-import Bytes
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Mirroring
+import MartletAdminCore
+import MartletAuthorization
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletMirroring
 
 /// What a mirror reads from its source, and so do the commands that mirror or compare topics.
 public struct SourceSurvey {

@@ -1,7 +1,7 @@
-import Bytes
-import RegistryProtocol
-import SchemaClient
-import TextFormats
+import MartletBytes
+import MartletRegistryProtocol
+import MartletSchemaClient
+import MartletTextFormats
 
 /// Finds the encoders for decoded records, which name their schemas in `keySchema` and `valueSchema`.
 ///

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaClientCore
-import Records
-import RegistryProtocol
-import SchemaRegistry
-import TextFormats
+import MartletBytes
+import MartletKafkaClientCore
+import MartletRecords
+import MartletRegistryProtocol
+import MartletSchemaRegistry
+import MartletTextFormats
 
 extension [UInt8] {
     /// Appends a record as the JSON object that `RecordParser` reads.

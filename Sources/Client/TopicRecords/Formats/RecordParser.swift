@@ -1,10 +1,10 @@
-import KafkaClientCore
-import KafkaMessages
-import Records
-import RegistryProtocol
-import SchemaCore
-import SchemaRegistry
-import TextFormats
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletRecords
+import MartletRegistryProtocol
+import MartletSchemaCore
+import MartletSchemaRegistry
+import MartletTextFormats
 
 /// Why a line of the input is not a valid record.
 package struct LineError: Error, Equatable, CustomStringConvertible {

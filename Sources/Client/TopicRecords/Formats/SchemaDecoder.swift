@@ -1,13 +1,13 @@
-import AvroSchemas
-import Bytes
-import KafkaClientCore
-import ProtobufSchemas
-import Records
-import RegistryProtocol
-import SchemaClient
-import SchemaCore
-import SchemaRegistry
-import TextFormats
+import MartletAvroSchemas
+import MartletBytes
+import MartletKafkaClientCore
+import MartletProtobufSchemas
+import MartletRecords
+import MartletRegistryProtocol
+import MartletSchemaClient
+import MartletSchemaCore
+import MartletSchemaRegistry
+import MartletTextFormats
 
 /// A key or a value that was decoded by its schema.
 package struct DecodedPart {

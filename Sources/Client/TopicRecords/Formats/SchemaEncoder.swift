@@ -1,9 +1,9 @@
-import ProtobufSchemas
-import RegistryProtocol
-import SchemaClient
-import SchemaCore
-import SchemaRegistry
-import TextFormats
+import MartletProtobufSchemas
+import MartletRegistryProtocol
+import MartletSchemaClient
+import MartletSchemaCore
+import MartletSchemaRegistry
+import MartletTextFormats
 
 /// Turns JSON that a person wrote into a key or a value, as a serializer with the same schema would write it.
 package struct SchemaEncoder: Sendable {

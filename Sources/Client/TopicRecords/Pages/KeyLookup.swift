@@ -1,6 +1,6 @@
-import Admin
-import Bytes
-import KafkaClientCore
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
 
 /// Finds the latest committed record of a key: within a partition the last one, among partitions the one with the latest time.
 ///

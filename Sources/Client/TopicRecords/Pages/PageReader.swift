@@ -1,8 +1,8 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import Runtime
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletRuntime
 
 /// Reads the oldest or the newest records of some partitions. It first chooses them by their times and sizes, and then reads
 /// those, so that it never holds records that are not on the page.

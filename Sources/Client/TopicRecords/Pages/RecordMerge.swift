@@ -1,5 +1,5 @@
-import Bytes
-import KafkaClientCore
+import MartletBytes
+import MartletKafkaClientCore
 
 /// Chooses the oldest or the newest records of several partitions by time, and keeps the order within each. It says what has to
 /// be read, in windows that double, because compaction, transactions and filters leave unknown gaps.

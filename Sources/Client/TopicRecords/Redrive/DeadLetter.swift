@@ -1,7 +1,7 @@
-import Bytes
-import KafkaClientCore
-import KafkaMessages
-import Records
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletRecords
 
 /// A dead letter (KIP-1191), and what has become of it in one step of a redrive.
 struct DeadLetter {

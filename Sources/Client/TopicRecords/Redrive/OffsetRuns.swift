@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// A set of offsets as text: the lengths of its gaps and runs in Elias's gamma code, in Base64.
 ///

@@ -1,9 +1,9 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaProtocol
-import Runtime
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletRuntime
 
 /// Reads the records of dead letters that have no copy. Each such letter becomes ready, gone or failed.
 final class OriginalReader {

@@ -1,10 +1,10 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
-import Records
-import TextFormats
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
+import MartletTextFormats
 
 /// Writes the records behind a share group's dead letters to their topics again, in steps. A redrive *in place*
 /// writes nothing, and has the group get the originals again.

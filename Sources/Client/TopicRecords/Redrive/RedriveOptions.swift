@@ -1,6 +1,6 @@
-import Admin
-import Bytes
-import KafkaMessages
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaMessages
 
 /// Which dead letters a redrive sends back, and how many at a time.
 package struct RedriveOptions {

@@ -1,4 +1,4 @@
-import KafkaClientCore
+import MartletKafkaClientCore
 
 /// Which of a group's letters in one partition of the dead-letter topic were sent back. It does no I/O.
 ///

@@ -1,11 +1,11 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Records
-import Runtime
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
+import MartletRuntime
 
 /// One step of a `Redrive`: it reads letters, finds their records, sends them, and stores which ones were acknowledged.
 ///
@@ -218,7 +218,7 @@ final class RedriveStep {
                 }
             }
             // An error that is not about a single record would meet each further request, perhaps after a long wait.
-            guard let error = errors.values.first(where: { !$0.isAboutEndedLock }) else {
+            guard let error = errors.values.first(where: { !$0.isAboutSingleRecord }) else {
                 return redeliver(rest, in: partition, completion: completion)
             }
             for record in rest { setState(of: record, to: .failed(error)) }

@@ -1,9 +1,9 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
-import Records
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
 
 /// Which records their topics would refuse, for a dry run. It knows the user's permission to write and, if the user may read a
 /// topic's settings, its size limits and its need for keys. It does not know schemas.

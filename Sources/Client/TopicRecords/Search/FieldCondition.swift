@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// `FIELD=VALUE` for JSON, as in `user.id=7` and `items[0].sku=A7`.
 ///

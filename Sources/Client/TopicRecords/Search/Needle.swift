@@ -1,6 +1,6 @@
-import CMartletSystem
+import CMartletLinux
 import Glibc
-import TextFormats
+import MartletTextFormats
 
 /// Bytes that are searched for.
 struct Needle {

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaClientCore
-import Records
-import RegistryProtocol
-import SchemaRegistry
-import TextFormats
+import MartletBytes
+import MartletKafkaClientCore
+import MartletRecords
+import MartletRegistryProtocol
+import MartletSchemaRegistry
+import MartletTextFormats
 
 /// Conditions that a record has to meet, all of them. Keys and values are compared as bytes and, if they name a schema, decoded.
 package final class RecordFilter {

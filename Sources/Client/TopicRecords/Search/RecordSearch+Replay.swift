@@ -1,7 +1,7 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import Records
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletRecords
 
 extension RecordSearch {
     /// What one step of a replay has done.

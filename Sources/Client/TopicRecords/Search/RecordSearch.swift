@@ -1,10 +1,10 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaProtocol
-import Runtime
-import TextFormats
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletRuntime
+import MartletTextFormats
 
 /// Finds the records of a selection that match a filter, in steps of bounded time. The partition of the filter's key comes first.
 package final class RecordSearch {

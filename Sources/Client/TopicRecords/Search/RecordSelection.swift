@@ -1,7 +1,7 @@
-import Admin
-import Bytes
-import KafkaClientCore
-import TextFormats
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletTextFormats
 
 /// A part of a topic, as offsets.
 package struct RecordSelection: Equatable, Sendable {

@@ -1,10 +1,10 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// CreateTopics, versions 2 to 7. Since version 4, -1 stands for the broker's default numbers of partitions and
 /// replicas. Version 5 added flexible encoding, and the topic's configuration in the response; 6 quota errors; 7 topic

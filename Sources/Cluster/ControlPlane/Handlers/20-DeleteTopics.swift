@@ -1,11 +1,11 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Partitions
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
 
 /// DeleteTopics, versions 1 to 6. Version 4 added flexible encoding; 5 error messages; 6 topic IDs.
 enum DeleteTopicsHandler {

@@ -1,10 +1,10 @@
-import Authorization
-import BrokerCore
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Runtime
+import MartletAuthorization
+import MartletBrokerCore
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
 
 /// DescribeAcls, versions 1 to 3. Version 2 added flexible encoding; 3 users as resources. With a tagged field that
 /// Kafka does not have, a client can ask instead for the rules that would allow what this broker has observed. With

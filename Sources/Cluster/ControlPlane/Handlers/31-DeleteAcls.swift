@@ -1,8 +1,8 @@
-import BrokerCore
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletBrokerCore
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// DeleteAcls, versions 1 to 3. Version 2 added flexible encoding; 3 users as resources.
 enum DeleteAclsHandler {

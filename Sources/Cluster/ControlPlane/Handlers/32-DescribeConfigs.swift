@@ -1,12 +1,12 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletLogging
-import Metadata
+import MartletMetadata
 
 /// DescribeConfigs, versions 1 to 4. Version 1 added sources and synonyms; 3 types and documentation; 4 flexible
 /// encoding.

@@ -1,8 +1,8 @@
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// AlterConfigs, versions 0 to 2. Version 2 added flexible encoding. Settings that the request does not name go back to
 /// their defaults.

@@ -1,10 +1,10 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// CreatePartitions, versions 0 to 3. Version 2 added flexible encoding; 3 quota errors.
 enum CreatePartitionsHandler {

@@ -1,11 +1,11 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Runtime
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
 
 /// CreateDelegationToken, versions 1 to 3. Version 2 added flexible encoding; 3 tokens for other users (KIP-373).
 enum CreateDelegationTokenHandler {

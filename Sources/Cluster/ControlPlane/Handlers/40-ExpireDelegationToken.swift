@@ -1,8 +1,8 @@
-import BrokerCore
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Runtime
+import MartletBrokerCore
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
 
 /// ExpireDelegationToken, versions 1 and 2. Version 2 added flexible encoding.
 enum ExpireDelegationTokenHandler {

@@ -1,11 +1,11 @@
-import Authorization
-import BrokerCore
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
 import MartletCollections
 import MartletConfiguration
-import Metadata
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// DescribeDelegationToken, versions 1 to 3. Version 2 added flexible encoding; 3 the requester. The response has the
 /// HMACs, so a principal that may describe a token can log in with it.

@@ -1,9 +1,9 @@
-import Authorization
-import BrokerCore
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// ElectLeaders, versions 0 to 2. Version 1 added the type of election, and an error for the whole response; 2 flexible
 /// encoding.

@@ -1,11 +1,11 @@
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletLogging
-import Metadata
+import MartletMetadata
 
 /// IncrementalAlterConfigs, versions 0 and 1. Version 1 added flexible encoding. Changed levels of loggers last until
 /// the process ends.

@@ -1,9 +1,9 @@
-import Authorization
-import BrokerCore
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// AlterClientQuotas, versions 0 and 1. Version 1 added flexible encoding.
 enum AlterClientQuotasHandler {

@@ -1,12 +1,12 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
 import MartletCollections
-import Metadata
-import SASL
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletSASL
 
 /// DescribeUserScramCredentials, version 0. A request without users requests all.
 enum DescribeUserScramCredentialsHandler {

@@ -1,12 +1,12 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Partitions
-import Runtime
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// DescribeQuorum, versions 0 to 2. Version 1 added times of replicas; 2 directories, addresses and error messages.
 ///

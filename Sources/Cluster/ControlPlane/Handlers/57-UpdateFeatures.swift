@@ -1,9 +1,9 @@
-import Authorization
-import BrokerCore
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// UpdateFeatures, versions 0 to 2. Version 1 added types of upgrade, and requests that only validate; 2 removed the
 /// rows for each feature from the response.

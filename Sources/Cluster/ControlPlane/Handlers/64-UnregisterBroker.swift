@@ -1,9 +1,9 @@
-import Authorization
-import BrokerCore
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// UnregisterBroker, version 0.
 enum UnregisterBrokerHandler {

@@ -1,10 +1,10 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// ListConfigResources, versions 0 and 1. Version 0 lists client metrics only; version 1 lists the requested types, or
 /// all types if none is named.

@@ -1,7 +1,7 @@
-import Controller
-import KafkaMessages
-import KafkaProtocol
 import MartletConfiguration
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletLogging
 
 /// The levels of this process's loggers, with Kafka's names for them. `root` is the level of loggers that have none of

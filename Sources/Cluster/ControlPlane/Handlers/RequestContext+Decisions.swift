@@ -1,10 +1,10 @@
-import BrokerCore
-import Bytes
-import Controller
-import KafkaProtocol
-import Metadata
-import Quotas
-import Runtime
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletQuotas
+import MartletRuntime
 
 extension RequestContext {
     /// Submits a change to the controller, and responds when every shard has applied the change.

@@ -1,8 +1,8 @@
-import Authorization
-import BrokerCore
-import Controller
-import KafkaMessages
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletController
+import MartletKafkaMessages
+import MartletMetadata
 
 /// The row for one resource in a request that changes settings, or in its response.
 protocol SettingsRow: Sendable {

@@ -1,11 +1,11 @@
-import BrokerCore
-import Bytes
-import Controller
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Runtime
-import TLS
+import MartletController
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
+import MartletTLS
 
 /// Whether this broker's listeners could use changed `ssl.*` settings. Stored ones that they cannot use would keep it
 /// from starting again.

@@ -1,10 +1,10 @@
-import BrokerCore
-import Bytes
-import EtcdStore
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
+import MartletEtcdStore
 import MartletLogging
-import Metadata
-import Runtime
+import MartletMetadata
+import MartletRuntime
 
 /// A broker's duties in its cluster: fencing dead brokers, and background maintenance.
 final class ClusterMaintenance {

@@ -1,12 +1,12 @@
-import BrokerCore
-import Bytes
-import Controller
-import EtcdGateway
-import EtcdStore
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletEtcdGateway
+import MartletEtcdStore
+import MartletKafkaProtocol
 import MartletLogging
-import Metadata
-import Runtime
+import MartletMetadata
+import MartletRuntime
 
 /// The parts that make a broker a member of a cluster.
 final class ClusterMember {

@@ -1,11 +1,11 @@
-import BrokerCore
-import Bytes
-import EtcdStore
-import KafkaConnections
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
+import MartletEtcdStore
+import MartletKafkaConnections
 import MartletLogging
-import Metadata
-import Runtime
+import MartletMetadata
+import MartletRuntime
 
 /// Watches the other brokers of the cluster by connections. If one cannot be reached any more, this broker says so in etcd;
 /// when a second broker says the same, the process of that broker has ended.

@@ -1,8 +1,8 @@
-import BrokerCore
-import Bytes
-import EtcdStore
+import MartletBrokerCore
+import MartletBytes
+import MartletEtcdStore
 import MartletLogging
-import Runtime
+import MartletRuntime
 
 /// Detects that etcd has not responded for the length of a lease, and then reports to the shards which followers still
 /// fetch.

@@ -1,10 +1,10 @@
-import BugInjection
-import Bytes
-import Files
-import LogStorage
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Partitions
+import MartletMetadata
+import MartletPartitions
 
 /// The log directories in which this start of the broker finds the replicas of the last run, by their ids.
 struct KeptReplicas: Sendable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Decides which brokers are dead because their leases have ended.
 ///

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Decides when this broker runs background maintenance: preferred leaders, steps of reassignments and the like.
 ///

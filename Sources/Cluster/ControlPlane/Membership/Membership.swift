@@ -1,13 +1,13 @@
-import BrokerCore
-import Bytes
-import Controller
-import EtcdStore
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
+import MartletController
+import MartletEtcdStore
+import MartletKafkaProtocol
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// This broker's place in its cluster.
 ///

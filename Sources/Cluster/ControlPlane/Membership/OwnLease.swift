@@ -1,4 +1,4 @@
-import EtcdStore
+import MartletEtcdStore
 
 /// Keeps the key in etcd by which the others know that this broker is alive.
 ///

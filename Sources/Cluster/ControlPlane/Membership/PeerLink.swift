@@ -1,8 +1,8 @@
-import Bytes
-import KafkaConnections
+import MartletBytes
+import MartletKafkaConnections
 import MartletLogging
-import Metadata
-import Runtime
+import MartletMetadata
+import MartletRuntime
 
 /// A connection to another broker that shows when that broker's process ends, when its machine refuses to talk, and what it knows of
 /// the cluster.
@@ -91,7 +91,8 @@ final class PeerLink {
 
     private func connect(to address: SocketAddress) {
         guard !isClosed else { return }
-        var options = securer.options(for: peer.address.host)
+        var options = ConnectionOptions()
+        options.secureTransport = securer.secureTransport(for: peer.address.host)
         options.idleTimeout = nil
         attempt = loop.connect(to: address, timeout: PeerLink.connectTimeout, options: options) { [weak self] result in
             guard let self else { return nil }
@@ -101,7 +102,7 @@ final class PeerLink {
                 let link = SecuredLink(connection, securer, handler: self)
                 self.connection = link
                 handle(.opened)
-                return link
+                return FrameForwarder(to: link)
             case .failure(let error):
                 if !error.isRefused { self.address = nil }
                 handle(error.isRefused ? .refused : .failed)

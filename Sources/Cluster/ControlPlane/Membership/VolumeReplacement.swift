@@ -1,14 +1,14 @@
-import BrokerCore
-import Bytes
-import Controller
-import Files
-import KafkaConnections
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
+import MartletController
+import MartletFiles
+import MartletKafkaConnections
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// Holds back the start of a broker whose log directories were all replaced by empty ones, until it can fetch each of its partitions
 /// from a running leader. Until then the metadata is not changed, so the old directories can still be mounted.

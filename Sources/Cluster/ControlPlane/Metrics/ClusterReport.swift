@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
+import MartletMetadata
 import MartletMetrics
-import Metadata
-import Partitions
+import MartletPartitions
 
 /// The control plane's metrics.
 struct ClusterReport: Sendable {

@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// Counts what has happened to replicas since this broker was started.
 struct ReplicaEvents: Sendable, Equatable {

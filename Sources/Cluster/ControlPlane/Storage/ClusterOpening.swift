@@ -1,13 +1,13 @@
-import BrokerCore
-import Bytes
-import EtcdGateway
-import EtcdStore
-import Files
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
+import MartletEtcdGateway
+import MartletEtcdStore
+import MartletFiles
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// Opens the metadata of a cluster, which is in etcd. As long as etcd is unreachable, the start waits for it.
 struct ClusterOpening {

@@ -1,9 +1,9 @@
-import BrokerCore
-import EtcdGateway
-import EtcdStore
+import MartletBrokerCore
+import MartletEtcdGateway
+import MartletEtcdStore
 import MartletLogging
-import Metadata
-import Runtime
+import MartletMetadata
+import MartletRuntime
 
 /// The metadata of a cluster in etcd, as this broker follows it.
 final class ClusterStore {

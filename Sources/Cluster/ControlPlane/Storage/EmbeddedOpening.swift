@@ -1,13 +1,13 @@
-import BrokerCore
-import Bytes
-import EmbeddedStore
-import Files
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
+import MartletEmbeddedStore
+import MartletFiles
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// Opens the metadata of a broker that is alone: a journal in one of its log directories.
 struct EmbeddedOpening {

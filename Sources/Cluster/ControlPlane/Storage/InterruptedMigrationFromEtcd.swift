@@ -1,11 +1,11 @@
-import BrokerCore
-import Bytes
-import EtcdGateway
-import EtcdStore
-import Files
+import MartletBrokerCore
+import MartletBytes
+import MartletEtcdGateway
+import MartletEtcdStore
+import MartletFiles
 import MartletLogging
-import Metadata
-import Runtime
+import MartletMetadata
+import MartletRuntime
 
 /// Finishes, at the next start, a return of the metadata from etcd that was interrupted.
 struct InterruptedMigrationFromEtcd {

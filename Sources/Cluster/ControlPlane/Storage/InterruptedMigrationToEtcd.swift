@@ -1,9 +1,9 @@
-import BrokerCore
-import EmbeddedStore
-import EtcdGateway
+import MartletBrokerCore
+import MartletEmbeddedStore
+import MartletEtcdGateway
 import MartletLogging
-import Metadata
-import Runtime
+import MartletMetadata
+import MartletRuntime
 
 /// Follows the metadata of a broker that was alone to etcd, at a later start. If the move was interrupted, it is finished.
 struct InterruptedMigrationToEtcd {

@@ -1,11 +1,11 @@
-import Bytes
-import EtcdStore
-import Files
-import LogStorage
+import MartletBytes
 import MartletCollections
 import MartletConfiguration
-import Metadata
-import Mirroring
+import MartletEtcdStore
+import MartletFiles
+import MartletLogStorage
+import MartletMetadata
+import MartletMirroring
 
 /// The file in a log directory with the broker's copy of the cluster's metadata. It has credentials, so only its owner may read it.
 /// All calls block.

@@ -1,11 +1,11 @@
-import BrokerCore
-import EtcdStore
-import Files
-import LogStorage
+import MartletBrokerCore
+import MartletEtcdStore
+import MartletFiles
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// Keeps the committed metadata of a cluster, and the newest entry of its log, in each log directory. Both are encoded and written on
 /// the metadata's thread. Only a stop waits for that, and the removal of a tiered log's segments. A directory that cannot be

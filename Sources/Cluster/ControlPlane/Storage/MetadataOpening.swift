@@ -1,15 +1,15 @@
-import BrokerCore
-import Bytes
-import Controller
-import EmbeddedStore
-import EtcdGateway
-import Files
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
+import MartletController
+import MartletEmbeddedStore
+import MartletEtcdGateway
+import MartletFiles
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// Reads the metadata at the start of a broker, and compares the log directories with it. Nothing is changed before the
 /// comparison has succeeded, so a refused start leaves metadata and directories as they were.

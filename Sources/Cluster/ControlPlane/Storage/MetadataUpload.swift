@@ -1,11 +1,11 @@
-import BrokerCore
-import Bytes
-import EtcdGateway
-import EtcdStore
+import MartletBrokerCore
+import MartletBytes
+import MartletEtcdGateway
+import MartletEtcdStore
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// Brings the metadata of a broker that was alone into etcd, after its journal has ended. That may be repeated after a crash at
 /// any moment: the log in etcd begins only once.

@@ -1,15 +1,15 @@
-import BrokerCore
-import Bytes
-import Controller
-import EmbeddedStore
-import EtcdGateway
-import EtcdStore
-import Files
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletEmbeddedStore
+import MartletEtcdGateway
+import MartletEtcdStore
+import MartletFiles
+import MartletKafkaProtocol
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// Turns the last broker of a cluster into one that is alone, while it serves: its metadata moves from etcd into a log directory.
 ///

@@ -1,15 +1,15 @@
-import BrokerCore
-import Bytes
-import Controller
-import EmbeddedStore
-import EtcdGateway
-import EtcdStore
-import Files
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletEmbeddedStore
+import MartletEtcdGateway
+import MartletEtcdStore
+import MartletFiles
+import MartletKafkaProtocol
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// Turns a broker that is alone into the first one of a cluster, while it serves.
 ///

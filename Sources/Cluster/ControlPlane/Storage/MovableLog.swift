@@ -1,5 +1,5 @@
-import Metadata
-import Runtime
+import MartletMetadata
+import MartletRuntime
 
 /// The metadata log of this broker, which may move between the broker's own journal and etcd while the broker serves.
 final class MovableLog: MetadataLog {

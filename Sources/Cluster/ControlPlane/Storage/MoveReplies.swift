@@ -1,6 +1,6 @@
-import Controller
-import KafkaProtocol
-import Runtime
+import MartletController
+import MartletKafkaProtocol
+import MartletRuntime
 
 /// Clients that wait for the end of a move of the metadata.
 final class MoveReplies {

@@ -1,6 +1,6 @@
-import EtcdStore
-import Files
-import LogStorage
+import MartletEtcdStore
+import MartletFiles
+import MartletLogStorage
 
 /// The file in a log directory that names the newest entry of a cluster's metadata log that this broker has followed. By
 /// this entry the next start notices that etcd has another log.

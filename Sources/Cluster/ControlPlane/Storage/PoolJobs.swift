@@ -1,5 +1,5 @@
-import EmbeddedStore
-import Runtime
+import MartletEmbeddedStore
+import MartletRuntime
 
 /// Runs the metadata log's jobs on a blocking pool, and their completions on the control plane's thread.
 struct PoolJobs: StoreJobs {

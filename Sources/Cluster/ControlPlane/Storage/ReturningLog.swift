@@ -1,9 +1,9 @@
-import BrokerCore
-import EmbeddedStore
-import Files
-import LogStorage
-import Metadata
-import Partitions
+import MartletBrokerCore
+import MartletEmbeddedStore
+import MartletFiles
+import MartletLogStorage
+import MartletMetadata
+import MartletPartitions
 
 /// The metadata of a cluster on its way back into a log directory of its last broker.
 ///

@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// What an offline recovery needs to know of a stopped broker. It travels as a file from the broker's machine to the operator's.
 public struct BrokerExport: Sendable, Equatable {

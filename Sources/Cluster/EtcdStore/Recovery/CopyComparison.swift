@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// A holder of a copy of the metadata.
 public enum CopyHolder: Hashable, Sendable, CustomStringConvertible {

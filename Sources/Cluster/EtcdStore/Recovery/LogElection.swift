@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// Finds the replicas of a partition that may lead after an offline recovery.
 ///

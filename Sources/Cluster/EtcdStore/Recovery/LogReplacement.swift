@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// The new beginning of a log that etcd has lost, for the online and the offline recovery.
 ///

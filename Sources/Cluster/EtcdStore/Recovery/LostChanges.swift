@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import MartletCollections
-import Metadata
-import SASL
+import MartletMetadata
+import MartletSASL
 
 /// What changes for users if the metadata of `source` takes the place of `other`.
 public struct LostChanges: Sendable, Equatable {

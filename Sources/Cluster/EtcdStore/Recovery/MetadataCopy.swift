@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// The committed metadata of a cluster up to one entry of its log, with what is needed to compare it with other copies. Each
 /// broker keeps one on its disk.

@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// Stores a copy of the metadata as the new beginning of a log that etcd has lost.
 ///

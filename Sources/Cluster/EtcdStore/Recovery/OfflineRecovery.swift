@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// What etcd has under the name of a cluster.
 public struct EtcdContents: Sendable {

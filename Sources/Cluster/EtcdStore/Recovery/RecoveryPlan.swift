@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// What an offline recovery stores in etcd, and what the operator has to know before.
 ///

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The frame of the files that a recovery reads: a signature, a `StoredValue`, and the CRC-32C of that value.
 enum StoredFile {

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 import MartletCollections
 import MartletConfiguration
 

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// The random id of a cluster's part of a bucket. The cluster id would not do, because containers often share one.
 public struct StoreID: Hashable, Sendable, CustomStringConvertible {

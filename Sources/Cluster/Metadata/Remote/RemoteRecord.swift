@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// A change of the backup in an object store.
 public enum RemoteRecord: Sendable, Equatable {

@@ -1,13 +1,13 @@
-import Balancing
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
+import MartletBalancing
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
+import MartletController
+import MartletKafkaMessages
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// Makes plans, and acts on them if it is enabled and this broker is the controller. It runs on shard 0.
 final class Balancer {

@@ -1,11 +1,11 @@
-import BrokerCore
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import LogStorage
-import Metadata
-import Partitions
-import Runtime
+import MartletBrokerCore
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// A shard's part in the balancer: it reports the sizes and the traffic of the shard's partitions. Shard 0 also has the
 /// `Balancer`.

@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// What the metadata does not say: since when brokers are fenced, and when partitions have moved.
 ///

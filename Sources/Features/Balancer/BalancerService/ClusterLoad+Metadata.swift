@@ -1,8 +1,8 @@
-import Balancing
-import Bytes
-import KafkaMessages
+import MartletBalancing
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletKafkaMessages
+import MartletMetadata
 
 extension ClusterLoad {
     /// Combines the metadata with what the brokers have reported.

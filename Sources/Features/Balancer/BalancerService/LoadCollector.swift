@@ -1,10 +1,10 @@
-import BrokerCore
-import Bytes
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Runtime
+import MartletBrokerCore
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
 
 /// Asks the other brokers for their load.
 struct LoadCollector {

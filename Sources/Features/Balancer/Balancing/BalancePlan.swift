@@ -1,5 +1,5 @@
-import Bytes
-import PlainText
+import MartletBytes
+import MartletPlainText
 
 /// The moves that would make a cluster whole and even, and what stands in the way of others.
 package struct BalancePlan: Sendable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Gives the brokers as many replicas each, and lets them lead as many partitions each.
 extension BalancePlanner {

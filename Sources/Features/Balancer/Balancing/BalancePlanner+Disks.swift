@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Moves replicas off disks that are fuller than the limit.
 extension BalancePlanner {

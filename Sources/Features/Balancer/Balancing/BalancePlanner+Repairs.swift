@@ -1,5 +1,5 @@
-import BugInjection
-import Bytes
+import MartletBugInjection
+import MartletBytes
 
 /// Replaces the replicas that a broker cannot keep.
 extension BalancePlanner {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Evens out the traffic of the leaders.
 extension BalancePlanner {

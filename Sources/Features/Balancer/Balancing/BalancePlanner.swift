@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Plans the moves that make a cluster whole and even. The same cluster always gives the same plan.
 ///

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// What the planner knows of a cluster: its brokers, its partitions, and their sizes and traffic.
 package struct ClusterLoad: Sendable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Chooses which moves of a plan begin now.
 ///

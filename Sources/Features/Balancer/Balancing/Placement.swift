@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// A cluster as it will be after the moves that are planned so far. It keeps each broker's totals up to date, and knows
 /// which moves are allowed.

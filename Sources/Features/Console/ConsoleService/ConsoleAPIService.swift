@@ -1,15 +1,15 @@
-import Admin
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import HTTPServer
-import KafkaProtocol
+import MartletAdminCore
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import RegistryService
-import Runtime
-import SASL
+import MartletController
+import MartletHTTPServer
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRegistryService
+import MartletRuntime
+import MartletSASL
 
 /// Admits the requests of the HTTP API on shard 0, and hands them to worker threads, which start at their first use.
 ///

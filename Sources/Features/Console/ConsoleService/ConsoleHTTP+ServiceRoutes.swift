@@ -1,6 +1,6 @@
-import BrokerCore
-import HTTPServer
+import MartletBrokerCore
 import MartletConfiguration
+import MartletHTTPServer
 
 extension ConsoleHTTP: ServiceRoutes {
     package var name: String { "the console" }

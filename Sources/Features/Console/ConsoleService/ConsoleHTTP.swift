@@ -1,10 +1,10 @@
-import BrokerCore
-import CConsoleFiles
-import Cryptography
-import HTTPServer
+import CMartletConsoleFiles
+import MartletBrokerCore
 import MartletConfiguration
-import Runtime
-import TextFormats
+import MartletCryptography
+import MartletHTTPServer
+import MartletRuntime
+import MartletTextFormats
 
 /// The routes of the console and the API. The HTTP thread serves files itself, and posts other requests to shard 0.
 package final class ConsoleHTTP: Sendable {

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// A group, by the protocol that it uses now.
 enum Group {

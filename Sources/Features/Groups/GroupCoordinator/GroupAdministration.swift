@@ -1,9 +1,9 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
-import Metadata
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// Lists, describes and deletes groups.
 struct GroupAdministration {

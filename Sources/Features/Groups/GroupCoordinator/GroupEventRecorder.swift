@@ -1,7 +1,7 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// Records what happens to groups in their histories, and passes each event to an observer.
 final class GroupEventRecorder {

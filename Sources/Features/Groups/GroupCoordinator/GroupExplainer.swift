@@ -1,8 +1,8 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// Explains what happened to a group, and which members it waits for.
 struct GroupExplainer {

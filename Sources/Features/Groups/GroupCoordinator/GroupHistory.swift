@@ -1,6 +1,6 @@
-public import Bytes
-import KafkaProtocol
+public import MartletBytes
 import MartletCollections
+import MartletKafkaProtocol
 
 /// The recent events of a group, the newest last, and the members that it waits for. Events are kept in memory only,
 /// and only a limited number of them.

@@ -1,8 +1,8 @@
-public import Bytes
-import Coordination
-import KafkaMessages
+public import MartletBytes
 import MartletCollections
-import Metadata
+import MartletCoordination
+import MartletKafkaMessages
+import MartletMetadata
 
 /// How many groups a machine holds, and of what kind.
 public struct GroupCounts: Sendable, Equatable {

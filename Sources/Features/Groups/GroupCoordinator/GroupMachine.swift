@@ -1,10 +1,10 @@
-import BugInjection
-public import Bytes
-public import Coordination
-public import KafkaMessages
-import KafkaProtocol
+import MartletBugInjection
+public import MartletBytes
 import MartletCollections
-public import Metadata
+public import MartletCoordination
+public import MartletKafkaMessages
+import MartletKafkaProtocol
+public import MartletMetadata
 
 /// The groups of one partition of `__consumer_offsets`, and their offsets. It routes each command and deadline to the
 /// part that handles it. The parts share one `GroupStore`, so a copy of a machine is not a snapshot.

@@ -1,8 +1,8 @@
-public import Bytes
-public import Coordination
-public import KafkaMessages
-public import KafkaProtocol
-public import Metadata
+public import MartletBytes
+public import MartletCoordination
+public import MartletKafkaMessages
+public import MartletKafkaProtocol
+public import MartletMetadata
 
 /// The client that sends a request, as groups remember it.
 public struct GroupClient: Sendable {

@@ -1,7 +1,7 @@
-public import Bytes
-public import Coordination
-public import KafkaMessages
-import KafkaProtocol
+public import MartletBytes
+public import MartletCoordination
+public import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// A record of `__consumer_offsets`. A nil value deletes the key.
 public enum GroupRecord: CoordinatorRecord {

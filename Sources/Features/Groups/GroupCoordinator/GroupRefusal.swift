@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// The response to a request that is invalid, whatever the state of its group.
 public struct GroupRefusal: Sendable {

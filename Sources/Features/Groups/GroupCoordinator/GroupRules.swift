@@ -1,6 +1,6 @@
-public import Bytes
-import KafkaMessages
+public import MartletBytes
 public import MartletConfiguration
+import MartletKafkaMessages
 
 /// The settings of the broker and of single groups that concern groups. Times are in milliseconds.
 public struct GroupRules: Sendable {

@@ -1,10 +1,10 @@
-import BugInjection
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBugInjection
+import MartletBytes
 import MartletCollections
-import Metadata
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// The state that all parts of a `GroupMachine` share, and the one place where records change it.
 final class GroupStore {

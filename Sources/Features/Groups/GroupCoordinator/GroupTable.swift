@@ -1,5 +1,5 @@
-import Bytes
-import Coordination
+import MartletBytes
+import MartletCoordination
 
 /// The groups of a machine, and the number of groups of each protocol and state. Changes can be reverted until they are
 /// committed.

@@ -1,16 +1,16 @@
-import BrokerCore
-import Bytes
-import Coordination
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
+import MartletCoordination
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Partitions
-import Replication
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 
 /// The group coordinators of one shard. Passes commands to the coordinators of all shards.
 package final class GroupCoordinatorService: ShardService {

@@ -1,7 +1,7 @@
-import BrokerCore
-import GroupCoordinator
+import MartletBrokerCore
+import MartletGroupCoordinator
 import MartletLogging
-import Runtime
+import MartletRuntime
 
 /// Logs what happens to groups: new generations at info level, members that join or leave at debug level.
 final class GroupNoticeLogger {

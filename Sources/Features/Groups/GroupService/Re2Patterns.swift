@@ -1,5 +1,5 @@
-import GroupCoordinator
-import RegularExpressions
+import MartletGroupCoordinator
+import MartletRegularExpressions
 
 /// The expressions by which members of consumer groups subscribe, read by RE2.
 package struct Re2Patterns: TopicPatternCompiler {

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import Mirroring
-import Runtime
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletMirroring
+import MartletRuntime
 
 extension MirrorSettings {
     /// The source's addresses and security. Throws if the settings do not determine them.

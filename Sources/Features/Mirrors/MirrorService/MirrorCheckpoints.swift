@@ -1,13 +1,13 @@
-import BrokerCore
-import Bytes
-import Controller
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Mirroring
-import Partitions
-import Replication
-import Runtime
+import MartletMetadata
+import MartletMirroring
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 
 /// Logs the state changes of one shard's mirrored partitions and stores them in the metadata, in one decision per tick.
 final class MirrorCheckpoints {

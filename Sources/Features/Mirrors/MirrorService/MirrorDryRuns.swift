@@ -1,8 +1,8 @@
-import BrokerCore
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Mirroring
+import MartletBrokerCore
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMirroring
 
 /// The callbacks that the `MirrorReconciler` of a dry run calls, once, instead of storing something or continuing.
 struct MirrorDryRun {

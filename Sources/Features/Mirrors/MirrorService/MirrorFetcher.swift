@@ -1,18 +1,18 @@
-import BrokerCore
-import BugInjection
-import Bytes
-import Files
-import KafkaClientCore
-import KafkaConnections
-import KafkaProtocol
-import LogStorage
+import MartletBrokerCore
+import MartletBugInjection
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Mirroring
-import Partitions
-import Records
-import Replication
-import Runtime
+import MartletFiles
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletMetadata
+import MartletMirroring
+import MartletPartitions
+import MartletRecords
+import MartletReplication
+import MartletRuntime
 
 /// Fetches the partitions of one mirror that one shard leads. `PartitionMirror` decides; this sends the requests, one
 /// fetch at a time to each source broker, and passes the responses to the logs.

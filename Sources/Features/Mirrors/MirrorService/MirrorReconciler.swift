@@ -1,16 +1,16 @@
-import Admin
-import BrokerCore
-import Bytes
-import Controller
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
+import MartletAdminCore
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletLogging
-import Metadata
-import Mirroring
-import Partitions
-import Runtime
-import ServerAdmin
+import MartletMetadata
+import MartletMirroring
+import MartletPartitions
+import MartletRuntime
+import MartletServerAdmin
 
 /// Keeps all of a mirror but its records in line with the source, in *rounds* of these steps:
 ///

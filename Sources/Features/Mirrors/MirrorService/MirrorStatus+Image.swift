@@ -1,9 +1,9 @@
-import Bytes
-import KafkaMessages
-import Metadata
-import Mirroring
-import Partitions
-import Runtime
+import MartletBytes
+import MartletKafkaMessages
+import MartletMetadata
+import MartletMirroring
+import MartletPartitions
+import MartletRuntime
 
 extension MirrorStatus {
     /// What one broker knows of a mirror beyond the metadata.

@@ -1,13 +1,13 @@
-import BrokerCore
-import Bytes
-import Controller
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Mirroring
-import Partitions
-import Runtime
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletMirroring
+import MartletPartitions
+import MartletRuntime
 
 /// A broker's part in mirrors beyond single partitions: it gathers their status from all brokers, and commits mirrored
 /// offsets. On the controller it also has a `MirrorReconciler` for each mirror that runs.

@@ -1,11 +1,11 @@
-import BugInjection
-import Files
-import LogStorage
+import MartletBugInjection
 import MartletCollections
-import Mirroring
-import Partitions
-import Replication
-import Runtime
+import MartletFiles
+import MartletLogStorage
+import MartletMirroring
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 
 /// Reads what the mirrors of one shard have committed back from the disk, and compares the checksums.
 final class MirrorVerifier {

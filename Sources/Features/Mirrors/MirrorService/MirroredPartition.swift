@@ -1,14 +1,14 @@
-import BrokerCore
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Mirroring
-import Partitions
-import Replication
-import Runtime
+import MartletMetadata
+import MartletMirroring
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 
 /// A partition that this broker leads, and that does not take this cluster's records yet.
 final class MirroredPartition {

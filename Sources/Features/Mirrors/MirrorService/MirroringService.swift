@@ -1,17 +1,17 @@
-import BrokerCore
-import Bytes
-import GroupService
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
 import MartletCollections
-import Metadata
-import Mirroring
-import Partitions
-import RegistryService
-import Replication
-import Runtime
+import MartletGroupService
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletMetadata
+import MartletMirroring
+import MartletPartitions
+import MartletRegistryService
+import MartletReplication
+import MartletRuntime
 
 /// The mirrored partitions that one shard leads, from their first fetch to their first own record.
 package final class MirroringService: ShardService {

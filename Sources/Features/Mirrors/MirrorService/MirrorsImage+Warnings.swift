@@ -1,7 +1,7 @@
-import BrokerCore
-import Bytes
+import MartletBrokerCore
+import MartletBytes
 import MartletCollections
-import Metadata
+import MartletMetadata
 
 extension MirrorsImage {
     /// What the broker logs about producers of the topics that are still mirrored, by the topics' IDs. Their batches

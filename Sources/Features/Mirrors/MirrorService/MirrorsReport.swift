@@ -1,6 +1,6 @@
-import KafkaMessages
+import MartletKafkaMessages
 import MartletMetrics
-import Mirroring
+import MartletMirroring
 
 /// One shard's mirror metrics.
 struct MirrorsReport: Sendable {

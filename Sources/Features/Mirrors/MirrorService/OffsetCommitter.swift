@@ -1,15 +1,15 @@
-import BrokerCore
-import Bytes
-import Controller
-import Coordination
-import GroupCoordinator
-import GroupService
-import KafkaMessages
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Mirroring
-import Runtime
+import MartletController
+import MartletCoordination
+import MartletGroupCoordinator
+import MartletGroupService
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletMirroring
+import MartletRuntime
 
 /// Commits the offsets that groups have at the source of a mirror, with the coordinators of this broker.
 final class OffsetCommitter {

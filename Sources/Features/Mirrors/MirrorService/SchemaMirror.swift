@@ -1,16 +1,16 @@
-import Admin
-import BrokerCore
-import Controller
-import KafkaClientCore
-import KafkaMessages
-import Metadata
-import Mirroring
-import RegistryProtocol
-import RegistryService
-import Runtime
-import SchemaRegistry
-import ServerAdmin
-import TextFormats
+import MartletAdminCore
+import MartletBrokerCore
+import MartletController
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletMetadata
+import MartletMirroring
+import MartletRegistryProtocol
+import MartletRegistryService
+import MartletRuntime
+import MartletSchemaRegistry
+import MartletServerAdmin
+import MartletTextFormats
 
 /// The step of a reconciler's round that brings the source's schemas into this cluster's registry.
 ///

@@ -1,15 +1,15 @@
-import Bytes
-import HTTPClient
-import KafkaClientCore
-import KafkaConnections
-import KafkaProtocol
-import Mirroring
-import Partitions
-import RegistryService
-import Runtime
-import SASL
-import SchemaRegistry
-import TextFormats
+import MartletBytes
+import MartletHTTPClient
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletMirroring
+import MartletPartitions
+import MartletRegistryService
+import MartletRuntime
+import MartletSASL
+import MartletSchemaRegistry
+import MartletTextFormats
 
 /// The result of reading the source's schemas.
 enum SourceSchemas {

@@ -1,15 +1,8 @@
-import SchemaCore
-import TextFormats
+import MartletSchemaCore
+import MartletTextFormats
 
 /// Payloads as the JSON that Foundation's coders write and read: see `Notation.codable`.
 extension AvroSchema {
-    private static let instant = TemporalFormat.timestamp(.microseconds, isLocal: false)
-
-    /// A time since 1970 in RFC 3339; nil outside the years 0 to 9999.
-    package static func text(ofMicroseconds count: Int) -> String? { instant.text(of: count) }
-
-    package static func microseconds(in text: String) -> Int? { instant.number(from: text) }
-
     package func encode(codable value: JSON) throws(PayloadError) -> [UInt8] {
         var encoder = PayloadEncoder(graph)
         do { return try encoder.encode(value, .codable) } catch { throw error.located(in: graph) }
@@ -80,12 +73,12 @@ extension TemporalFormat {
         }
     }
 
-    func instant(of number: Int) -> String? {
-        unitsPerDay.flatMap { Self.scaled(number, by: Self.microsecondsPerDay, over: $0) }.flatMap(AvroSchema.text)
+    func instantText(of number: Int) -> String? {
+        unitsPerDay.flatMap { Self.scaled(number, by: Self.microsecondsPerDay, over: $0) }.flatMap(Self.instant.text)
     }
 
     func number(ofInstant text: String) -> Int? {
-        guard let unitsPerDay, let microseconds = AvroSchema.microseconds(in: text) else { return nil }
+        guard let unitsPerDay, let microseconds = Self.instant.number(from: text) else { return nil }
         return Self.scaled(microseconds, by: unitsPerDay, over: Self.microsecondsPerDay)
     }
 

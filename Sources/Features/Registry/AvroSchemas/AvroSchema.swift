@@ -1,5 +1,5 @@
-public import SchemaCore
-public import TextFormats
+public import MartletSchemaCore
+public import MartletTextFormats
 
 /// A schema of the Avro specification 1.12, as Confluent's registry understands it. README.md lists the limits.
 public struct AvroSchema: ParsedSchema {

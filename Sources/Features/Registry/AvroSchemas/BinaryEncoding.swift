@@ -1,4 +1,4 @@
-import SchemaCore
+import MartletSchemaCore
 
 /// Why a value does not fit its type. It collects its place while it is thrown, so that success pays nothing for it.
 struct ValueError: Error {

@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// Decides which branch of a union a JSON value means. The decoder asks too, to learn whether a wrapper is needed.
 ///

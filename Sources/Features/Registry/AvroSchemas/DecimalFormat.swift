@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// The exact value of a text such as `-12.50` or `1e-7`: its digits times a power of ten.
 struct DecimalNumber {
@@ -57,7 +57,7 @@ struct DecimalFormat {
         }
         let isNegative = bytes.first ?? 0 >= 0x80
         let magnitude = Self.convert(isNegative ? Self.negated(bytes) : bytes, fromBase: 256, to: 10)
-        let digits = magnitude.map(String.init).joined().padded(to: scale + 1)
+        let digits = magnitude.map(String.init).joined().zeroPadded(to: scale + 1)
         return "\(isNegative ? "-" : "")\(digits.dropLast(scale))\(scale > 0 ? "." : "")\(digits.suffix(scale))"
     }
 

@@ -1,5 +1,5 @@
-import SchemaCore
-import TextFormats
+import MartletSchemaCore
+import MartletTextFormats
 
 /// Java's Avro reads and writes JSON with Jackson, whose habits show in the canonical text.
 extension JSON {

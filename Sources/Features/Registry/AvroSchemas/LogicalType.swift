@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// One of the specification's "Logical Types".
 enum LogicalType {
@@ -52,7 +52,7 @@ enum LogicalType {
 enum UUIDFormat {
     static func text(of bytes: some Sequence<UInt8>) -> String {
         bytes.enumerated().map { position, byte in
-            ([4, 6, 8, 10].contains(position) ? "-" : "") + String(byte, radix: 16).padded(to: 2)
+            ([4, 6, 8, 10].contains(position) ? "-" : "") + String(byte, radix: 16).zeroPadded(to: 2)
         }.joined()
     }
 
@@ -63,9 +63,4 @@ enum UUIDFormat {
         let bytes = (0..<16).map { UInt8(digits[2 * $0] << 4 | digits[2 * $0 + 1]) }
         return Self.text(of: bytes) == text.lowercased() ? bytes : nil
     }
-}
-
-extension String {
-    /// These digits with zeros in front.
-    func padded(to width: Int) -> String { String(repeating: "0", count: Swift.max(0, width - utf8.count)) + self }
 }

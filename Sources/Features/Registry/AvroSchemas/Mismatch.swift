@@ -1,4 +1,4 @@
-import SchemaCore
+import MartletSchemaCore
 
 /// A reason why two types do not resolve. Only those that are reported are put into words.
 struct Mismatch {

@@ -1,5 +1,5 @@
-import SchemaCore
-import TextFormats
+import MartletSchemaCore
+import MartletTextFormats
 
 /// The rules that Confluent's registry applies to new schemas only, because stored ones may be older than the rules.
 struct NewSchemaRules {

@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// Turns a payload into readable JSON.
 struct PayloadDecoder {

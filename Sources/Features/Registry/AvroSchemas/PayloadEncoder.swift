@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// Turns readable JSON into a payload.
 struct PayloadEncoder {

@@ -1,4 +1,4 @@
-import SchemaCore
+import MartletSchemaCore
 
 /// Applies the specification's "Schema Resolution" to two schemas. Each pair of types is compared once.
 struct Resolver {

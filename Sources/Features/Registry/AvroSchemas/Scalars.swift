@@ -1,10 +1,10 @@
-import TextFormats
+import MartletTextFormats
 
 /// How JSON stands for an Avro value.
 enum Notation {
     /// For people: logical types have their usual forms, and a union's value may be wrapped.
     case readable
-    /// For `Codable`: as `readable`, but dates and timestamps are those of `AvroSchema.text(ofMicroseconds:)`, decimals and times are
+    /// For `Codable`: as `readable`, but dates and timestamps are those of `TemporalFormat.instant`, decimals and times are
     /// numbers, no value is wrapped, and a missing field is null if it may be.
     case codable
     /// As the specification has it for the default of a field, which knows neither.
@@ -23,7 +23,7 @@ extension AvroType {
     /// A point in time outside the years 0 to 9999 stays a number.
     func readable(_ number: Int, _ notation: Notation) -> JSON {
         guard case .temporal(let format) = logicalType,
-            let text = notation == .codable ? format.instant(of: number) : format.text(of: number)
+            let text = notation == .codable ? format.instantText(of: number) : format.text(of: number)
         else {
             return .integer(number)
         }

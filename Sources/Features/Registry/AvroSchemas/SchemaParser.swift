@@ -1,5 +1,5 @@
-import SchemaCore
-import TextFormats
+import MartletSchemaCore
+import MartletTextFormats
 
 /// Builds the graph of a schema's types. The depth of its recursion is that of the JSON, which is bounded.
 struct SchemaParser {

@@ -1,5 +1,5 @@
-import SchemaCore
-import TextFormats
+import MartletSchemaCore
+import MartletTextFormats
 
 /// Writes a schema as Java's `Schema.toString` does. A named type is defined where it is first used.
 struct SchemaWriter {

@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 extension TypeGraph {
     /// Whether two definitions may share a name. As in Java, docs, aliases and the defaults of enums do not count.

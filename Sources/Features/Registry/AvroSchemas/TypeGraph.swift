@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// A position in `TypeGraph.types`.
 typealias TypeID = Int

@@ -1,4 +1,4 @@
-import SchemaCore
+import MartletSchemaCore
 
 /// Checks payloads in time linear in their size, and allocates only for an error.
 ///

@@ -1,5 +1,5 @@
-public import SchemaCore
-public import TextFormats
+public import MartletSchemaCore
+public import MartletTextFormats
 
 /// A JSON Schema of draft 4, 6, 7, 2019-09 or 2020-12. Without a known `$schema` it is of draft 7.
 public struct JSONSchema: ParsedSchema {

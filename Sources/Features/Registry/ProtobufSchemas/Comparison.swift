@@ -1,4 +1,4 @@
-import SchemaCore
+import MartletSchemaCore
 
 /// Finds what keeps a reader from reading a writer's messages. Messages are paired by their names without the package,
 /// and fields by number.

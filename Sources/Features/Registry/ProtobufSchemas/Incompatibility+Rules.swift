@@ -1,4 +1,4 @@
-import SchemaCore
+import MartletSchemaCore
 
 /// How the types of two fields differ. The raw value is the name of the rule.
 enum TypeChange: String {

@@ -1,5 +1,5 @@
-import CProtobuf
-import SchemaCore
+import CMartletProtobuf
+import MartletSchemaCore
 
 /// Has libprotobuf parse and link a schema in a process of its own, within these limits.
 struct Compiler {

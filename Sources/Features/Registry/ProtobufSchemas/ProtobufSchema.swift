@@ -1,5 +1,5 @@
-public import SchemaCore
-public import TextFormats
+public import MartletSchemaCore
+public import MartletTextFormats
 
 /// A .proto file in the syntax proto2 or proto3, linked with the files that it imports.
 public struct ProtobufSchema: ParsedSchema {

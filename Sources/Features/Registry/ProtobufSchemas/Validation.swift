@@ -1,4 +1,4 @@
-import SchemaCore
+import MartletSchemaCore
 
 extension Model {
     /// The default limit of the C++, Java and Python parsers.

@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// The metadata and the rules that go with a schema. The registry keeps them for serializers, and runs no rule itself.
 package struct DataContract: Equatable, Sendable {

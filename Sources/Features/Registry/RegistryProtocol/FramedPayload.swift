@@ -1,6 +1,6 @@
-public import Bytes
-public import Records
-public import SchemaCore
+public import MartletBytes
+public import MartletRecords
+public import MartletSchemaCore
 
 /// The key or the value of a record. Each has a schema of its own.
 public enum RecordPart: String, Sendable {

@@ -1,5 +1,5 @@
-import SchemaCore
-import TextFormats
+import MartletSchemaCore
+import MartletTextFormats
 
 /// A refusal, with the `error_code` of Confluent's REST API. Some clients compare the messages of the 404 codes too.
 public struct RegistryError: Error, Equatable, Sendable, CustomStringConvertible {

@@ -1,5 +1,5 @@
-public import Bytes
-public import SchemaCore
+public import MartletBytes
+public import MartletSchemaCore
 
 extension SchemaContent {
     /// All schemas that this one refers to, directly or not, each after those that it needs. Of several references with

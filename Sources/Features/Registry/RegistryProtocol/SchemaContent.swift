@@ -1,6 +1,6 @@
-import Bytes
-import Cryptography
-public import TextFormats
+import MartletBytes
+import MartletCryptography
+public import MartletTextFormats
 
 /// The language of a schema. The raw values are those of `schemaType`.
 public enum SchemaType: String, Sendable, CaseIterable {

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// A subject in its context, written `:.context:name`, or just `name` in the default context.
 ///

@@ -1,8 +1,8 @@
-import BrokerCore
-import Bytes
-import LogStorage
-import Partitions
-import Replication
+import MartletBrokerCore
+import MartletBytes
+import MartletLogStorage
+import MartletPartitions
+import MartletReplication
 
 /// Appends a decision's batch to `_schemas-0`, on the shard that has the log, but only right behind the records that the
 /// decision was made over, and in the same leader epoch. This alone keeps an id from being given out twice.

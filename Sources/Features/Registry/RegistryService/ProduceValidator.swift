@@ -1,10 +1,10 @@
-import BrokerCore
+import MartletBrokerCore
 import MartletConfiguration
 import MartletLogging
-import Partitions
-import Runtime
-import SchemaCore
-import SchemaRegistry
+import MartletPartitions
+import MartletRuntime
+import MartletSchemaCore
+import MartletSchemaRegistry
 
 /// Keeps the schemas by which the batches of one shard's clients are validated.
 ///

@@ -1,12 +1,12 @@
-import Authorization
-import BrokerCore
-import Bytes
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import RegistryProtocol
-import Runtime
-import SASL
-import SchemaRegistry
+import MartletMetadata
+import MartletRegistryProtocol
+import MartletRuntime
+import MartletSASL
+import MartletSchemaRegistry
 
 /// The credentials and origin of an HTTP request.
 struct RegistryCaller: Sendable {

@@ -1,9 +1,9 @@
-import BrokerCore
-import HTTPServer
+import MartletBrokerCore
 import MartletConfiguration
-import RegistryProtocol
-import Runtime
-import SchemaRegistry
+import MartletHTTPServer
+import MartletRegistryProtocol
+import MartletRuntime
+import MartletSchemaRegistry
 
 /// The interface between the HTTP server's threads and the registry. They serve lookups themselves, from the newest
 /// image, and send every other request to shard 0. If logins matter they get no image, and send all requests.

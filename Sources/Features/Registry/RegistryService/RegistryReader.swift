@@ -1,13 +1,13 @@
-import BrokerCore
-import Bytes
-import KafkaConnections
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
+import MartletKafkaConnections
+import MartletKafkaProtocol
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
-import SchemaRegistry
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
+import MartletSchemaRegistry
 
 /// Reads `_schemas-0` from its leader, in *rounds*: each reads up to the high watermark that the leader has when it begins.
 ///

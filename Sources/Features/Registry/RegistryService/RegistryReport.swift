@@ -1,5 +1,5 @@
 import MartletMetrics
-import SchemaRegistry
+import MartletSchemaRegistry
 
 /// One shard's schema metrics.
 struct RegistryReport: Sendable {

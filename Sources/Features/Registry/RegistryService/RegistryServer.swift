@@ -1,6 +1,6 @@
-import RegistryProtocol
-import Runtime
-import SchemaRegistry
+import MartletRegistryProtocol
+import MartletRuntime
+import MartletSchemaRegistry
 
 /// The schema registry of a broker. It belongs to shard 0, and exists from its first use on.
 package final class RegistryServer {

@@ -1,5 +1,5 @@
-import RegistryProtocol
-import SchemaRegistry
+import MartletRegistryProtocol
+import MartletSchemaRegistry
 
 /// The registry of one moment, as one user may read it. Any thread may use it.
 package struct RegistryView: Sendable {

@@ -1,6 +1,6 @@
-import Runtime
-import SchemaCore
-import SchemaRegistry
+import MartletRuntime
+import MartletSchemaCore
+import MartletSchemaRegistry
 
 /// The threads on which schemas are parsed and compared, so that no shard and no disk waits for that.
 package struct RegistryWorkers: Sendable {

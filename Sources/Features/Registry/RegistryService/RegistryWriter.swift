@@ -1,14 +1,14 @@
-import BrokerCore
-import Bytes
-import KafkaConnections
+import MartletBrokerCore
+import MartletBytes
 import MartletCollections
 import MartletConfiguration
+import MartletKafkaConnections
 import MartletLogging
-import Partitions
-import Records
-import RegistryProtocol
-import Runtime
-import SchemaRegistry
+import MartletPartitions
+import MartletRecords
+import MartletRegistryProtocol
+import MartletRuntime
+import MartletSchemaRegistry
 
 /// Carries out the requests that change the registry, one at a time.
 ///

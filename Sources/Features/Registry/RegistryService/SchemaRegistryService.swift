@@ -1,13 +1,13 @@
-import Authorization
-import BrokerCore
-import Bytes
-import HTTPServer
-import KafkaProtocol
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Partitions
-import Runtime
-import SchemaRegistry
+import MartletHTTPServer
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
+import MartletSchemaRegistry
 
 /// One shard's way to the schema registry, which shard 0 has.
 package final class SchemaRegistryService: ShardService {

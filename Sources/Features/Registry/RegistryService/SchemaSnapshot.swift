@@ -1,11 +1,11 @@
-import BrokerCore
-import Bytes
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
-import Partitions
-import Records
-import SchemaCore
-import SchemaRegistry
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletRecords
+import MartletSchemaCore
+import MartletSchemaRegistry
 
 /// An immutable snapshot of a shard's schemas. Any thread may validate batches against it.
 final class SchemaSnapshot: ValidationSnapshot {

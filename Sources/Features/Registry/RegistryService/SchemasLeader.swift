@@ -1,16 +1,16 @@
-import BrokerCore
-import Bytes
-import Files
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Partitions
-import Replication
-import Runtime
-import SchemaRegistry
+import MartletFiles
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletMetadata
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
+import MartletSchemaRegistry
 
 /// One leader epoch of `_schemas-0`.
 struct SchemasTerm: Equatable, Sendable {

@@ -1,4 +1,4 @@
-public import TextFormats
+public import MartletTextFormats
 
 /// A valid schema with everything that it refers to. It never changes, and any number of threads may use it at a time.
 ///

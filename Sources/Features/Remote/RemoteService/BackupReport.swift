@@ -1,8 +1,8 @@
 import MartletCollections
+import MartletMetadata
 import MartletMetrics
-import Metadata
-import RemoteStorage
-import Runtime
+import MartletRemoteStorage
+import MartletRuntime
 
 /// The metrics of the backup. A broker without a bucket has their names, and no values.
 struct BackupReport: Sendable {

@@ -1,11 +1,11 @@
-import BrokerCore
-import Bytes
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import RemoteStorage
-import Runtime
+import MartletBrokerCore
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRemoteStorage
+import MartletRuntime
 
 /// Sends the steps of a round to the brokers: to this one by a message, and to the others by the request BackupRound.
 final class BrokerLinks: RoundParticipants {

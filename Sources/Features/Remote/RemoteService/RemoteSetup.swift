@@ -1,10 +1,10 @@
-import BrokerCore
+import MartletBrokerCore
 import MartletConfiguration
-import ObjectStorage
-import ObjectStoreGateway
-import PlainText
-import RemoteStorage
-import Runtime
+import MartletObjectStorage
+import MartletObjectStoreGateway
+import MartletPlainText
+import MartletRemoteStorage
+import MartletRuntime
 
 /// What a broker with `martlet.remote.url` needs in order to reach its bucket.
 package struct RemoteSetup: Sendable {

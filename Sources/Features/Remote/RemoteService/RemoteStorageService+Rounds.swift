@@ -1,7 +1,7 @@
-import BrokerCore
-import Metadata
-import RemoteStorage
-import Runtime
+import MartletBrokerCore
+import MartletMetadata
+import MartletRemoteStorage
+import MartletRuntime
 
 extension RemoteStorageService {
     /// What one shard has for a round's upload.

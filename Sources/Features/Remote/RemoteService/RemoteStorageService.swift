@@ -1,12 +1,12 @@
-import BrokerCore
-import Bytes
-import Controller
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletKafkaProtocol
 import MartletLogging
-import Metadata
-import Partitions
-import RemoteStorage
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRemoteStorage
+import MartletRuntime
 
 /// A shard's part in the backup. It takes the shard's cuts, and lends its logs to the `RemoteWorker`, which has a thread
 /// of its own. Shard 0 starts that thread, and passes all messages to it.

@@ -1,11 +1,11 @@
-import BrokerCore
-import Bytes
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
 import MartletLogging
-import Metadata
-import ObjectStorage
-import RemoteStorage
-import Runtime
+import MartletMetadata
+import MartletObjectStorage
+import MartletRemoteStorage
+import MartletRuntime
 
 /// The thread that does all of a broker's work with the bucket, so that no shard waits for it or copies its bytes.
 final class RemoteWorker {

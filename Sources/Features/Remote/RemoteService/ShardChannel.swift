@@ -1,12 +1,12 @@
-import BrokerCore
-import Bytes
-import Controller
-import LogStorage
-import Metadata
-import Partitions
-import RemoteStorage
-import Replication
-import Runtime
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletLogStorage
+import MartletMetadata
+import MartletPartitions
+import MartletRemoteStorage
+import MartletReplication
+import MartletRuntime
 
 /// The shards of a broker, as the worker's thread reaches them.
 final class ShardChannel {

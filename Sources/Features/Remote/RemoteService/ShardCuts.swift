@@ -1,11 +1,11 @@
-import BrokerCore
-import Bytes
-import LogStorage
-import Metadata
-import Partitions
-import RemoteStorage
-import Replication
-import Runtime
+import MartletBrokerCore
+import MartletBytes
+import MartletLogStorage
+import MartletMetadata
+import MartletPartitions
+import MartletRemoteStorage
+import MartletReplication
+import MartletRuntime
 
 /// The cut that one shard has taken for the newest round.
 ///

@@ -1,11 +1,11 @@
-import BrokerCore
-import Bytes
+import MartletBrokerCore
+import MartletBytes
 import MartletLogging
-import Metadata
-import Partitions
-import RemoteStorage
-import Replication
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRemoteStorage
+import MartletReplication
+import MartletRuntime
 
 /// The elected leaders of one shard that recover from the bucket. It repeats an attempt until its partition serves, or has
 /// another leader.

@@ -1,12 +1,12 @@
-import BrokerCore
-import Bytes
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Partitions
-import RemoteStorage
-import Replication
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRemoteStorage
+import MartletReplication
+import MartletRuntime
 
 /// The bucket, as the tiered partitions of one shard read it. The shard has the cache, and the worker does the downloads.
 final class ShardRemoteLogs {

@@ -1,4 +1,4 @@
-import Controller
+import MartletController
 
 /// The time and the randomness of the thread on which this module's objects live.
 public protocol RemoteEnvironment: AnyObject {

@@ -1,4 +1,4 @@
-import ObjectStorage
+import MartletObjectStorage
 
 /// Why an operation of the backup has failed. The texts are for operators.
 public enum RemoteError: Error, Sendable, Equatable, CustomStringConvertible {

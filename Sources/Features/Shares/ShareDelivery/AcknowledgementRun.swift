@@ -1,5 +1,5 @@
-import KafkaMessages
-import KafkaProtocol
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// Why a share request fails, as a whole or in one partition.
 public struct ShareError: Error, Equatable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// What one fetch acquires in one partition, batch by batch.
 public struct Acquisition: Sendable {

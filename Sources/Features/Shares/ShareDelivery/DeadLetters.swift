@@ -1,7 +1,7 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Records
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
 
 /// Builds one batch of dead letters (KIP-1191). It may decompress, so it is for a worker thread.
 public struct DeadLetters: Sendable {

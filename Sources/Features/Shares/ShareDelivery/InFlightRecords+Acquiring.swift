@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 extension InFlightRecords {
     /// A record that has been available for longer goes before those with lower offsets.

@@ -1,6 +1,6 @@
-import BugInjection
-import Bytes
-import KafkaMessages
+import MartletBugInjection
+import MartletBytes
+import MartletKafkaMessages
 
 extension InFlightRecords {
     /// Stands before the keys and the schedule, which stand before the ranges. A build that does not know them fails to

@@ -1,8 +1,8 @@
-import BugInjection
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBugInjection
+import MartletBytes
 import MartletCollections
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// Consecutive records that were delivered or admitted, are not finished, and are in the same state.
 public struct InFlightRange: Equatable, Sendable {

@@ -1,6 +1,6 @@
-import BugInjection
-import Bytes
-import KafkaMessages
+import MartletBugInjection
+import MartletBytes
+import MartletKafkaMessages
 
 /// The offsets and leader epochs of a partition's log, as its leader has them now.
 public protocol LeaderLog {

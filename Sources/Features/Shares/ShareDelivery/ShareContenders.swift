@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The members that fetch from one partition: how many records each may acquire, and which waiting fetches are woken.
 ///

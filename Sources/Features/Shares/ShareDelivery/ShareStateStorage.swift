@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBugInjection
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// Decides when a partition's leader loads and stores the delivery state of one share group. It also tracks the
 /// requests that wait for a write.

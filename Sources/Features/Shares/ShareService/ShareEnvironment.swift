@@ -1,11 +1,11 @@
-import BrokerCore
-import Bytes
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
-import ShareDelivery
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
+import MartletShareDelivery
 
 /// The parts of a shard that its share partitions use.
 final class ShareEnvironment {

@@ -1,15 +1,15 @@
-import BrokerCore
-import Bytes
-import Controller
-import Coordination
-import GroupCoordinator
-import GroupService
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Partitions
-import Runtime
-import ShareDelivery
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletCoordination
+import MartletGroupCoordinator
+import MartletGroupService
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
+import MartletShareDelivery
 
 /// The parts of one shard that serve share groups: for its connections, and as the leader of partitions.
 package final class ShareGroupService: ShardService {

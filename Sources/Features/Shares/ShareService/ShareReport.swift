@@ -1,8 +1,8 @@
-import Bytes
-import GroupCoordinator
-import KafkaMessages
+import MartletBytes
+import MartletGroupCoordinator
+import MartletKafkaMessages
 import MartletMetrics
-import ShareDelivery
+import MartletShareDelivery
 
 /// What the leaders of one shard have done since the start, in records.
 struct ShareCounts {

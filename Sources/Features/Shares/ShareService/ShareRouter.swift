@@ -1,12 +1,12 @@
-import BrokerCore
-import Bytes
-import Controller
-import Coordination
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Partitions
-import Runtime
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletCoordination
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletRuntime
 
 /// The operations of the API ShareState.
 enum ShareStateOperationKind: Int8 {

@@ -1,6 +1,6 @@
-public import Bytes
-public import Coordination
+public import MartletBytes
 import MartletCollections
+public import MartletCoordination
 
 /// Knows requests that were delayed on a connection that their producer has given up.
 ///

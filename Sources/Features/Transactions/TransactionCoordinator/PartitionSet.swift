@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 import MartletCollections
 
 /// The partitions of a transaction, ordered by topic and index.

@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Coordination
-import KafkaProtocol
+import MartletBugInjection
+import MartletBytes
+import MartletCoordination
+import MartletKafkaProtocol
 
 /// What a request comes to.
 enum Verdict {

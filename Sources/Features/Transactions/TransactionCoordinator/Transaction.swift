@@ -1,5 +1,5 @@
-import BugInjection
-public import Coordination
+import MartletBugInjection
+public import MartletCoordination
 
 /// The states that are stored, with their numbers in Kafka's records.
 public enum TransactionState: Int8, Sendable, CaseIterable {

@@ -1,6 +1,6 @@
-public import Bytes
-public import Coordination
-public import KafkaProtocol
+public import MartletBytes
+public import MartletCoordination
+public import MartletKafkaProtocol
 
 /// A command to the coordinator of one transactional id.
 public struct TransactionCommand: Sendable {

@@ -1,6 +1,6 @@
-import Bytes
-import Coordination
-public import KafkaMessages
+import MartletBytes
+import MartletCoordination
+public import MartletKafkaMessages
 
 /// Which transactional ids ListTransactions requests (KIP-664, KIP-994, KIP-1152).
 public struct TransactionFilter: Sendable {

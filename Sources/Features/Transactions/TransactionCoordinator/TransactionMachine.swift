@@ -1,7 +1,7 @@
-import BugInjection
-public import Bytes
-public import Coordination
-import KafkaProtocol
+import MartletBugInjection
+public import MartletBytes
+public import MartletCoordination
+import MartletKafkaProtocol
 
 /// The transactional ids of one partition of `__transaction_state`.
 public struct TransactionMachine: CoordinatorMachine {

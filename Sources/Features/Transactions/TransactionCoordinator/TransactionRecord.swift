@@ -1,7 +1,7 @@
-public import Bytes
-public import Coordination
-import KafkaMessages
-import KafkaProtocol
+public import MartletBytes
+public import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// A record of `__transaction_state`, in Kafka's format.
 public struct TransactionRecord: CoordinatorRecord {

@@ -1,5 +1,5 @@
-public import Bytes
-import Coordination
+public import MartletBytes
+import MartletCoordination
 
 /// The transactional ids of one coordinator. Changes can be reverted until they are committed.
 public struct TransactionTable: Sequence {

@@ -1,13 +1,13 @@
-import BrokerCore
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletLogging
-import Partitions
-import Replication
-import Runtime
-import TransactionCoordinator
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// Sends the markers of prepared transactions to the leaders of their partitions, and retries until each is committed
 /// or its topic is gone. This is the second phase of a commit or an abort (KIP-98).

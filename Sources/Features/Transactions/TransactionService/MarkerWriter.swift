@@ -1,17 +1,17 @@
-import BrokerCore
-import BugInjection
-import Bytes
-import Coordination
-import GroupCoordinator
-import GroupService
-import KafkaProtocol
-import LogStorage
+import MartletBrokerCore
+import MartletBugInjection
+import MartletBytes
 import MartletCollections
-import Metadata
-import Partitions
-import Replication
-import Runtime
-import TransactionCoordinator
+import MartletCoordination
+import MartletGroupCoordinator
+import MartletGroupService
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletMetadata
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// A marker, and what keeps it from ending another transaction than its own.
 struct MarkerOrder: Sendable {

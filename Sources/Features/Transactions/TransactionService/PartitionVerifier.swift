@@ -1,10 +1,10 @@
-import BrokerCore
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
-import Partitions
-import TransactionCoordinator
+import MartletBrokerCore
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletTransactionCoordinator
 
 /// The transaction that a write claims to belong to. Only its coordinator knows whether that is true.
 struct TransactionClaim: Hashable, Sendable {

@@ -1,13 +1,13 @@
-import BrokerCore
-import Bytes
-import Coordination
-import GroupService
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
+import MartletCoordination
+import MartletGroupService
+import MartletKafkaProtocol
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
-import TransactionCoordinator
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// The parts of one shard that serve transactions: as their coordinator, and as the leader of their partitions.
 package final class TransactionCoordinatorService: ShardService {

@@ -1,13 +1,13 @@
-import BrokerCore
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBrokerCore
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletLogging
-import Metadata
-import Partitions
-import Runtime
-import TransactionCoordinator
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// The transaction coordinators of one shard. Passes commands to the coordinators of all shards.
 final class TransactionHost {

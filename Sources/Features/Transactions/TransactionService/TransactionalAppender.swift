@@ -1,15 +1,15 @@
-import BrokerCore
-import Bytes
-import Coordination
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
 import MartletCollections
-import Partitions
-import Records
-import Runtime
-import TransactionCoordinator
+import MartletCoordination
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletPartitions
+import MartletRecords
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// Brings the batches and the offsets of transactions through the `VerificationGuard` of their partition's shard.
 final class TransactionalAppender {

@@ -1,12 +1,12 @@
-import BrokerCore
-import Bytes
-import Coordination
-import KafkaProtocol
-import LogStorage
-import Partitions
-import Replication
-import Runtime
-import TransactionCoordinator
+import MartletBrokerCore
+import MartletBytes
+import MartletCoordination
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// One epoch of a producer in one partition.
 struct PartitionProducer: Hashable {

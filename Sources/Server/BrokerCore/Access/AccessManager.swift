@@ -1,9 +1,9 @@
-import Authorization
-import Bytes
+import MartletAuthorization
+import MartletBytes
 import MartletConfiguration
 import MartletLogging
-import Metadata
-import Runtime
+import MartletMetadata
+import MartletRuntime
 
 /// The rules of access as one shard knows them.
 package final class AccessManager {

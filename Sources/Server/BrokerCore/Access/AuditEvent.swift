@@ -1,7 +1,7 @@
-import Authorization
-import Bytes
+import MartletAuthorization
+import MartletBytes
 import MartletLogging
-import Metadata
+import MartletMetadata
 
 extension String {
     /// The beginning of a name that a client has chosen. Each name of a topic fits.

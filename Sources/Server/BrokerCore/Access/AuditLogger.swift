@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import MartletConfiguration
 import MartletLogging
-import Runtime
+import MartletRuntime
 
 /// How many logins and refusals a shard has seen.
 struct AuditCounts: Sendable {

@@ -1,7 +1,7 @@
-import Files
 import MartletCollections
+import MartletFiles
 import MartletLogging
-import Runtime
+import MartletRuntime
 
 /// Where the lines of the audit are stored.
 protocol AuditSink {

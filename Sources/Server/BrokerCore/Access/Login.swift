@@ -1,7 +1,7 @@
-import Authorization
-import Bytes
-import Metadata
-import Runtime
+import MartletAuthorization
+import MartletBytes
+import MartletMetadata
+import MartletRuntime
 
 /// The authenticated identity of a connection's peer, and how it authenticated.
 package final class Login: Sendable {

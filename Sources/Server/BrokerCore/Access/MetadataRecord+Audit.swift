@@ -1,7 +1,7 @@
-import Authorization
-import Bytes
+import MartletAuthorization
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletMetadata
 
 extension MetadataRecord {
     /// What the record changes, without secrets; nil if another record of the same change says it.

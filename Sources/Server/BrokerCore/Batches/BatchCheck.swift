@@ -1,10 +1,10 @@
-import BugInjection
-import Bytes
-import KafkaProtocol
+import MartletBugInjection
+import MartletBytes
 import MartletConfiguration
-import Partitions
-import Records
-import Runtime
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletRecords
+import MartletRuntime
 
 /// The costly work on one batch of a produce request: schema validation, decompression and recompression. It has all
 /// that it needs, so it may run on any thread.

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Partitions
-import Records
-import Runtime
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletRecords
+import MartletRuntime
 
 /// What the `SlowProduce` requests of one shard share to check their batches: the settings, the validator, the worker
 /// threads and the codecs' memory.

@@ -1,5 +1,5 @@
-import Partitions
-import Records
+import MartletPartitions
+import MartletRecords
 
 /// What sets a produced batch apart from a plain one. Parsing determines it from the request's size, the topic's
 /// settings and the batch's attributes, before anything in the batch is verified.

@@ -1,8 +1,8 @@
-import Bytes
+import MartletBytes
 import MartletCollections
-import Metadata
-import Quotas
-import Runtime
+import MartletMetadata
+import MartletQuotas
+import MartletRuntime
 
 /// Runs the costly work on the records of one shard on worker threads: `BatchJob`s, and the encoding for the HTTP API.
 /// Users take turns, and pay for the time with their request quota.

@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 
 /// A parsed produce request that stays valid while the request is postponed.
 ///

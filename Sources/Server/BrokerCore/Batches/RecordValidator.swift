@@ -1,7 +1,7 @@
 import MartletConfiguration
-import Partitions
-import Records
-import Runtime
+import MartletPartitions
+import MartletRecords
+import MartletRuntime
 
 /// Validates the records of one shard's clients against schemas. Used only for topics that enable it.
 package protocol RecordValidator: AnyObject {

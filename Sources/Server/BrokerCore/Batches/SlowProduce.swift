@@ -1,9 +1,9 @@
-import BugInjection
-import Bytes
-import KafkaProtocol
-import Partitions
-import Records
-import Runtime
+import MartletBugInjection
+import MartletBytes
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletRecords
+import MartletRuntime
 
 /// A produce request that may take a shard too long for one tick: it is large, or has batches that must be validated,
 /// decompressed or recompressed (`BatchTraits`).

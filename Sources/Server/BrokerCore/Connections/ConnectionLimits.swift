@@ -1,6 +1,6 @@
 import MartletConfiguration
-import Quotas
-import Runtime
+import MartletQuotas
+import MartletRuntime
 
 /// Limits how many connections there are, in all and from one address, and how fast new ones are accepted. Connections
 /// from this machine are exempt from the limits for addresses and for the rate, but not from quotas.

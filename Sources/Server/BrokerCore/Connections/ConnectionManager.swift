@@ -1,13 +1,13 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
+import MartletKafkaProtocol
 import MartletLogging
-import Partitions
-import Quotas
-import Replication
-import Runtime
-import SASL
-import TLS
+import MartletPartitions
+import MartletQuotas
+import MartletReplication
+import MartletRuntime
+import MartletSASL
+import MartletTLS
 
 /// The connections of one shard, from their acceptance to the end of their sessions. The first shard accepts the
 /// connections of all shards, and counts them.
@@ -82,7 +82,9 @@ package final class ConnectionManager {
 
     /// Opens a listener on an address. Connections are accepted after `EventLoop.startAccepting`, and are given to the
     /// shards in turn.
-    package func listen(on address: SocketAddress, as listener: ListenerInfo) throws(SystemError) -> Runtime.Listener {
+    package func listen(on address: SocketAddress, as listener: ListenerInfo) throws(SystemError)
+        -> MartletRuntime.Listener
+    {
         let backlog = Int32(clamping: view.configurationAtStart.network.listenBacklog)
         if view.context.shardCount == 1 {
             return try environment.loop.listen(

@@ -1,6 +1,7 @@
-import Metadata
-import Runtime
-import TLS
+import MartletCertificatePrincipals
+import MartletMetadata
+import MartletRuntime
+import MartletTLS
 
 /// The TLS handshakes of one shard.
 final class HandshakeManager {

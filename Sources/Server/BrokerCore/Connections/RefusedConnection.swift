@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 
 /// Handles a refused connection until it is closed: reads nothing from it.
 final class RefusedConnection: ConnectionHandler {

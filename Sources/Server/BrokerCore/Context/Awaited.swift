@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 
 /// A completion that runs once: with the first outcome, or at its deadline.
 package final class Awaited<Outcome> {

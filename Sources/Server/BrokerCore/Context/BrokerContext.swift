@@ -1,11 +1,11 @@
-import Bytes
-import EtcdGateway
-import LogStorage
+import MartletBytes
 import MartletConfiguration
-import ObjectStorage
-import Partitions
-import Runtime
-import SASL
+import MartletEtcdGateway
+import MartletLogStorage
+import MartletObjectStorage
+import MartletPartitions
+import MartletRuntime
+import MartletSASL
 
 /// Opens the object store of the backup, for the thread that does all work with it.
 package typealias ObjectStoreMaker = @Sendable (_ loop: EventLoop) throws -> any ObjectStore

@@ -1,5 +1,5 @@
-import Partitions
-import Runtime
+import MartletPartitions
+import MartletRuntime
 import Synchronization
 
 /// A broker's lifecycle phase and startup progress. Any thread can read it at any time, also while the broker's threads

@@ -1,10 +1,10 @@
-import EtcdGateway
-import EtcdStore
-import Files
-import HTTPClient
-import LogStorage
 import MartletConfiguration
-import Runtime
+import MartletEtcdGateway
+import MartletEtcdStore
+import MartletFiles
+import MartletHTTPClient
+import MartletLogStorage
+import MartletRuntime
 
 /// Makes the client through which the control plane talks to etcd. It runs on the control plane's thread.
 package typealias EtcdClientMaker = @Sendable (_ loop: EventLoop) throws -> any EtcdClient

@@ -1,8 +1,8 @@
-import Bytes
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Partitions
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// The cluster as one shard sees it: the newest metadata that the shard has applied, and this broker's current
 /// configuration.

@@ -1,5 +1,5 @@
-import HTTPServer
 import MartletConfiguration
+import MartletHTTPServer
 
 /// Divides the process's limit of open files between logs, HTTP and the connections of clients, so that no connections
 /// can use up the share of the logs.

@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 
 extension EventLoop {
     /// The monotonic clock, in milliseconds.

@@ -1,8 +1,8 @@
-import KafkaConnections
 import MartletConfiguration
-import Runtime
-import SASL
-import TLS
+import MartletKafkaConnections
+import MartletRuntime
+import MartletSASL
+import MartletTLS
 
 /// How this broker connects to the others: by the protocol, the certificates and the login of its listener for them.
 package struct InterBrokerSecurity: Sendable {

@@ -1,7 +1,7 @@
 import MartletLogging
-import Runtime
+import MartletRuntime
+import MartletTLS
 import Synchronization
-import TLS
 
 /// Something that is made of certificates, for any thread that opens or accepts a connection.
 package final class Renewable<Value: Sendable>: Sendable {

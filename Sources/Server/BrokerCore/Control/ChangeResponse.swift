@@ -1,8 +1,8 @@
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Runtime
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
 
 /// Decides on changes of metadata, one after another.
 package protocol DecisionMaker: AnyObject {

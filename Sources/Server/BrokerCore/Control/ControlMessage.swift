@@ -1,10 +1,10 @@
-import Bytes
-import Controller
-import KafkaProtocol
-import Metadata
-import Partitions
-import Replication
-import Runtime
+import MartletBytes
+import MartletController
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 
 /// A message to the control plane, from a shard or from the code that starts and stops the broker.
 package enum ControlMessage: Sendable {

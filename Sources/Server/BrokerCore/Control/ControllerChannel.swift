@@ -1,11 +1,11 @@
-import Bytes
-import Controller
-import KafkaProtocol
+import MartletBytes
+import MartletController
+import MartletKafkaProtocol
 import MartletLogging
-import Partitions
-import Quotas
-import Replication
-import Runtime
+import MartletPartitions
+import MartletQuotas
+import MartletReplication
+import MartletRuntime
 
 /// Connects one shard with the control plane: sends the changes that it requests, and keeps the producer IDs that it
 /// was allocated.

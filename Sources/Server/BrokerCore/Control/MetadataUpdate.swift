@@ -1,4 +1,4 @@
-import Metadata
+import MartletMetadata
 
 /// A change of the metadata, with the image that it leads to.
 package struct MetadataUpdate: Sendable {

@@ -1,6 +1,6 @@
-import Bytes
-import Metadata
-import Quotas
+import MartletBytes
+import MartletMetadata
+import MartletQuotas
 
 /// The quota on creating and removing partitions that applies to a request.
 package struct MutationLimit: Sendable {

@@ -1,10 +1,10 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
 import MartletConfiguration
-import Metadata
-import Runtime
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
 
 /// A request between brokers that is a list of rows, each of which has a row at the same index of the response.
 package protocol BatchedRequest: KafkaRequest {

@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 
 /// Logs in one line the coordinators that all shards have loaded at about the same time. It is used on shard 0.
 package final class CoordinatorLoadLog {

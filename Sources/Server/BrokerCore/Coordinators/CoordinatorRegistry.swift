@@ -1,7 +1,7 @@
-import Bytes
-import Coordination
-import Partitions
-import Runtime
+import MartletBytes
+import MartletCoordination
+import MartletPartitions
+import MartletRuntime
 
 /// The coordinators of one kind on one shard: one for each partition of their topic that this broker leads.
 @usableFromInline package final class CoordinatorRegistry<Machine: CoordinatorMachine> {

@@ -1,4 +1,4 @@
-import Partitions
+import MartletPartitions
 
 /// A topic in whose partitions coordinators store their state.
 package enum CoordinatorTopic: String, Sendable {

@@ -1,10 +1,10 @@
-import BugInjection
-import Bytes
-import Coordination
-import Files
-import LogStorage
-import Partitions
-import Records
+import MartletBugInjection
+import MartletBytes
+import MartletCoordination
+import MartletFiles
+import MartletLogStorage
+import MartletPartitions
+import MartletRecords
 
 /// The records of a coordinator in one part of its log. Read and decoded on the blocking pool.
 struct LoadedRecords<Record: CoordinatorRecord>: Sendable {

@@ -1,14 +1,14 @@
-import BugInjection
-import Bytes
-import Coordination
-import Files
-import KafkaProtocol
-import LogStorage
+import MartletBugInjection
+import MartletBytes
+import MartletCoordination
+import MartletFiles
+import MartletKafkaProtocol
+import MartletLogStorage
 import MartletLogging
-import Partitions
-import Records
-import Replication
-import Runtime
+import MartletPartitions
+import MartletRecords
+import MartletReplication
+import MartletRuntime
 
 /// A coordinator with the partition in which its state is stored. Both belong to the same shard.
 ///

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 import MartletLogging
-import Partitions
-import Replication
-import Runtime
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 
 /// Lets the coordinators of one shard append before the writes of a tick, and notifies them when their batches are
 /// committed or have failed.

@@ -1,6 +1,6 @@
-import Bytes
-import Coordination
-import Records
+import MartletBytes
+import MartletCoordination
+import MartletRecords
 
 extension DecidedBatch {
     /// The batch for the log; nil if the records are too large for one.

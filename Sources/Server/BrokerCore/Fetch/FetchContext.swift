@@ -1,8 +1,8 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
-import Metadata
-import Partitions
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
 
 /// The partitions of a fetch session (KIP-227), or of a single request without a session.
 ///

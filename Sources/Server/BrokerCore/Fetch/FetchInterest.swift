@@ -1,5 +1,5 @@
-import Partitions
-import Replication
+import MartletPartitions
+import MartletReplication
 
 /// One partition of a fetch context, with the offsets last sent to the client.
 final class FetchInterest: PartitionSubscriber {

@@ -1,5 +1,5 @@
 import MartletCollections
-import Partitions
+import MartletPartitions
 
 /// The partitions of a fetch context, by key. They keep the order in which they were added, until one is removed.
 ///

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Partitions
-import Runtime
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletRuntime
 
 /// The memory that a fetch leaves to the next one of its shard, which then need not allocate any for its partitions.
 ///

@@ -1,12 +1,12 @@
-import Authorization
-import Bytes
-import KafkaProtocol
-import LogStorage
+import MartletAuthorization
+import MartletBytes
 import MartletCollections
-import Metadata
-import Partitions
-import Replication
-import Runtime
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletMetadata
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 
 /// One fetch request from its arrival to its response.
 ///

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaProtocol
-import Partitions
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletRuntime
 
 /// The parameters of one fetch request, apart from its partitions.
 struct FetchRequest {

@@ -1,10 +1,10 @@
-import Bytes
-import Files
-import KafkaProtocol
-import LogStorage
-import Partitions
-import Replication
-import Runtime
+import MartletBytes
+import MartletFiles
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 
 /// Writes the response to one fetch. Everything but the records goes into the connection's output; large records go
 /// directly from their file to the socket.

@@ -1,6 +1,6 @@
-import KafkaProtocol
-import Metadata
-import Partitions
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
 
 /// The incremental fetch sessions of one shard (KIP-227). Their number and memory are limited. If the cache is full, a
 /// new session replaces one that has been idle for two minutes, and a follower's also replaces a consumer's. If there

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Partitions
-import Quotas
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletQuotas
 
 /// The connection, quota and metrics of a client whose request reads records.
 package struct FetchingClient {

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaProtocol
-import LogStorage
-import Partitions
-import Replication
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 
 // A fetch that waits for a partition of another shard subscribes to a stand-in for the partition on its own shard. The
 // shard that owns the partition has a relay, which sends one message for each change, however many fetches wait. The

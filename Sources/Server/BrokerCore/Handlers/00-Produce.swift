@@ -1,13 +1,13 @@
-import Authorization
-import Bytes
-import Coordination
-import KafkaProtocol
+import MartletAuthorization
+import MartletBytes
 import MartletCollections
-import Metadata
-import Partitions
-import Records
-import Replication
-import Runtime
+import MartletCoordination
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRecords
+import MartletReplication
+import MartletRuntime
 
 /// Produce, versions 3 to 13. Versions 0 to 2 are advertised, because librdkafka expects them, but they are refused.
 ///

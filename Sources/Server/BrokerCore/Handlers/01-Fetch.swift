@@ -1,11 +1,11 @@
-import Authorization
-import Bytes
-import KafkaProtocol
+import MartletAuthorization
+import MartletBytes
 import MartletCollections
 import MartletConfiguration
-import Metadata
-import Partitions
-import Runtime
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// Fetch, versions 4 to 18.
 ///

@@ -1,10 +1,10 @@
-import Authorization
-import Bytes
-import KafkaProtocol
-import LogStorage
-import Metadata
-import Partitions
-import Replication
+import MartletAuthorization
+import MartletBytes
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletMetadata
+import MartletPartitions
+import MartletReplication
 
 /// ListOffsets, versions 1 to 11.
 ///

@@ -1,9 +1,9 @@
-import Authorization
-import Bytes
-import KafkaProtocol
-import Metadata
-import Partitions
-import Runtime
+import MartletAuthorization
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// Metadata, versions 0 to 13.
 ///

@@ -1,10 +1,10 @@
-import Authorization
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Partitions
+import MartletAuthorization
+import MartletBytes
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
 
 /// FindCoordinator, versions 0 to 6. Version 1 added key types and an error message; 3 flexible encoding; 4 several
 /// keys; 5 the error TRANSACTION_ABORTABLE; 6 share groups.

@@ -1,11 +1,11 @@
-import Authorization
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import LogStorage
-import Metadata
-import Partitions
-import Runtime
+import MartletAuthorization
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// DescribeUsage, version 0: Martlet's own API for sizes, rates and connections.
 ///

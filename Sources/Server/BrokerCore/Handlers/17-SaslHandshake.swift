@@ -1,5 +1,5 @@
-import KafkaMessages
-import KafkaProtocol
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// SaslHandshake, versions 0 and 1. After version 0 the messages of the mechanism are bare frames; after 1 they are in
 /// SaslAuthenticate requests.

@@ -1,6 +1,6 @@
-import Controller
-import KafkaProtocol
-import Metadata
+import MartletController
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// ApiVersions, versions 0 to 4; the response's header always has version 0. Version 3 added flexible encoding, the
 /// client's software and the features; 4 features whose lowest level is 0, which older clients cannot read.

@@ -1,9 +1,9 @@
-import Authorization
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Partitions
-import Runtime
+import MartletAuthorization
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// DeleteRecords, versions 0 to 2. Version 2 added flexible encoding. The offset -1 stands for the high watermark.
 enum DeleteRecordsHandler {

@@ -1,11 +1,11 @@
-import Authorization
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import LogStorage
-import Metadata
-import Partitions
-import Replication
+import MartletAuthorization
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletMetadata
+import MartletPartitions
+import MartletReplication
 
 /// OffsetForLeaderEpoch, versions 2 to 4. Finds the newest leader epoch that is not above the requested one, and the
 /// offset at which it ended. Version 3 added the ID of the replica that asks; 4 flexible encoding.

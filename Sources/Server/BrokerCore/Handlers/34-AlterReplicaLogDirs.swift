@@ -1,10 +1,10 @@
-import Authorization
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Partitions
+import MartletAuthorization
+import MartletBytes
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
 
 /// AlterReplicaLogDirs, versions 1 and 2. Version 2 added flexible encoding. The response is sent when the moves have
 /// begun; DescribeLogDirs shows their progress.

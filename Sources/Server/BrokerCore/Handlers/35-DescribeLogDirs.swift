@@ -1,11 +1,11 @@
-import Authorization
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Partitions
-import Runtime
+import MartletAuthorization
+import MartletBytes
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// DescribeLogDirs, versions 1 to 5: the sizes of partitions, by log directory. Version 2 added flexible encoding; 4
 /// the disks' size and free space; 5 whether a directory takes new partitions.

@@ -1,5 +1,5 @@
-import KafkaMessages
-import KafkaProtocol
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// SaslAuthenticate, versions 0 to 2. Version 1 added the lifetime of the session; 2 flexible encoding.
 enum SaslAuthenticateHandler {

@@ -1,11 +1,11 @@
-import Authorization
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import LogStorage
-import Metadata
-import Partitions
+import MartletAuthorization
+import MartletBytes
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletMetadata
+import MartletPartitions
 
 /// DescribeProducers, version 0: the active producers of a partition, as its leader or a follower knows them.
 enum DescribeProducersHandler {

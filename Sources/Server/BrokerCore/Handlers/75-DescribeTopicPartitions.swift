@@ -1,10 +1,10 @@
-import Authorization
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletAuthorization
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Partitions
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
 
 /// DescribeTopicPartitions, version 0: topics in the order of their names, one page of partitions at a time (KIP-966).
 enum DescribeTopicPartitionsHandler {

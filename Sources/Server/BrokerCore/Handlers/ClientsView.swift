@@ -1,6 +1,6 @@
-import Bytes
-import KafkaProtocol
-import Metadata
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// The brokers and leaders as advertised on one listener.
 package struct ClientsView {

@@ -1,4 +1,4 @@
-import KafkaProtocol
+import MartletKafkaProtocol
 
 /// The APIs that need no service. Each has a file of its own in this folder.
 enum CoreApis {

@@ -1,10 +1,10 @@
-import Cryptography
-import KafkaConnections
 import MartletConfiguration
-import Metadata
-import Runtime
-import SASL
-import TextFormats
+import MartletCryptography
+import MartletKafkaConnections
+import MartletMetadata
+import MartletRuntime
+import MartletSASL
+import MartletTextFormats
 
 /// Checks and audits the passwords and OAuth tokens of HTTP requests. Each request has them, so it remembers the last
 /// ones.

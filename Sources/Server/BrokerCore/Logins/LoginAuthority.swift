@@ -1,10 +1,10 @@
-import Bytes
-import Cryptography
+import MartletBytes
 import MartletCollections
 import MartletConfiguration
-import Metadata
-import SASL
-import TextFormats
+import MartletCryptography
+import MartletMetadata
+import MartletSASL
+import MartletTextFormats
 
 /// A snapshot of the credentials that one listener accepts. A value, so that any thread can use it.
 struct LoginAuthority: SaslAuthority, Sendable {

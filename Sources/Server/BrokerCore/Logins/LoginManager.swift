@@ -1,9 +1,9 @@
-import Bytes
+import MartletBytes
 import MartletCollections
 import MartletConfiguration
-import Metadata
-import Runtime
-import SASL
+import MartletMetadata
+import MartletRuntime
+import MartletSASL
 
 /// Checks passwords and tokens for one shard. What takes long runs on a pool, a bounded number at a time.
 package final class LoginManager {

@@ -1,11 +1,11 @@
-import Files
-import HTTPClient
-import LogStorage
 import MartletConfiguration
+import MartletFiles
+import MartletHTTPClient
+import MartletLogStorage
 import MartletLogging
-import Partitions
-import Runtime
-import SASL
+import MartletPartitions
+import MartletRuntime
+import MartletSASL
 
 /// Keeps the signing keys of one OAuth provider up to date. While they cannot be read, the last ones stay in use.
 final class ProviderKeys {

@@ -1,8 +1,8 @@
-import Bytes
-import DiskScheduler
+import MartletBytes
+import MartletDiskScheduler
 import MartletMetrics
-import Partitions
-import Runtime
+import MartletPartitions
+import MartletRuntime
 
 extension BrokerReport {
     /// Writes the broker's state, its sockets, fetch sessions, waiting requests and flushes, under Kafka's names.

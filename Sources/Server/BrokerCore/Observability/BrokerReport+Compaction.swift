@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import MartletMetrics
-import Partitions
-import Runtime
+import MartletPartitions
+import MartletRuntime
 
 extension BrokerReport {
     /// Writes the metrics of compaction, under the names of Kafka's log cleaner.

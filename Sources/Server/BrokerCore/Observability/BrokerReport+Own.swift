@@ -1,7 +1,7 @@
-import DiskScheduler
+import MartletDiskScheduler
 import MartletMetrics
-import Partitions
-import Runtime
+import MartletPartitions
+import MartletRuntime
 
 extension BrokerReport {
     /// Writes the metrics that Kafka does not have.

@@ -1,6 +1,6 @@
-import Bytes
+import MartletBytes
 import MartletMetrics
-import Quotas
+import MartletQuotas
 
 extension BrokerReport {
     /// The maximum number of series for each kind of quota. Further clients have no series.

@@ -1,4 +1,4 @@
-import KafkaProtocol
+import MartletKafkaProtocol
 import MartletMetrics
 
 extension BrokerReport {

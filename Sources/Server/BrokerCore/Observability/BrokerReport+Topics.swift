@@ -1,5 +1,5 @@
 import MartletMetrics
-import Partitions
+import MartletPartitions
 
 extension BrokerReport {
     /// Stands in place of a topic's name for all topics without series of their own. It is not a valid topic name.

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 import MartletMetrics
-import Partitions
-import Runtime
+import MartletPartitions
+import MartletRuntime
 
 /// Writes some families of metrics. It runs on the blocking pool, from values that were collected before.
 package struct MetricsSection: Sendable {

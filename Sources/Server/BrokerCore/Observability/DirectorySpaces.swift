@@ -1,6 +1,6 @@
-import Files
-import Partitions
-import Runtime
+import MartletFiles
+import MartletPartitions
+import MartletRuntime
 
 /// Reads every ten seconds how much space the file systems of the log directories have. This happens on the blocking
 /// pool, because a disk may hang. Only one reading runs at a time, so that a disk that hangs blocks only one thread.

@@ -1,5 +1,5 @@
 import MartletLogging
-import Runtime
+import MartletRuntime
 
 extension EventLoop {
     /// Logs from now on when the wall clock jumps, and when it is believed again.

@@ -1,5 +1,5 @@
 import MartletLogging
-import Runtime
+import MartletRuntime
 
 extension LogValue {
     /// Seconds, with milliseconds after the point.

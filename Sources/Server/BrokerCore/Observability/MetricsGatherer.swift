@@ -1,7 +1,7 @@
-import KafkaProtocol
+import MartletKafkaProtocol
 import MartletMetrics
-import Partitions
-import Runtime
+import MartletPartitions
+import MartletRuntime
 
 /// Gathers the metrics, on the control plane's thread: a report from each shard, and a section from each service. Then
 /// it has the text written on the blocking pool. Only one round runs at a time; requests that arrive meanwhile get the

@@ -1,7 +1,7 @@
-import DiskScheduler
-import KafkaProtocol
+import MartletDiskScheduler
+import MartletKafkaProtocol
 import MartletMetrics
-import Runtime
+import MartletRuntime
 
 /// Keeps earlier values of some metrics, so that quantiles and shares of time can be given for the last minutes instead
 /// of the whole run. A sample is taken only when the metrics are requested.

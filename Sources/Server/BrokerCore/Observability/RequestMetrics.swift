@@ -1,7 +1,7 @@
-import KafkaProtocol
 import MartletCollections
+import MartletKafkaProtocol
 import MartletMetrics
-import Runtime
+import MartletRuntime
 
 /// When a request arrived, and when its handler ran.
 struct RequestTimes: Equatable {

@@ -1,10 +1,10 @@
-import Bytes
-import DiskScheduler
-import KafkaProtocol
+import MartletBytes
+import MartletDiskScheduler
+import MartletKafkaProtocol
 import MartletMetrics
-import Partitions
-import Quotas
-import Runtime
+import MartletPartitions
+import MartletQuotas
+import MartletRuntime
 
 /// The metrics of one shard.
 struct ShardReport: Sendable {

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
-import Partitions
+import MartletBytes
+import MartletKafkaMessages
+import MartletPartitions
 
 /// Turns the counters of a shard's topics into rates, and keeps their sum for an hour.
 struct TrafficSampler {

@@ -1,11 +1,11 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import LogStorage
-import Metadata
-import Partitions
-import Replication
-import Runtime
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletMetadata
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 
 /// Measures the rates of a shard's topics and connections, and reports them with the sizes of its logs.
 package final class UsageService: ShardService {

@@ -1,5 +1,5 @@
 import MartletConfiguration
-import Quotas
+import MartletQuotas
 
 extension QuotaWindow {
     package init(_ window: BrokerConfiguration.Quotas.Window) {

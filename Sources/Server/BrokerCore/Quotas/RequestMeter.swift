@@ -1,6 +1,6 @@
-import Bytes
-import Quotas
-import Runtime
+import MartletBytes
+import MartletQuotas
+import MartletRuntime
 
 /// The quotas that apply to one client id on one connection, looked up again only when the quotas change.
 final class ClientLimits {

@@ -1,7 +1,7 @@
-import Bytes
-import Metadata
-import Quotas
-import Runtime
+import MartletBytes
+import MartletMetadata
+import MartletQuotas
+import MartletRuntime
 
 /// The quotas of clients as one shard knows them, and what the clients of the whole broker use of them.
 package final class ShardQuotas {

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Partitions
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletRuntime
 
 /// A position in a log that a broker requests from another. The raw values are the timestamps of ListOffsets.
 package enum OffsetSpec: Int64 {

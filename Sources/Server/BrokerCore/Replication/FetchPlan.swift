@@ -1,7 +1,7 @@
-import Bytes
-import KafkaProtocol
-import Partitions
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletRuntime
 
 /// Decides a follower's requests to one leader, and interprets the responses. It does no I/O, and is given the time.
 ///

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Partitions
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletRuntime
 
 /// The contents of one Fetch request from a follower to its leader.
 package struct FetchQuery: Equatable {

@@ -1,5 +1,5 @@
-import Bytes
-import Partitions
+import MartletBytes
+import MartletPartitions
 
 /// The follower's side of a fetch session (KIP-227): the leader remembers the partitions, and requests name only what
 /// changed.

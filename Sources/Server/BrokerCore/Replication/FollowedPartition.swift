@@ -1,9 +1,9 @@
-import BugInjection
-import Bytes
-import Files
-import KafkaProtocol
-import Partitions
-import Runtime
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletRuntime
 
 /// A follower replica, as the fetcher sees it.
 protocol FollowedPartition {

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaConnections
+import MartletBytes
+import MartletKafkaConnections
 import MartletLogging
-import Partitions
-import Runtime
+import MartletPartitions
+import MartletRuntime
 
 /// Logs what keeps this broker from replicating from one leader.
 struct FollowerLog {

@@ -1,7 +1,7 @@
-import KafkaConnections
 import MartletConfiguration
-import Metadata
-import SASL
+import MartletKafkaConnections
+import MartletMetadata
+import MartletSASL
 
 /// The listeners that brokers use to reach each other.
 package struct InterBrokerListeners {

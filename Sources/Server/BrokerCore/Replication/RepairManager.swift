@@ -1,14 +1,14 @@
-import BugInjection
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import LogStorage
+import MartletBugInjection
+import MartletBytes
 import MartletCollections
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Partitions
-import Replication
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 
 /// Fetches from other replicas the records that are corrupt in the logs of one shard, for one partition at a time.
 ///

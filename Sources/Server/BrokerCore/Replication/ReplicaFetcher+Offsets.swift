@@ -1,7 +1,7 @@
-import Bytes
-import KafkaProtocol
-import Partitions
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletRuntime
 
 /// A follower that was away for long may have nothing in common with its leader's log. It requests that log's start and
 /// end offsets.

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
 import MartletLogging
-import Partitions
-import Runtime
+import MartletPartitions
+import MartletRuntime
 
 /// Replicates all partitions of one shard that another broker leads. `FetchPlan` decides; this sends the requests and
 /// hands the responses to the logs.

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaConnections
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Partitions
-import Runtime
+import MartletKafkaConnections
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// The partitions of one shard that other brokers lead: each is replicated by the fetcher of its leader.
 final class ReplicaFetcherManager {

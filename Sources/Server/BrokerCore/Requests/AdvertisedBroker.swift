@@ -1,7 +1,7 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// A broker, with the address at which clients of one listener reach it.
 struct AdvertisedBroker {

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Partitions
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletPartitions
 
 /// A topic with some of its partitions, in a request or in a response.
 package protocol PartitionRows {

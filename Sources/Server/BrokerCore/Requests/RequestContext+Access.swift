@@ -1,8 +1,8 @@
-import Authorization
-import Controller
-import KafkaProtocol
-import Metadata
-import Runtime
+import MartletAuthorization
+import MartletController
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
 
 extension RequestContext {
     package var access: Access { session.identity.access }

@@ -1,5 +1,5 @@
-import KafkaProtocol
-import Runtime
+import MartletKafkaProtocol
+import MartletRuntime
 
 extension RequestContext {
     /// Works on the rows of a busy request, for `EventLoop.timeSlice` in each tick, so that other clients are served in

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaProtocol
-import Metadata
-import Partitions
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// A handler's input: one request, its connection, and the parts of the shard that can serve it.
 package struct RequestContext {

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletRuntime
 
 /// Passes each request to the handler of its API.
 final class RequestDispatcher: RequestServer {

@@ -1,5 +1,5 @@
-import Bytes
-import Partitions
+import MartletBytes
+import MartletPartitions
 
 /// How many array elements and bytes a request may have. Larger requests are refused before anything is allocated for
 /// them: their connection is closed.

@@ -1,5 +1,5 @@
-import KafkaProtocol
-import Partitions
+import MartletKafkaProtocol
+import MartletPartitions
 
 /// Collects one row of a response for each partition, by topic. Some rows come from other shards or from the disk;
 /// `completion` is called when all have arrived.

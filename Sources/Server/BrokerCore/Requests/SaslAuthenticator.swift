@@ -1,11 +1,11 @@
-import Bytes
-import Cryptography
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Runtime
-import SASL
+import MartletCryptography
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
+import MartletSASL
 
 /// Passes the requests of a session on a SASL listener to the dispatcher, only while a login is valid.
 final class SaslAuthenticator: RequestServer {

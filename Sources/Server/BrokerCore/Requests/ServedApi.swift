@@ -1,4 +1,4 @@
-import KafkaProtocol
+import MartletKafkaProtocol
 
 /// An API that this broker serves. A shard's `DispatchTable` determines both the dispatch of requests and the response
 /// to ApiVersions.

@@ -1,6 +1,6 @@
-import Bytes
-import Metadata
-import Runtime
+import MartletBytes
+import MartletMetadata
+import MartletRuntime
 
 /// Why a client that has reached the broker will not reach the address that the broker advertises to it.
 enum AdvertisingMistake: Sendable {

@@ -1,5 +1,5 @@
-import KafkaMessages
-import Partitions
+import MartletKafkaMessages
+import MartletPartitions
 
 /// What a connection does, for DescribeUsage.
 struct ClientActivity {

@@ -1,12 +1,12 @@
-import BugInjection
-import Bytes
-import Files
-import KafkaProtocol
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletKafkaProtocol
 import MartletLogging
-import Partitions
-import Replication
-import Runtime
-import TLS
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
+import MartletTLS
 
 /// Serves the requests that sessions read from their connections.
 protocol RequestServer: AnyObject {

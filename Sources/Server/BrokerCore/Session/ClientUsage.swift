@@ -1,8 +1,8 @@
-import Bytes
-import KafkaProtocol
-import Metadata
-import Quotas
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletQuotas
+import MartletRuntime
 
 /// Measures what the requests of one connection use of their client's quotas.
 struct ClientUsage {

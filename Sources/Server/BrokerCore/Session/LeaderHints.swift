@@ -1,6 +1,6 @@
-import Bytes
-import KafkaProtocol
-import Partitions
+import MartletBytes
+import MartletKafkaProtocol
+import MartletPartitions
 
 /// Names in the response the leader of a partition that this broker does not lead, which saves the client a Metadata
 /// request (KIP-951).

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaProtocol
-import Metadata
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
 
 /// Delays Metadata responses while another broker may just have died.
 ///

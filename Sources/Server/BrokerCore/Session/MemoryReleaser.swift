@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 
 /// Returns the memory that a shard's requests and connections have freed to the kernel.
 ///

@@ -1,10 +1,10 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
-import Partitions
-import Records
-import Replication
-import Runtime
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletRecords
+import MartletReplication
+import MartletRuntime
 
 /// A produce request from its arrival to its response, or one turn of a `SlowProduce`.
 ///

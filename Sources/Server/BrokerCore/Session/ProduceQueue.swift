@@ -1,6 +1,6 @@
-import Partitions
-import Replication
-import Runtime
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 
 /// The outstanding produce requests of one connection, oldest first.
 ///

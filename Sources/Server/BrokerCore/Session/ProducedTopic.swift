@@ -1,8 +1,8 @@
-import Authorization
-import Bytes
-import KafkaProtocol
-import Metadata
-import Partitions
+import MartletAuthorization
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
 
 /// A topic that a produce request names.
 struct ProducedTopic {

@@ -1,4 +1,4 @@
-import KafkaProtocol
+import MartletKafkaProtocol
 
 /// The parts of a request that its response needs. Unlike the request, it may be kept beyond the end of the tick.
 package struct Reply: Sendable {

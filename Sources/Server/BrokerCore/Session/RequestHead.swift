@@ -1,5 +1,5 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 
 /// The header of one request, read without allocating: the client ID remains in the frame.
 package struct RequestHead {

@@ -1,6 +1,6 @@
-import BugInjection
-import KafkaProtocol
-import Runtime
+import MartletBugInjection
+import MartletKafkaProtocol
+import MartletRuntime
 
 /// Decides whether the next request of a connection may be served now.
 ///

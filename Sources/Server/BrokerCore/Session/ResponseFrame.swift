@@ -1,5 +1,5 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 
 /// Writes the length and the header of a response. The length is filled in when the body is written.
 struct ResponseFrame {

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 import MartletLogging
-import Runtime
+import MartletRuntime
 
 /// The parts of a shard that its sessions use.
 package final class SessionEnvironment {

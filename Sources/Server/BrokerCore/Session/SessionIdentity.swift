@@ -1,4 +1,4 @@
-import Metadata
+import MartletMetadata
 
 /// The identity of a connection and its client.
 package struct SessionIdentity {

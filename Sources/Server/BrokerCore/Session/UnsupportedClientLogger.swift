@@ -1,5 +1,5 @@
 import MartletLogging
-import Runtime
+import MartletRuntime
 
 /// Logs a warning when a client uses an unsupported feature. Such clients retry again and again, so the same line about
 /// the same client is logged only once in `interval`.

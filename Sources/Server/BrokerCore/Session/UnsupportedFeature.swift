@@ -1,7 +1,7 @@
-import KafkaProtocol
+import MartletKafkaProtocol
 import MartletLogging
-import Runtime
-import TLS
+import MartletRuntime
+import MartletTLS
 
 /// A service's reason why a topic takes no records now, for the broker's log.
 package struct TopicWarning: Sendable, Equatable {

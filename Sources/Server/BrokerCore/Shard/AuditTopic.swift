@@ -1,11 +1,11 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Metadata
-import Partitions
-import Records
-import Replication
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRecords
+import MartletReplication
+import MartletRuntime
 
 /// Stores the audit in a topic, which it creates. All lines of a broker go to one partition, with its id as their key.
 final class AuditTopic: AuditSink {

@@ -1,11 +1,11 @@
-import DiskScheduler
-import KafkaProtocol
-import LogStorage
 import MartletConfiguration
+import MartletDiskScheduler
+import MartletKafkaProtocol
+import MartletLogStorage
 import MartletMetrics
-import Partitions
-import Replication
-import Runtime
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 
 extension BrokerShard {
     /// This shard's counters and its present state.

@@ -1,12 +1,12 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
+import MartletKafkaProtocol
 import MartletLogging
-import Metadata
-import Partitions
-import Quotas
-import Replication
-import Runtime
+import MartletMetadata
+import MartletPartitions
+import MartletQuotas
+import MartletReplication
+import MartletRuntime
 
 /// The root of everything that one shard owns. It creates the parts, has each do its work at the end of a tick in a
 /// fixed order, and handles the messages of the broker's other threads. Created on the shard's thread, and used only

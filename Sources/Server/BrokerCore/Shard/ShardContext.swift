@@ -1,5 +1,5 @@
-import Partitions
-import Runtime
+import MartletPartitions
+import MartletRuntime
 
 /// The parts of a shard that handlers and services use.
 package final class ShardContext {

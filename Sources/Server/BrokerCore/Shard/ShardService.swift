@@ -1,8 +1,8 @@
-import HTTPServer
 import MartletConfiguration
-import Metadata
-import Partitions
-import Runtime
+import MartletHTTPServer
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// A feature of the broker, such as groups or mirrors. Each shard has one instance, which is used only on that shard's
 /// thread.

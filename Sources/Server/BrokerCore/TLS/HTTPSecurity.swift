@@ -1,9 +1,9 @@
-import HTTPServer
 import MartletConfiguration
+import MartletHTTPServer
 import MartletLogging
-import Runtime
-import SASL
-import TLS
+import MartletRuntime
+import MartletSASL
+import MartletTLS
 
 /// The certificate of all addresses with `https://`. Its settings are those that a listener named HTTPS would have.
 package struct HTTPSecurity: Sendable {

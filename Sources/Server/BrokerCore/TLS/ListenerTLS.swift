@@ -1,6 +1,7 @@
+import MartletCertificatePrincipals
 import MartletConfiguration
-import SASL
-import TLS
+import MartletSASL
+import MartletTLS
 
 /// A listener's TLS state for new connections. Creating it reads files.
 package struct ListenerTLS: Sendable {

@@ -1,7 +1,7 @@
 import MartletConfiguration
 import MartletLogging
-import Runtime
-import TLS
+import MartletRuntime
+import MartletTLS
 
 /// Reads the TLS settings and files of one listener every second, and publishes each change. Runs on the first shard.
 package final class TLSRenewal {

@@ -1,6 +1,6 @@
-import Bytes
-import Files
-import Records
+import MartletBytes
+import MartletFiles
+import MartletRecords
 
 /// Reads the batches of a segment in order and compares their checksums.
 struct BatchReader: ~Copyable {

@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Files
-import Records
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletRecords
 
 /// Writes the segment that replaces a group of others, in files with `.cleaned` names.
 struct CleanedSegment: ~Copyable {

@@ -1,4 +1,4 @@
-import Records
+import MartletRecords
 
 /// The transactions of a log, as one compaction reads it from its beginning.
 struct CompactedTransactions {

@@ -1,5 +1,5 @@
-import Files
-import Records
+import MartletFiles
+import MartletRecords
 
 /// One compaction of the sealed segments of a log, with its own copy of what is known about them. Made by
 /// `Log.beginCompaction`, run on a thread that may wait for the disk; `Log.endCompaction` must follow.

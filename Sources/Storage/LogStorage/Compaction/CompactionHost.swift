@@ -1,4 +1,4 @@
-import Files
+import MartletFiles
 
 /// The callbacks from a compaction to the owner of the log, on the thread that compacts. The log itself is never
 /// touched on that thread.

@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Files
-import Records
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletRecords
 
 /// How much of a log waits to be compacted.
 public struct CompactionNeed: Sendable, Equatable {

@@ -1,5 +1,5 @@
-import Files
-import Records
+import MartletFiles
+import MartletRecords
 
 /// Completes or withdraws what an interrupted compaction has left.
 extension LogRecoverer {

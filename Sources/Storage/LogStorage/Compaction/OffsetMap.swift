@@ -1,5 +1,5 @@
-import BugInjection
-import Bytes
+import MartletBugInjection
+import MartletBytes
 
 /// The newest offset of each key in the part of a log that is being compacted, in a table that grows to a fixed size.
 ///

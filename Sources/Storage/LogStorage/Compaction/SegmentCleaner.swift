@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Files
-import Records
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletRecords
 
 /// Reads the segments of a log from its beginning, and writes the records that are kept.
 struct SegmentCleaner: ~Copyable {

@@ -1,4 +1,4 @@
-import Files
+import MartletFiles
 
 /// A compacted segment, durable under its `.cleaned` name, that is to take the place of others.
 ///

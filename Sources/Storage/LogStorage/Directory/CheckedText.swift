@@ -1,4 +1,4 @@
-import Records
+import MartletRecords
 
 /// Lines of text with their checksum in a last line of its own, `martlet.checksum=` and the CRC-32C of all before in
 /// hexadecimal digits. Text without that line, such as Kafka's own, is read as well.

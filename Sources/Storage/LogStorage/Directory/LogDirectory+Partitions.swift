@@ -1,5 +1,5 @@
-import Bytes
-import Files
+import MartletBytes
+import MartletFiles
 
 /// A partition's directory as it was found.
 public struct PartitionDirectory: Sendable, Equatable {

@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Files
-public import WriteAheadLog
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+public import MartletWriteAheadLog
 
 /// A directory of partition directories (`log.dirs`), locked for this process.
 public struct LogDirectory: Sendable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The files of a log directory and of one partition's directory, by Kafka's names.
 enum LogFiles {

@@ -1,5 +1,5 @@
-import Bytes
-import Files
+import MartletBytes
+import MartletFiles
 
 /// A checkpoint file that has an offset for each partition of a log directory.
 public enum OffsetCheckpoint: String, Sendable, CaseIterable {

@@ -1,6 +1,6 @@
-import Bytes
-import Files
-import Records
+import MartletBytes
+import MartletFiles
+import MartletRecords
 
 /// Kafka's checkpoint files: the version (0), the number of entries, then an entry a line with fields between spaces.
 ///

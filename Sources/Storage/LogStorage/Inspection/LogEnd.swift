@@ -1,6 +1,6 @@
-import Bytes
-import Files
-import Records
+import MartletBytes
+import MartletFiles
+import MartletRecords
 
 /// Where the log in a partition's directory will end after the next start of its broker. Nothing is changed to find
 /// that out.

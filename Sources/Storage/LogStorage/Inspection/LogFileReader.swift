@@ -1,6 +1,6 @@
-import Bytes
-import Files
-import Records
+import MartletBytes
+import MartletFiles
+import MartletRecords
 
 /// Reads a log file from batch to batch as it stands, whatever is wrong with checksums and offsets.
 ///

@@ -1,5 +1,5 @@
-import Bytes
-import Files
+import MartletBytes
+import MartletFiles
 
 /// A place in a partition's files that is not what a broker writes.
 public struct LogDamage: Sendable, Equatable {

@@ -1,5 +1,5 @@
-import Files
-import Records
+import MartletFiles
+import MartletRecords
 
 /// Compares a segment's batches with their checksums, its offsets with each other and its indexes with its batches.
 struct SegmentVerifier {

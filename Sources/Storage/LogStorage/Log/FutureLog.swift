@@ -1,4 +1,4 @@
-import Files
+import MartletFiles
 
 /// Copies a log to another log directory while it is in use. Each `pass` copies what was added since the one before;
 /// `finish`, after the log was closed, completes the copy and makes it durable. For the blocking pool.

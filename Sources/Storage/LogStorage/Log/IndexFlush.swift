@@ -1,4 +1,4 @@
-import BugInjection
+import MartletBugInjection
 
 /// The number of entries that the write under way adds to each index file of a segment.
 struct IndexFlush {

@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Files
-import Records
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletRecords
 
 extension Log {
     /// Assigns offsets to a verified batch: checks it against the producer's earlier ones, writes offset and leader

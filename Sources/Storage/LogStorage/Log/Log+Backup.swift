@@ -1,4 +1,4 @@
-import Files
+import MartletFiles
 
 /// What a backup reads of a log in one step.
 public enum BackupReadOutcome: Sendable {

@@ -1,5 +1,5 @@
-import BugInjection
-import Files
+import MartletBugInjection
+import MartletFiles
 
 /// Why a segment is deleted.
 public enum DeletionReason: Sendable, Equatable {

@@ -1,5 +1,5 @@
-import BugInjection
-import Files
+import MartletBugInjection
+import MartletFiles
 
 extension Log {
     /// Whether a sync is due, or will be when the one under way has ended: as `flush.messages` and `flush.ms` say,

@@ -1,6 +1,6 @@
-import BugInjection
-import Bytes
-import Files
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
 
 /// One write of staged batches to one file, with what has to be done around it.
 ///

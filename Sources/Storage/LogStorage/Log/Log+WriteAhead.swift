@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Files
-import WriteAheadLog
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletWriteAheadLog
 
 /// Writes that become durable in the directory's write-ahead log, and are synced in their segments later.
 extension Log {

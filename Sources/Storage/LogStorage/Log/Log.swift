@@ -1,8 +1,8 @@
-import BugInjection
-import Bytes
-import Files
+import MartletBugInjection
+import MartletBytes
 import MartletCollections
-public import Records
+import MartletFiles
+public import MartletRecords
 
 /// The log of one partition: its segments, its producers and its leader epochs, owned by one shard.
 ///

@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Files
-import Records
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletRecords
 
 /// Bytes of whole batches, all of them checked, that may be sent as they are.
 public struct LogRead: Sendable {

@@ -1,5 +1,5 @@
-import BugInjection
-import Files
+import MartletBugInjection
+import MartletFiles
 
 /// What a sync left undone because the disk was full. Acknowledged records do not depend on any of it. The log's
 /// recovery point does not move until it is done, so that recovery would do it.

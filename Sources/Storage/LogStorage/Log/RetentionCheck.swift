@@ -1,4 +1,4 @@
-import BugInjection
+import MartletBugInjection
 
 /// Decides which segments of a log may go. It is asked about one after the other, the oldest first.
 struct RetentionCheck {

@@ -1,4 +1,4 @@
-import BugInjection
+import MartletBugInjection
 
 /// The producers at an offset. They are written to a snapshot file once everything below that offset is durable.
 struct WaitingSnapshot: Sendable {

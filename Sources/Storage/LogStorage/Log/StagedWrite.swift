@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The batches staged for one file, and what is needed to revert them.
 struct StagedWrite {

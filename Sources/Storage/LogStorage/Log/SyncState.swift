@@ -1,4 +1,4 @@
-import BugInjection
+import MartletBugInjection
 
 /// How far a log is written and synced, what may be acknowledged, and when a sync is due. It does no I/O, and knows
 /// nothing of segments.

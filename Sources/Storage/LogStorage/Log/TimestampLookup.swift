@@ -1,6 +1,6 @@
-import Bytes
-import Files
-import Records
+import MartletBytes
+import MartletFiles
+import MartletRecords
 
 /// A record's timestamp and place, as ListOffsets returns it.
 public struct TimestampedOffset: Sendable, Equatable {

@@ -1,4 +1,4 @@
-import BugInjection
+import MartletBugInjection
 
 /// What the directory's write-ahead log has of one log. It does no I/O.
 ///

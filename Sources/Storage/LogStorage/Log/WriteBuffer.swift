@@ -1,5 +1,5 @@
-import Bytes
-import Files
+import MartletBytes
+import MartletFiles
 
 /// The newest written batches of a log, where they are only in memory and in the write-ahead log. They go to the
 /// segment's file in one larger write.

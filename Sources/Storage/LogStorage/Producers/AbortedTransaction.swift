@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// A transaction that was aborted: its records stand in the log and are not for readers of committed ones.
 public struct AbortedTransaction: Sendable, Equatable {

@@ -1,5 +1,5 @@
-import Bytes
-import Records
+import MartletBytes
+import MartletRecords
 
 /// The content of a `.snapshot` file: all producers as they were at the offset that names it.
 ///

@@ -1,7 +1,7 @@
-import BugInjection
-import Files
+import MartletBugInjection
 import MartletCollections
-import Records
+import MartletFiles
+import MartletRecords
 
 /// The producers of one log and their transactions.
 struct ProducerState: Sendable {

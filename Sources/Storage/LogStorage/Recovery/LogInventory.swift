@@ -1,5 +1,5 @@
-import Files
-import Records
+import MartletFiles
+import MartletRecords
 
 /// The files that a partition's directory has.
 struct LogInventory {

@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Files
-import Records
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletRecords
 
 extension LogRecoverer {
     /// Reads the batches of every segment that ends behind the snapshot or behind the recovery point. Returns false if

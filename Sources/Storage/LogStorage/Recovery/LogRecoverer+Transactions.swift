@@ -1,4 +1,4 @@
-import Files
+import MartletFiles
 
 /// Transaction indexes and their checksums.
 extension LogRecoverer {

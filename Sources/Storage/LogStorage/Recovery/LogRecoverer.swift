@@ -1,6 +1,6 @@
-import Bytes
-import Files
-import Records
+import MartletBytes
+import MartletFiles
+import MartletRecords
 
 /// What the log directory's checkpoint says about the start of one log.
 struct CheckpointedStart {

@@ -1,5 +1,5 @@
-import BugInjection
-import Files
+import MartletBugInjection
+import MartletFiles
 
 /// Opens the log of a partition, putting in order whatever the last process or a power loss left. For the blocking
 /// pool.

@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Files
-import WriteAheadLog
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletWriteAheadLog
 
 /// Puts the writes of a log directory's write-ahead log into their segments, before any of its logs is recovered.
 /// Recovery then finds them behind the recovery point, and rebuilds indexes, producers and leader epochs as for any

@@ -1,5 +1,5 @@
-import Bytes
-import Files
+import MartletBytes
+import MartletFiles
 
 /// Which leader epoch began at which offset, lowest first: both rise from entry to entry.
 struct LeaderEpochCache: Sendable, Equatable {

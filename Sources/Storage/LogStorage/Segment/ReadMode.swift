@@ -1,5 +1,5 @@
-import Bytes
-import Files
+import MartletBytes
+import MartletFiles
 
 /// Whether a read may wait for the disk.
 enum ReadMode: Sendable {

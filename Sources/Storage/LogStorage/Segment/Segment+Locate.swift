@@ -1,5 +1,5 @@
-import BugInjection
-import Records
+import MartletBugInjection
+import MartletRecords
 
 /// Finding batches by offset and by position, through the offset index and the headers behind its entries.
 extension Segment {

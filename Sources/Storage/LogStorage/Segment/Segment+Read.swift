@@ -1,5 +1,5 @@
-import Files
-import Records
+import MartletFiles
+import MartletRecords
 
 /// The limits of one read.
 struct ReadRequest: Sendable {

@@ -1,5 +1,5 @@
-import Files
-import Records
+import MartletFiles
+import MartletRecords
 
 extension Segment {
     /// Calls `body` until it succeeds. When it meets damage, the damaged range is recorded, so that the next call skips

@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Files
-import Records
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletRecords
 
 /// Compares the checksums of what is read from the disk, once for each block until `Log.forgetVerification`.
 extension Segment {

@@ -1,5 +1,5 @@
-import Files
-import Records
+import MartletFiles
+import MartletRecords
 
 /// A log file and its indexes, as far as they are kept in memory. The last segment of a log is its active one.
 struct Segment: Sendable {

@@ -1,4 +1,4 @@
-import Files
+import MartletFiles
 
 /// The segments of one log, oldest first; the last is the active one. There is always one.
 ///

@@ -1,4 +1,4 @@
-import Files
+import MartletFiles
 
 /// An entry of an index file: a key and the value that belongs to it, big-endian.
 struct SparseIndexEntry<Key: FixedWidthInteger & Sendable>: Sendable, Equatable {

@@ -1,4 +1,4 @@
-import Records
+import MartletRecords
 
 /// The checksums of the transaction indexes of a log's segments. Kafka's format has none, and a segment without aborted
 /// transactions has no index file, so that otherwise a changed or lost file could not be noticed.

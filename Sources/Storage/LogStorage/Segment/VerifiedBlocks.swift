@@ -1,4 +1,4 @@
-import BugInjection
+import MartletBugInjection
 
 /// The parts of a segment whose checksums were compared lately: all batches that begin in a block of 1
 /// MiB. Behind `end` everything was written lately and needs no comparison.

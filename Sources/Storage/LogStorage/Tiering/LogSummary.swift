@@ -1,5 +1,5 @@
-import Bytes
-public import Records
+import MartletBytes
+public import MartletRecords
 
 /// What a log knows of the batches before some offset: their producers, open transactions and leader epochs. With it, a
 /// replica can begin at that offset without ever having had these batches.

@@ -1,5 +1,5 @@
-public import Bytes
-public import Records
+public import MartletBytes
+public import MartletRecords
 
 /// Verified batches of a tiered log that were downloaded together, normally up to 1 MiB.
 public struct RemoteBlock: Sendable {

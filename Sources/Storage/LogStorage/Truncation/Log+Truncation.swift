@@ -1,5 +1,5 @@
-import BugInjection
-import Files
+import MartletBugInjection
+import MartletFiles
 
 /// Cutting a log that stays open, for a follower whose leader has other records, or none as old as its own.
 extension Log {

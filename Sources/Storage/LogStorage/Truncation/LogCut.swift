@@ -1,5 +1,5 @@
-import Files
-import Records
+import MartletFiles
+import MartletRecords
 
 /// The place between two batches at which a log is cut.
 public struct LogCut: Sendable, Equatable {

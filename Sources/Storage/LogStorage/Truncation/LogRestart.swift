@@ -1,4 +1,4 @@
-import Files
+import MartletFiles
 
 /// Removes everything from a log, which then begins at another offset.
 ///

@@ -1,4 +1,4 @@
-import Files
+import MartletFiles
 
 /// The disk's part of `Log.beginTruncation`, `Log.beginRestart` and `Log.beginReplacement`, for the blocking pool.
 ///

@@ -1,6 +1,6 @@
-import Bytes
-import Files
-import Records
+import MartletBytes
+import MartletFiles
+import MartletRecords
 
 /// Rebuilds a segment, with the batches of another replica in place of one damaged range. For the blocking pool.
 ///

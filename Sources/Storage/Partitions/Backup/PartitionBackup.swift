@@ -1,12 +1,12 @@
-import Bytes
-import DiskScheduler
-import Files
-import LogStorage
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Records
-import Replication
-import Runtime
+import MartletDiskScheduler
+import MartletFiles
+import MartletLogStorage
+import MartletMetadata
+import MartletRecords
+import MartletReplication
+import MartletRuntime
 
 extension HostedPartition {
     public var backup: PartitionBackup { PartitionBackup(hosted: self) }

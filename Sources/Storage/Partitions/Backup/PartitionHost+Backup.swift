@@ -1,6 +1,6 @@
-import LogStorage
-import Replication
-import Runtime
+import MartletLogStorage
+import MartletReplication
+import MartletRuntime
 
 extension PartitionHost {
     /// Keeps the high watermarks of all partitions where they are, also of those that are opened or elected meanwhile.

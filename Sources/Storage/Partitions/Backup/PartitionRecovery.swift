@@ -1,11 +1,11 @@
-import BugInjection
-public import Bytes
-import DiskScheduler
-import LogStorage
-public import Metadata
-import Records
-import Replication
-import Runtime
+import MartletBugInjection
+public import MartletBytes
+import MartletDiskScheduler
+import MartletLogStorage
+public import MartletMetadata
+import MartletRecords
+import MartletReplication
+import MartletRuntime
 
 extension HostedPartition {
     public var recovery: PartitionRecovery { PartitionRecovery(hosted: self) }

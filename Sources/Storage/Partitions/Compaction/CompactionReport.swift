@@ -1,5 +1,5 @@
-public import Bytes
-public import Runtime
+public import MartletBytes
+public import MartletRuntime
 
 /// The compaction statistics of one shard's logs.
 public struct CompactionReport: Sendable {

@@ -1,12 +1,12 @@
-import Bytes
-import DiskScheduler
-import Files
-import LogStorage
+import MartletBytes
 import MartletConfiguration
+import MartletDiskScheduler
+import MartletFiles
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Replication
-import Runtime
+import MartletMetadata
+import MartletReplication
+import MartletRuntime
 
 /// Compacts the logs of one shard: of each log directory the one with the largest dirty part, one after another.
 ///

@@ -1,7 +1,7 @@
-import Bytes
-import LogStorage
-import Replication
-import Runtime
+import MartletBytes
+import MartletLogStorage
+import MartletReplication
+import MartletRuntime
 import Synchronization
 
 /// A compaction in progress, shared by the shard and the compacting thread. It enforces the rate limit, stops when it

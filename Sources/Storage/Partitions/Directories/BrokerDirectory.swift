@@ -1,9 +1,9 @@
-import BugInjection
-public import Bytes
-public import Files
-public import LogStorage
+import MartletBugInjection
+public import MartletBytes
+public import MartletFiles
+public import MartletLogStorage
 import MartletLogging
-import Runtime
+import MartletRuntime
 
 /// One log directory of a running broker, with what the last run left about its logs.
 public struct BrokerDirectory: Sendable {

@@ -1,6 +1,6 @@
-import Bytes
-import Files
-import LogStorage
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
 import MartletLogging
 
 /// The checkpoint files of one log directory: where each of its logs stands, so that the next start need not read what

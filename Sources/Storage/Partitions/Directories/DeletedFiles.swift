@@ -1,5 +1,5 @@
-import Files
-import Runtime
+import MartletFiles
+import MartletRuntime
 
 /// The deleted files of one log directory, which stay for `file.delete.delay.ms` as long as the disk has space.
 struct DeletedFiles {

@@ -1,5 +1,5 @@
-import Bytes
-import Runtime
+import MartletBytes
+import MartletRuntime
 
 /// The partitions whose names are taken in one log directory.
 ///

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// The checkpointed offsets of one log, for the next start.
 public struct LogCheckpoint: Sendable {

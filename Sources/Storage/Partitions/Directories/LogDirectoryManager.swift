@@ -1,6 +1,6 @@
-public import Bytes
-public import Files
-public import Runtime
+public import MartletBytes
+public import MartletFiles
+public import MartletRuntime
 
 /// A partition that is to have a directory of its name.
 public struct NameClaim: Sendable {

@@ -1,8 +1,8 @@
-import Bytes
-import Files
+import MartletBytes
 import MartletCollections
+import MartletFiles
 import MartletLogging
-import Runtime
+import MartletRuntime
 
 /// The part of a log directory's manager that runs on its thread.
 final class LogDirectoryWorker {

@@ -1,6 +1,6 @@
-import Bytes
-import Metadata
-import Replication
+import MartletBytes
+import MartletMetadata
+import MartletReplication
 
 /// The brokers of the cluster, as far as the roles of partitions depend on them.
 struct ClusterMembers {

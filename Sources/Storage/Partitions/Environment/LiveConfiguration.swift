@@ -1,6 +1,6 @@
-import Bytes
+import MartletBytes
 public import MartletConfiguration
-public import Metadata
+public import MartletMetadata
 
 /// One shard's effective configuration: that of the start, overridden by the dynamic settings.
 public final class LiveConfiguration {

@@ -1,7 +1,7 @@
-public import Bytes
-public import DiskScheduler
-public import Files
-public import Runtime
+public import MartletBytes
+public import MartletDiskScheduler
+public import MartletFiles
+public import MartletRuntime
 
 /// The immutable dependencies shared by the partitions of all shards.
 public struct PartitionEnvironment: Sendable {

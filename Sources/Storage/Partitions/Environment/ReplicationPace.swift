@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 import Synchronization
 
 /// A rate limiter, shared by the shards, for the bytes that are replicated or moved.

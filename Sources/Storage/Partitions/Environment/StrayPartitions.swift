@@ -1,7 +1,7 @@
-public import Bytes
-import Files
+public import MartletBytes
+import MartletFiles
 import MartletLogging
-public import Metadata
+public import MartletMetadata
 
 extension PartitionEnvironment {
     /// Compares what the log directories have with the metadata. Directories of partitions that are not here any more,

@@ -1,5 +1,5 @@
-public import Bytes
-public import Replication
+public import MartletBytes
+public import MartletReplication
 
 /// The events that the partitions of a shard report to the broker. All calls are made on the shard.
 public protocol PartitionEvents: AnyObject {

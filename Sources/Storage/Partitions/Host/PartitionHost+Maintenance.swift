@@ -1,10 +1,10 @@
-import Bytes
-import DiskScheduler
-import KafkaProtocol
-import LogStorage
+import MartletBytes
 import MartletConfiguration
-import Replication
-import Runtime
+import MartletDiskScheduler
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletReplication
+import MartletRuntime
 
 /// Background maintenance, and shutdown.
 extension PartitionHost {

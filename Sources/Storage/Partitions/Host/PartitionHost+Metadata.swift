@@ -1,9 +1,9 @@
-import Bytes
+import MartletBytes
 import MartletCollections
 import MartletConfiguration
-public import Metadata
-import Replication
-import Runtime
+public import MartletMetadata
+import MartletReplication
+import MartletRuntime
 
 /// Brings the partitions of this shard in line with the metadata.
 extension PartitionHost {

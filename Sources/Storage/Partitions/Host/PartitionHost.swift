@@ -1,11 +1,11 @@
-public import Bytes
-public import DiskScheduler
-import Files
-import KafkaProtocol
-import LogStorage
+public import MartletBytes
 import MartletConfiguration
-import Replication
-public import Runtime
+public import MartletDiskScheduler
+import MartletFiles
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletReplication
+public import MartletRuntime
 
 /// Everything between one shard and its logs: the partitions that the shard has, from their assignment to the end of
 /// their files, and the disk work of each tick.

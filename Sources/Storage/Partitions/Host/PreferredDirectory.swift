@@ -1,5 +1,5 @@
-public import Bytes
-import Runtime
+public import MartletBytes
+import MartletRuntime
 
 /// The log directory in which a replica is to be created that this broker does not have yet.
 public enum PreferredDirectory {

@@ -1,10 +1,10 @@
-import Bytes
-import DiskScheduler
+import MartletBytes
 import MartletConfiguration
+import MartletDiskScheduler
 import MartletLogging
-import Metadata
-import Replication
-import Runtime
+import MartletMetadata
+import MartletReplication
+import MartletRuntime
 
 /// Leaves partitions to other brokers while their log directory has failed, is full, or hangs.
 extension ReplicaRoles {

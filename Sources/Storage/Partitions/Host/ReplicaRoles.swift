@@ -1,11 +1,11 @@
-import BugInjection
-public import Bytes
-import LogStorage
+import MartletBugInjection
+public import MartletBytes
 import MartletConfiguration
+import MartletLogStorage
 import MartletLogging
-import Metadata
-public import Replication
-import Runtime
+import MartletMetadata
+public import MartletReplication
+import MartletRuntime
 
 /// Gives the replicas of one shard their roles, and keeps the in-sync replicas of the partitions that it leads in line
 /// with what their followers do.

@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Files
-import LogStorage
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
 
 /// The opening of one partition's log, for the blocking pool.
 struct LogOpening: Sendable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// A partition that this shard has, from its assignment to the end of its files.
 final class PartitionLifecycle {

@@ -1,6 +1,6 @@
-import Bytes
-import Files
-import LogStorage
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
 
 /// A partition on its way to another log directory.
 ///

@@ -1,13 +1,13 @@
-import BugInjection
-import Bytes
-import DiskScheduler
-import Files
-import KafkaProtocol
-import LogStorage
+import MartletBugInjection
+import MartletBytes
 import MartletConfiguration
+import MartletDiskScheduler
+import MartletFiles
+import MartletKafkaProtocol
+import MartletLogStorage
 import MartletLogging
-import Replication
-import Runtime
+import MartletReplication
+import MartletRuntime
 
 /// Moves partitions between the log directories of this broker, while they serve.
 final class PartitionMover {

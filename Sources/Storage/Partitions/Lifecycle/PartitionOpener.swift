@@ -1,12 +1,12 @@
-import BugInjection
-import Bytes
-import DiskScheduler
-import Files
-import LogStorage
+import MartletBugInjection
+import MartletBytes
 import MartletConfiguration
+import MartletDiskScheduler
+import MartletFiles
+import MartletLogStorage
 import MartletLogging
-import Replication
-import Runtime
+import MartletReplication
+import MartletRuntime
 
 /// Opens the logs of the partitions that are assigned to this shard: some at a time, on the blocking pool.
 final class PartitionOpener {

@@ -1,10 +1,10 @@
-import BugInjection
-import Bytes
-import DiskScheduler
-import Files
-import LogStorage
+import MartletBugInjection
+import MartletBytes
+import MartletDiskScheduler
+import MartletFiles
+import MartletLogStorage
 import MartletLogging
-import Runtime
+import MartletRuntime
 
 /// Puts the files of partitions out of use whose topic is gone, or that another broker has now.
 ///

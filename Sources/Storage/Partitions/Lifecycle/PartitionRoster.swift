@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The partitions that one shard has, in whatever state, and how they are spread over the log directories.
 final class PartitionRoster {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The health of the log directories as one shard sees it, and which failures were logged.
 struct DirectoryHealth {

@@ -1,5 +1,5 @@
-public import Bytes
-public import KafkaProtocol
+public import MartletBytes
+public import MartletKafkaProtocol
 
 /// Names a partition as the client does: by topic id from Fetch v13 on (then `name` is empty), by name before.
 public struct FetchKey: Hashable, Sendable {

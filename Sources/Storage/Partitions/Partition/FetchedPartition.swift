@@ -1,8 +1,8 @@
-import Bytes
-public import Files
-public import KafkaProtocol
-public import LogStorage
-public import Replication
+import MartletBytes
+public import MartletFiles
+public import MartletKafkaProtocol
+public import MartletLogStorage
+public import MartletReplication
 
 /// The result of a fetch for one partition. Its records stay where they are until the response is written.
 public struct FetchedPartition: Sendable {

@@ -1,6 +1,6 @@
-import BugInjection
-import LogStorage
+import MartletBugInjection
 import MartletCollections
+import MartletLogStorage
 
 /// The callbacks that wait until what a follower has appended is durable.
 final class FollowedBatches {

@@ -1,13 +1,13 @@
-import BugInjection
-public import Bytes
-import DiskScheduler
-import Files
-public import KafkaProtocol
-public import LogStorage
+import MartletBugInjection
+public import MartletBytes
 import MartletConfiguration
+import MartletDiskScheduler
+import MartletFiles
+public import MartletKafkaProtocol
+public import MartletLogStorage
 import MartletLogging
-public import Replication
-import Runtime
+public import MartletReplication
+import MartletRuntime
 
 /// A partition whose log is open on this shard: its replica, its rules, and its place in the disk work of the shard.
 public final class HostedPartition {

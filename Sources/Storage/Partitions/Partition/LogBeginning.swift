@@ -1,4 +1,4 @@
-import LogStorage
+import MartletLogStorage
 
 /// The deleted prefix of a log, and how much of it a restart would still find.
 struct LogBeginning {

@@ -1,12 +1,12 @@
-public import Bytes
-import DiskScheduler
-import Files
-import KafkaProtocol
-import LogStorage
-import Metadata
-import Records
-public import Replication
-import Runtime
+public import MartletBytes
+import MartletDiskScheduler
+import MartletFiles
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletMetadata
+import MartletRecords
+public import MartletReplication
+import MartletRuntime
 
 extension HostedPartition {
     public var mirrorAppender: MirrorAppender { MirrorAppender(hosted: self) }

@@ -1,13 +1,13 @@
-import BugInjection
-import Bytes
-import DiskScheduler
-import Files
-public import KafkaProtocol
-import LogStorage
+import MartletBugInjection
+import MartletBytes
+import MartletDiskScheduler
+import MartletFiles
+public import MartletKafkaProtocol
+import MartletLogStorage
 import MartletLogging
-public import Records
-public import Replication
-import Runtime
+public import MartletRecords
+public import MartletReplication
+import MartletRuntime
 
 /// How a client's batch is appended.
 public struct ProduceOptions: Sendable {

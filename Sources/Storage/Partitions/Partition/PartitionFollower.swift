@@ -1,12 +1,12 @@
-import BugInjection
-public import Bytes
-import DiskScheduler
-import Files
-import LogStorage
+import MartletBugInjection
+public import MartletBytes
+import MartletDiskScheduler
+import MartletFiles
+import MartletLogStorage
 import MartletLogging
-import Records
-import Replication
-import Runtime
+import MartletRecords
+import MartletReplication
+import MartletRuntime
 
 /// The position from which a follower fetches next.
 public struct FollowPosition: Sendable, Equatable {

@@ -1,12 +1,12 @@
-import BugInjection
-public import Bytes
-import DiskScheduler
-import Files
-public import KafkaProtocol
-import LogStorage
+import MartletBugInjection
+public import MartletBytes
+import MartletDiskScheduler
+import MartletFiles
+public import MartletKafkaProtocol
+import MartletLogStorage
 import MartletLogging
-import Records
-import Replication
+import MartletRecords
+import MartletReplication
 
 extension HostedPartition {
     /// Begins one look at the partition for a fetch.

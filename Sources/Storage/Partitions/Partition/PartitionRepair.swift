@@ -1,8 +1,8 @@
-import Bytes
-import Files
-public import LogStorage
+import MartletBytes
+import MartletFiles
+public import MartletLogStorage
 import MartletLogging
-import Replication
+import MartletReplication
 
 extension HostedPartition {
     public var repair: PartitionRepair { PartitionRepair(hosted: self) }

@@ -1,14 +1,14 @@
-import Bytes
-import DiskScheduler
-import Files
-import KafkaProtocol
-import LogStorage
+import MartletBytes
 import MartletConfiguration
+import MartletDiskScheduler
+import MartletFiles
+import MartletKafkaProtocol
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Records
-import Replication
-import Runtime
+import MartletMetadata
+import MartletRecords
+import MartletReplication
+import MartletRuntime
 
 /// Shared by the partitions of one shard: the disk scheduler, the buffers of a tick, and the receivers of their events.
 final class PartitionResources {

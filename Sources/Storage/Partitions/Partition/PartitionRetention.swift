@@ -1,11 +1,11 @@
-import Bytes
-import DiskScheduler
-import Files
-public import KafkaProtocol
-import LogStorage
+import MartletBytes
+import MartletDiskScheduler
+import MartletFiles
+public import MartletKafkaProtocol
+import MartletLogStorage
 import MartletLogging
-import Replication
-public import Runtime
+import MartletReplication
+public import MartletRuntime
 
 /// Deletes a partition's oldest records, for retention and DeleteRecords.
 public struct PartitionRetention {

@@ -1,6 +1,6 @@
-import LogStorage
 public import MartletConfiguration
-public import Records
+import MartletLogStorage
+public import MartletRecords
 
 /// A topic's configuration in the forms in which the parts of a partition read it. The partitions of a topic on one shard share it.
 final class PartitionRules {

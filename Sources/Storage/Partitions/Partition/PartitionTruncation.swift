@@ -1,10 +1,10 @@
-import Bytes
-import DiskScheduler
-import Files
-import LogStorage
+import MartletBytes
+import MartletDiskScheduler
+import MartletFiles
+import MartletLogStorage
 import MartletLogging
-import Replication
-import Runtime
+import MartletReplication
+import MartletRuntime
 
 /// One truncation of an open partition's log.
 ///

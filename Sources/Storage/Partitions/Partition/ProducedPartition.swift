@@ -1,4 +1,4 @@
-public import KafkaProtocol
+public import MartletKafkaProtocol
 
 /// The outcome for one partition of a produce request.
 public struct ProducedPartition: Sendable {

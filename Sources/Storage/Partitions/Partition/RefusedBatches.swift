@@ -1,6 +1,6 @@
-public import Bytes
-public import Records
-import Runtime
+public import MartletBytes
+public import MartletRecords
+import MartletRuntime
 
 /// The batches of idempotent producers that one shard has lately refused with a retriable error.
 ///

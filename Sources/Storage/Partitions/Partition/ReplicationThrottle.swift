@@ -1,8 +1,8 @@
-import Bytes
-import LogStorage
+import MartletBytes
 import MartletConfiguration
-import Replication
-import Runtime
+import MartletLogStorage
+import MartletReplication
+import MartletRuntime
 
 /// Throttles the replicas that the topic's settings name (KIP-73). All their traffic counts, but only out-of-sync
 /// replicas are delayed: the others would fall out of sync.

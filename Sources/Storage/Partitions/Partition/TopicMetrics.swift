@@ -1,4 +1,4 @@
-public import KafkaProtocol
+public import MartletKafkaProtocol
 
 /// One shard's counters for one topic, or for several together.
 public struct TopicCounts: Sendable {

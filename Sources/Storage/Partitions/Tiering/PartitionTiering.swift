@@ -1,10 +1,10 @@
-import BugInjection
-import Bytes
-import KafkaProtocol
-public import LogStorage
+import MartletBugInjection
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Replication
+import MartletKafkaProtocol
+public import MartletLogStorage
+import MartletMetadata
+import MartletReplication
 
 extension HostedPartition {
     public var tiering: PartitionTiering { PartitionTiering(hosted: self) }

@@ -1,6 +1,6 @@
-public import LogStorage
 import MartletConfiguration
-public import Metadata
+public import MartletLogStorage
+public import MartletMetadata
 
 /// The bucket, as the tiered partitions of one shard read it. All calls and completions are on that shard.
 public protocol RemoteLogs: AnyObject {

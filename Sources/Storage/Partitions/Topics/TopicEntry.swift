@@ -1,8 +1,8 @@
-public import Bytes
-public import KafkaProtocol
+public import MartletBytes
 import MartletCollections
 public import MartletConfiguration
-public import Metadata
+public import MartletKafkaProtocol
+public import MartletMetadata
 
 /// A topic as one shard knows it: where its partitions are served, and its configuration in the form that the produce
 /// path reads.

@@ -1,8 +1,8 @@
-public import Bytes
-public import KafkaProtocol
+public import MartletBytes
 import MartletConfiguration
-import Metadata
-import Replication
+public import MartletKafkaProtocol
+import MartletMetadata
+import MartletReplication
 
 /// The topics of one shard, by name and by id, and where their partitions are served.
 public final class TopicTable {

@@ -1,5 +1,5 @@
-import HTTPClient
-import PlainText
+import MartletHTTPClient
+import MartletPlainText
 
 /// The status of a failed request, and the element `Error` of its body, which S3 and STS have in common.
 struct AWSErrorResponse: CustomStringConvertible {

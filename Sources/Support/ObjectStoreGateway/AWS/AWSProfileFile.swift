@@ -1,5 +1,5 @@
-import Files
-import TextFormats
+import MartletFiles
+import MartletTextFormats
 
 /// The settings that one of AWS's two files has for one profile. The files are in the INI format of Python's configparser.
 struct AWSProfileFile: Sendable, Equatable {

@@ -1,6 +1,6 @@
-import HTTPClient
-import ObjectStorage
-import Runtime
+import MartletHTTPClient
+import MartletObjectStorage
+import MartletRuntime
 
 /// How a store and its credentials reach the network and the disk from their event loop.
 struct AWSTransport {

@@ -1,4 +1,4 @@
-import ObjectStorage
+import MartletObjectStorage
 
 /// Keeps the credentials of a store, and decides when to fetch new ones.
 ///

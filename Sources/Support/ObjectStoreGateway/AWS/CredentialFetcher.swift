@@ -1,8 +1,8 @@
-import HTTPClient
-import ObjectStorage
-import PlainText
-import Runtime
-import TextFormats
+import MartletHTTPClient
+import MartletObjectStorage
+import MartletPlainText
+import MartletRuntime
+import MartletTextFormats
 
 /// Gets credentials from their source. It keeps none; `CredentialCache` does.
 final class CredentialFetcher {

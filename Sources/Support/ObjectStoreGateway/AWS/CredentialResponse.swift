@@ -1,7 +1,7 @@
-import HTTPClient
-import ObjectStorage
-import PlainText
-import TextFormats
+import MartletHTTPClient
+import MartletObjectStorage
+import MartletPlainText
+import MartletTextFormats
 
 /// Reads the responses of the services that hand out temporary credentials. An error never quotes a body that may have secrets.
 enum CredentialResponse {

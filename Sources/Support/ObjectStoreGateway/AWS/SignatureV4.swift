@@ -1,6 +1,6 @@
-import Cryptography
-import PlainText
-import TextFormats
+import MartletCryptography
+import MartletPlainText
+import MartletTextFormats
 
 /// Signs requests to S3, as in "Signature Calculations for the Authorization Header" of Amazon S3's API reference.
 struct SignatureV4 {

@@ -1,4 +1,4 @@
-import CExpat
+import CMartletExpat
 
 /// An element of one of AWS's XML responses, read by Expat. Attributes are dropped, since the responses have no data in them.
 struct XMLNode: Equatable {

@@ -1,6 +1,6 @@
-import Files
 import Glibc
-import ObjectStorage
+import MartletFiles
+import MartletObjectStorage
 
 /// Objects as the files below a directory, usually a network file system. Every call blocks.
 ///

@@ -1,8 +1,8 @@
-import Cryptography
-import Files
-public import ObjectStorage
-public import Runtime
-import TextFormats
+import MartletCryptography
+import MartletFiles
+public import MartletObjectStorage
+public import MartletRuntime
+import MartletTextFormats
 
 /// A directory as an object store. It belongs to the thread of its event loop, and touches files only on a pool.
 public final class DirectoryStore: ObjectStore {

@@ -1,6 +1,6 @@
-import Cryptography
-import ObjectStorage
-import TextFormats
+import MartletCryptography
+import MartletObjectStorage
+import MartletTextFormats
 
 /// A bucket with its resolved address. It builds the unsigned requests of Amazon S3's REST API, without I/O.
 struct S3Bucket: Sendable {

@@ -1,4 +1,4 @@
-public import Runtime
+public import MartletRuntime
 
 /// How a bucket is reached. What is nil here is taken from `AWSConfiguration`.
 public struct S3Options: Sendable {

@@ -1,6 +1,6 @@
-import HTTPClient
-import ObjectStorage
-import TextFormats
+import MartletHTTPClient
+import MartletObjectStorage
+import MartletTextFormats
 
 /// Reads the responses of Amazon S3's REST API, without I/O.
 ///

@@ -1,6 +1,6 @@
-import HTTPClient
-public import ObjectStorage
-public import Runtime
+import MartletHTTPClient
+public import MartletObjectStorage
+public import MartletRuntime
 
 /// A bucket of Amazon S3, or of a compatible server. It belongs to the thread of its event loop.
 public final class S3Store: ObjectStore {

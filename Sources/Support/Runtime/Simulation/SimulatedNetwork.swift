@@ -1,6 +1,6 @@
-import Bytes
-import CMartletSystem
+import CMartletLinux
 import Glibc
+import MartletBytes
 
 /// A file that a simulated socket can send from: what `Connection.sendFile` has as the owner of the range.
 public protocol SimulatedFileSource: AnyObject {

@@ -1,4 +1,4 @@
-import CMartletSystem
+import CMartletLinux
 import Glibc
 
 /// Stands for the epoll instance of a simulated event loop.

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 import Synchronization
 
 /// A process of a `Simulation`.

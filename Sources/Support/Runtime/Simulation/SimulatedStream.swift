@@ -1,5 +1,5 @@
-import Bytes
 import Glibc
+import MartletBytes
 import MartletCollections
 
 /// One direction of a simulated connection: what is under way, then what has arrived and was not read.

@@ -1,5 +1,5 @@
-import Bytes
-import CMartletSystem
+import CMartletLinux
+import MartletBytes
 
 /// Processes with all their loops and pools on one thread. A seed gives the order of their steps, the time that each takes,
 /// what the network does and what random numbers they draw: the same seed makes the same run.

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The parameters of a Fetch request as a whole.
 public struct FetchParameters: Equatable, Sendable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// A Fetch request that stays in its frame (key 1).
 ///

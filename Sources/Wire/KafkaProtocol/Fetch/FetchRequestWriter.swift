@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Writes a Fetch request piece by piece: the side of the consumer or follower of `FetchRequestView`.
 ///

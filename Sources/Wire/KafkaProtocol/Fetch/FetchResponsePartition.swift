@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// What a Fetch response says of one partition, apart from its records.
 public struct FetchResponsePartition: Sendable {

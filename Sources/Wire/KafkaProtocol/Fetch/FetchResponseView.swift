@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// A Fetch response that stays in its frame: the side of the consumer or follower of `FetchResponseWriter`.
 ///

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Writes a Fetch response piece by piece (key 1).
 ///

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Reads a Produce request (key 0) from start to end, in one pass.
 ///

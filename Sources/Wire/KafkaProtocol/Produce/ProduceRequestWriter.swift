@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Writes a Produce request piece by piece: the producer's side of `ProduceRequestReader`.
 ///

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// A Produce response that stays in its frame: the producer's side of `ProduceResponseWriter`.
 ///

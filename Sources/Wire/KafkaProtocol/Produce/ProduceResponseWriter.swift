@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Writes a Produce response piece by piece (key 0).
 ///

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// Reads the offsets that transactions commit. While they settle, it also asks what is still open.
 struct InspectorMachine: ClientMachine {

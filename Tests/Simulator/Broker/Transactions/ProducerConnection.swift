@@ -1,5 +1,5 @@
-import Bytes
-import Runtime
+import MartletBytes
+import MartletRuntime
 
 /// One connection of a transactional producer. It takes requests while it is still connecting.
 final class ProducerConnection: ConnectionHandler {

@@ -1,8 +1,8 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
-import TransactionCoordinator
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletTransactionCoordinator
 
 /// One request of a transactional producer.
 enum TransactionStep: Equatable {

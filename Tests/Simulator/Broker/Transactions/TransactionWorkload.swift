@@ -1,6 +1,6 @@
-import Bytes
-import Runtime
-import TransactionCoordinator
+import MartletBytes
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// Starts the clients of transactions, and checks that everything settles once they begin no more.
 final class TransactionWorkload {

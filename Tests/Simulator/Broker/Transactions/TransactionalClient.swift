@@ -1,7 +1,7 @@
-import Bytes
-import KafkaProtocol
-import Runtime
-import TransactionCoordinator
+import MartletBytes
+import MartletKafkaProtocol
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// Takes the requests of a transactional producer to the brokers, and sends stale ones between them. It finds a leader or
 /// a coordinator by trying one broker after the other, so it also meets those that were replaced and do not know it.

@@ -1,8 +1,8 @@
-import Bytes
-import Coordination
-import KafkaProtocol
-import Runtime
-import TransactionCoordinator
+import MartletBytes
+import MartletCoordination
+import MartletKafkaProtocol
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// One instance of a transactional producer after the other. It writes batches and an offset, and then commits, aborts or
 /// lets the transaction time out. An instance that is fenced goes on to the end of its transaction.

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import ArgumentParsing
+@testable import MartletArgumentParsing
 
 private enum Colour: String, CaseIterable, ExpressibleByArgument {
     case red, green

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import ArgumentParsing
+@testable import MartletArgumentParsing
 
 private struct Copy: ParsableCommand {
     static var configuration: CommandConfiguration {

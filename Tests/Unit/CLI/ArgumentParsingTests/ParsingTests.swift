@@ -1,6 +1,6 @@
 import Testing
 
-@testable import ArgumentParsing
+@testable import MartletArgumentParsing
 
 private enum Codec: String, CaseIterable, ExpressibleByArgument {
     case none, gzip, zstd

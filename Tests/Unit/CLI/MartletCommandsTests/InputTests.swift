@@ -1,11 +1,11 @@
-import ArgumentParsing
-import KafkaClientCore
+import MartletArgumentParsing
+import MartletKafkaClientCore
 import Testing
 
 @testable import MartletCommands
-@testable import PlainText
-@testable import RecordStreams
-@testable import TopicRecords
+@testable import MartletPlainText
+@testable import MartletRecordStreams
+@testable import MartletTopicRecords
 
 private func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
 

@@ -1,7 +1,7 @@
 import Foundation
 import Glibc
-import ReferenceKafka
-import TestSupport
+import MartletReferenceKafka
+import MartletTestSupport
 import Testing
 
 /// The command line against Apache Kafka.

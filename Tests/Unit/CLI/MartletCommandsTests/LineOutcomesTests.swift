@@ -1,7 +1,7 @@
 import Testing
 
 @testable import MartletCommands
-@testable import RecordStreams
+@testable import MartletRecordStreams
 
 struct LineOutcomesTests {
     private func outcomes(written: [Int], lost: [(line: Int, isInDoubt: Bool)]) -> LineOutcomes {

@@ -1,9 +1,9 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Admin
-@testable import KafkaClientCore
+@testable import MartletAdminCore
 @testable import MartletCommands
+@testable import MartletKafkaClientCore
 
 struct TransactionSurveyTests {
     private let partition = TopicPartition(topic: "t", partition: 0)

@@ -1,5 +1,5 @@
 import MartletConfiguration
-import ServerEnvironment
+import MartletServerEnvironment
 import Testing
 
 struct ControlGroupTests {

@@ -1,7 +1,7 @@
 import MartletConfiguration
-import PlainText
-import SASL
-import ServerEnvironment
+import MartletPlainText
+import MartletSASL
+import MartletServerEnvironment
 import Testing
 
 private struct Container: HostFiles {

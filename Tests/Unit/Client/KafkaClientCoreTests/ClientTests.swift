@@ -1,11 +1,11 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Runtime
-import ScriptedLinks
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletRuntime
+import MartletScriptedLinks
 import Testing
 
-@testable import KafkaClientCore
+@testable import MartletKafkaClientCore
 
 struct ClientTests {
     private func send(

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
 import Testing
 
-@testable import KafkaClientCore
+@testable import MartletKafkaClientCore
 
 struct ClusterMetadataTests {
     private static let first = UUID(high: 1, low: 1)

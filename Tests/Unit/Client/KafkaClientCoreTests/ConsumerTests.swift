@@ -1,12 +1,12 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Records
-import Runtime
-import ScriptedLinks
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletRecords
+import MartletRuntime
+import MartletScriptedLinks
 import Testing
 
-@testable import KafkaClientCore
+@testable import MartletKafkaClientCore
 
 private final class Reader: ConsumerDelegate {
     var records: [String] = []

@@ -1,15 +1,15 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Runtime
-import ScriptedLinks
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
+import MartletScriptedLinks
 import Testing
 
-@testable import KafkaClientCore
+@testable import MartletKafkaClientCore
 
-struct RangeAssignmentTests {
-    private func member(_ id: Name, _ topics: [String] = ["t"], instance: Name? = nil) -> RangeAssignment.Member {
-        RangeAssignment.Member(id: id, instanceId: instance, topics: topics)
+struct ClassicAssignorTests {
+    private func member(_ id: Name, _ topics: [String] = ["t"], instance: Name? = nil) -> ClassicAssignor.Member {
+        ClassicAssignor.Member(id: id, instanceID: instance, topics: Set(topics))
     }
 
     private func numbers(_ result: [Name: [TopicPartition]]) -> [Name: [Int32]] {
@@ -17,13 +17,13 @@ struct RangeAssignmentTests {
     }
 
     @Test func theFirstMembersGetOneMore() {
-        let result = RangeAssignment.assign([member("b"), member("a"), member("c")], partitionCounts: ["t": 8])
+        let result = ClassicAssignor.range.assign([member("b"), member("a"), member("c")], partitionCounts: ["t": 8])
         #expect(numbers(result) == ["a": [0, 1, 2], "b": [3, 4, 5], "c": [6, 7]])
     }
 
     @Test func eachTopicIsDividedAmongThoseWhoReadIt() {
         let members = [member("a", ["t", "u"]), member("b", ["u"]), member("c", ["gone"])]
-        let result = RangeAssignment.assign(members, partitionCounts: ["t": 2, "u": 2])
+        let result = ClassicAssignor.range.assign(members, partitionCounts: ["t": 2, "u": 2])
         #expect(result["a"]?.map(\.description) == ["t-0", "t-1", "u-0"])
         #expect(result["b"]?.map(\.description) == ["u-1"])
         #expect(result["c"] == [])
@@ -31,12 +31,49 @@ struct RangeAssignmentTests {
 
     @Test func staticMembersComeFirst() {
         let members = [member("a"), member("z", instance: "1"), member("y", instance: "2")]
-        #expect(numbers(RangeAssignment.assign(members, partitionCounts: ["t": 3])) == ["z": [0], "y": [1], "a": [2]])
+        #expect(
+            numbers(ClassicAssignor.range.assign(members, partitionCounts: ["t": 3])) == ["z": [0], "y": [1], "a": [2]])
     }
 
     @Test func fewerPartitionsThanMembersLeaveSomeWithout() {
-        let result = RangeAssignment.assign([member("a"), member("b")], partitionCounts: ["t": 1])
+        let result = ClassicAssignor.range.assign([member("a"), member("b")], partitionCounts: ["t": 1])
         #expect(numbers(result) == ["a": [0], "b": []])
+    }
+
+    @Test func roundRobinGoesOnOverTopics() {
+        let members = [member("a", ["t", "u"]), member("b", ["t", "u"]), member("c", ["t"])]
+        let result = ClassicAssignor.roundRobin.assign(members, partitionCounts: ["t": 1, "u": 3])
+        #expect(result["a"]?.map(\.description) == ["t-0", "u-1"])
+        #expect(result["b"]?.map(\.description) == ["u-0", "u-2"] && result["c"] == [])
+    }
+
+    /// Members come and go at random. After each change, two rounds must reach a balance without a shared partition.
+    @Test(arguments: 0..<UInt64(20)) func stickyMovesFewPartitionsAndNoneAtOnce(seed: UInt64) {
+        var generator = SeededGenerator(seed: seed)
+        let count = Int.random(in: 1...30, using: &generator)
+        var members: [ClassicAssignor.Member] = []
+        for step in 0..<12 {
+            let joins = members.count < 2 || Bool.random(using: &generator)
+            if joins {
+                members.append(member(Name("m\(step)")))
+            } else {
+                members.remove(at: .random(in: members.indices, using: &generator))
+            }
+            var revokedCount = 0
+            for _ in 0..<2 {
+                let result = ClassicAssignor.cooperativeSticky.assign(members, partitionCounts: ["t": count])
+                let taken = Set(members.flatMap(\.owned))
+                for index in members.indices {
+                    let assigned = Set(result[members[index].id] ?? [])
+                    #expect(assigned.subtracting(members[index].owned).isDisjoint(with: taken))
+                    revokedCount += Set(members[index].owned).subtracting(assigned).count
+                    members[index].owned = assigned.sorted()
+                }
+            }
+            let sizes = members.map(\.owned.count).sorted()
+            #expect(sizes.reduce(0, +) == count && sizes[sizes.count - 1] - sizes[0] <= 1)
+            #expect(revokedCount <= (joins ? count / members.count : 0))
+        }
     }
 }
 
@@ -107,7 +144,7 @@ struct ClassicMembershipTests {
         _ = member.handleSyncResponse(try synced([t0]))
         #expect(member.partitionCountsChanged(["t": 3]) == [])
         #expect(member.partitionCountsChanged([:]) == [])
-        #expect(member.partitionCountsChanged(["t": 4]) == [.revoke])
+        #expect(member.partitionCountsChanged(["t": 4]) == [.revoke([t0])])
     }
 
     private struct ExpectationFailed: Error {}
@@ -115,7 +152,7 @@ struct ClassicMembershipTests {
     @Test func aRebalanceIsJoinedAfterWhatWasReadIsStored() throws {
         var member = try stable()
         #expect(member.handleResponse(.none) == [])
-        #expect(member.handleResponse(.rebalanceInProgress) == [.revoke])
+        #expect(member.handleResponse(.rebalanceInProgress) == [.revoke([t0])])
         #expect(member.handleResponse(.rebalanceInProgress) == [])
         #expect(member.state == .revoking)
         #expect(member.revoked() == [.join] && member.memberId == "m")
@@ -127,6 +164,19 @@ struct ClassicMembershipTests {
         #expect(member.handleResponse(error) == [.abandon])
         #expect(member.revoked() == [.join])
         #expect(member.memberId.isEmpty && member.generation == -1)
+    }
+
+    @Test func aCooperativeMemberGivesUpOnlyWhatMoves() throws {
+        let t1 = TopicPartition(topic: "t", partition: 1)
+        var member = ClassicMembership(assignor: .cooperativeSticky)
+        _ = member.begin()
+        _ = member.handleJoinResponse(try joined("m", leader: "other"))
+        _ = member.handleSyncResponse(try synced([t0, t1]))
+        #expect(member.handleResponse(.rebalanceInProgress) == [.join] && member.owned == [t0, t1])
+        _ = member.handleJoinResponse(try joined("m", leader: "other", generation: 2))
+        #expect(member.handleSyncResponse(try synced([t0])) == [.adopt([]), .revoke([t1])])
+        #expect(member.revoked() == [.join] && member.owned == [t0])
+        #expect(member.handleJoinResponse(refused(.unknownMemberId)) == [.abandon] && member.owned == [])
     }
 
     @Test func aSessionWithoutResponsesIsOver() throws {

@@ -1,14 +1,14 @@
-import Admin
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Records
-import ReferenceKafka
-import Runtime
-import TestSupport
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletRecords
+import MartletReferenceKafka
+import MartletRuntime
+import MartletTestSupport
 import Testing
 
-@testable import KafkaClientCore
+@testable import MartletKafkaClientCore
 
 /// The client over real sockets against Apache Kafka, judged by what it reads back.
 @Suite(.serialized, .nightly, .needs(.kafka)) struct KafkaInteropTests {

@@ -1,10 +1,10 @@
-import Bytes
-import KafkaProtocol
-import Records
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletRecords
+import MartletRuntime
 import Testing
 
-@testable import KafkaClientCore
+@testable import MartletKafkaClientCore
 
 struct PartitionQueueTests {
     private let now = MonotonicTime(nanoseconds: 1_000_000_000)

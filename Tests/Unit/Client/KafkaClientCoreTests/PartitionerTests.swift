@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import KafkaClientCore
+@testable import MartletKafkaClientCore
 
 struct PartitionerTests {
     /// Values of Kafka's own tests.

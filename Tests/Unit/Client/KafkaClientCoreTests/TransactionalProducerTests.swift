@@ -1,9 +1,9 @@
-import Bytes
-import KafkaClientCore
-import KafkaProtocol
-import Records
-import Runtime
-import ScriptedLinks
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletRecords
+import MartletRuntime
+import MartletScriptedLinks
 import Testing
 
 /// Tests with the arguments 1 and 2 run with both versions of the transaction protocol.

@@ -1,8 +1,8 @@
-import Bytes
-import Runtime
+import MartletBytes
+import MartletRuntime
 import Testing
 
-@testable import KafkaConnections
+@testable import MartletKafkaConnections
 
 struct BackoffTests {
     @Test func waitsDoubleUpToTheMaximumAndStartAgain() {

@@ -1,4 +1,4 @@
-import KafkaConnections
+import MartletKafkaConnections
 import Testing
 
 struct BootstrapListTests {

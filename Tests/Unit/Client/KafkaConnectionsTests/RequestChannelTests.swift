@@ -1,9 +1,9 @@
-import Bytes
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletRuntime
 import Testing
 
-@testable import KafkaConnections
+@testable import MartletKafkaConnections
 
 struct RequestChannelTests {
     private static let start = MonotonicTime(nanoseconds: 0)

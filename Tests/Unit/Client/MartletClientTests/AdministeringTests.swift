@@ -1,3 +1,4 @@
+import MartletAdmin
 import MartletClient
 import Testing
 

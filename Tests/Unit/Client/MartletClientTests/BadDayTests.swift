@@ -1,9 +1,10 @@
-import Bytes
 import Foundation
-import KafkaProtocol
+import MartletAdmin
+import MartletBytes
 import MartletClient
+import MartletKafkaProtocol
+import MartletTestSupport
 import MartletTesting
-import TestSupport
 import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(5)))
@@ -69,6 +70,52 @@ struct BadDayTests {
         }
     }
 
+    @Test func recordsThatWereReadAheadOfARestoredLogAreNeitherHandedOutNorCommitted() async throws {
+        let broker = try TestBroker(settings: Fixture.brokerSettings)
+        defer { broker.stop() }
+        let backup = broker.directory + "-backup"
+        try await Fixture.run(broker.clientConfiguration) { test in
+            broker.stop(keepingData: true)
+            try FileManager.default.copyItem(atPath: broker.directory, toPath: backup)
+            try broker.start()
+            try await test.write("old", "old", "old")
+            try await test.client.withConsumer(.topics([test.name])) { consumer in
+                _ = try await consumer.take(1)
+                broker.stop(keepingData: true)
+                try FileManager.default.removeItem(atPath: broker.directory)
+                try FileManager.default.moveItem(atPath: backup, toPath: broker.directory)
+                try broker.start()
+                try await eventually { consumer.position(of: test[0]) == 0 }
+                try await test.write("new")
+                #expect(try await consumer.take(1) == ["new"])
+            }
+        }
+    }
+
+    @Test func anIdlePartitionIsReportedAgainAfterItsResponseWasDropped() async throws {
+        try await FaultyProxy.run(partitions: 12) { test, proxy in
+            let all = (0..<12).map { test[$0] }
+            let (fetches, reporter) = AsyncStream<Void>.makeStream()
+            let gate = DispatchSemaphore(value: 0)
+            proxy.interfere { key, frame in
+                guard key == .fetch else { return .send(frame) }
+                reporter.finish()
+                gate.wait()
+                gate.signal()
+                return .send(frame)
+            }
+            try await test.member { consumer in
+                for await _ in fetches {}
+                try await consumer.pause(all)
+                gate.signal()
+                // Nothing shows that the response was dropped. If it comes later than this, the test proves less.
+                try await Task.sleep(for: .milliseconds(200))
+                try await consumer.resume(all)
+                try await eventually { all.allSatisfy { consumer.lag(of: $0) == 0 } }
+            }
+        }
+    }
+
     @Test func readingUntilTheEndDoesNotStartThere() async throws {
         try await FaultyProxy.run(configure: { $0.consumer.start = .latest }) { test, _ in
             try await test.client.withProducer {
@@ -120,34 +167,58 @@ struct BadDayTests {
         }
     }
 
-    @Test func aCancelledSendIsInDoubtOnceItIsBuffered() async throws {
+    @Test func aCancelledSendIsWrittenOnlyOnceItIsBuffered() async throws {
         try await FaultyProxy.run(configure: { $0.producer.bufferBytes = 1 }) { test, proxy in
-            let errors = Locked<[KafkaError?]>([])
             let closing = await proxy.cancel(during: .produce) {
                 try await test.client.withProducer { producer in
                     await withDiscardingTaskGroup { group in
                         for _ in 0..<3 {
                             group.addTask {
-                                let error = await expectError(.cancelled) { try await producer.send(test.record("a")) }
-                                errors.change { $0.append(error) }
+                                await #expect(throws: CancellationError.self) {
+                                    try await producer.send(test.record("a"))
+                                }
                             }
                         }
                     }
                 }
             }
-            #expect(errors.value.filter { $0?.isInDoubt == true }.count == 1 && closing?.isInDoubt == true)
+            #expect((closing as? KafkaError)?.isInDoubt == true)
             let values = try await test.values()
             #expect(values == ["a"])
         }
     }
 
+    @Test func aFetchSessionShrinksRequestsAndOutlastsAKill() async throws {
+        try await FaultyProxy.run(partitions: 40) { test, proxy in
+            try await test.client.withConsumer(.topics([test.name])) { consumer in
+                for value in ["a", "b"] {
+                    try await test.write(value, in: 7)
+                    #expect(try await consumer.take(1) == [value])
+                    try await eventually { proxy.requests.value.last { $0.key == .fetch }?.size ?? .max < 100 }
+                    proxy.broker.kill()
+                    try proxy.broker.start()
+                }
+                try await consumer.pause([test[7]])
+                try await test.write("c", in: 7)
+                try await test.write("other", in: 8)
+                #expect(try await consumer.take(1) == ["other"])
+                try await consumer.resume([test[7]])
+                #expect(try await consumer.take(1) == ["c"])
+                try await consumer.seek(test[9], to: .earliest)
+                try await eventually { consumer.lag(of: test[9]) == 0 }
+            }
+            #expect(proxy.requests.value.contains { $0.key == .fetch && $0.size > 1_000 })
+        }
+    }
+
     @Test(arguments: [
-        ApiKey.apiVersions, .initProducerId, .joinGroup, .fetch, .txnOffsetCommit, .endTxn, .offsetCommit,
+        ApiKey.initProducerId, .joinGroup, .fetch, .txnOffsetCommit, .endTxn, .offsetCommit,
     ])
     func cancellationEndsEveryCall(key: ApiKey) async throws {
         try await FaultyProxy.run { test, proxy in
             let error = await proxy.cancel(during: key) { try await Self.copyOneRecord(test, .classic) }
-            #expect(error?.isInDoubt == ![.joinGroup, .fetch, .txnOffsetCommit].contains(key))
+            // Only a commit that cannot be finished is an error of its own.
+            #expect(key == .endTxn ? (error as? KafkaError)?.isInDoubt == true : error is CancellationError)
             try await test.client.withTransactionalProducer(id: test.name) { _ in }
             #expect(try await test.values().contains("copy of a") == [.endTxn, .offsetCommit].contains(key))
         }
@@ -162,7 +233,7 @@ struct BadDayTests {
                         withUnsafeCurrentTask { $0?.cancel() }
                     }
                 }
-                #expect(await expectError(.cancelled) { try await task.value }?.isInDoubt == false)
+                await #expect(throws: CancellationError.self) { try await task.value }
                 try await producer.withTransaction { try await $0.send(test.record("a")) }
             }
             #expect(try await test.values() == ["a"])
@@ -189,7 +260,7 @@ struct BadDayTests {
                         do {
                             try await Self.copyOneRecord(own, number % 2 == 0 ? .classic : .consumer)
                             _ = try await (own.committed(), own.values())
-                        } catch { #expect(error is KafkaError) }
+                        } catch { #expect(error is KafkaError || error is CancellationError) }
                     }
                 }
             }
@@ -221,9 +292,11 @@ struct BadDayTests {
     private static func copyOneRecord(_ test: Fixture, _ groupProtocol: KafkaConsumer.GroupProtocol) async throws {
         try await test.write("a")
         try await test.member(groupProtocol, isManual: true) { consumer in
-            let copies = try await consumer.take(1).map { test.record("copy of \($0)") }
+            let records = try await consumer.read(1)
             try await test.client.withTransactionalProducer(id: test.name) { producer in
-                try await producer.withTransaction(consuming: consumer) { try await $0.send(contentsOf: copies) }
+                try await producer.withTransaction(consuming: records, from: consumer) { transaction, records in
+                    try await transaction.send(contentsOf: records.map { test.record("copy of \($0.text)") })
+                }
             }
             try await consumer.commit()
         }

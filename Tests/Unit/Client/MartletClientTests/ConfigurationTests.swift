@@ -19,6 +19,18 @@ struct ConfigurationTests {
         #expect(!"\(configuration)".contains("hush"))
     }
 
+    @Test func theNamesOfJavaAndLibrdkafkaChooseTheAssignorAndThePartitioner() throws {
+        let configuration = try KafkaClient.Configuration(properties: [
+            "partition.assignment.strategy": "org.apache.kafka.clients.consumer.CooperativeStickyAssignor, range",
+            "partitioner": "consistent_random", "group.instance.id": "pod-1",
+        ])
+        #expect(configuration.consumer.assignor == .cooperativeSticky && configuration.consumer.instanceID == "pod-1")
+        // The CRC-32 of these digits is the check value of its specification.
+        let partition = configuration.producer.partitioner.partition(
+            ofKey: Array("123456789".utf8), partitionCount: 1_000)
+        #expect(partition == 0xCBF4_3926 % 1_000)
+    }
+
     @Test(arguments: [("linger.ms", "soon"), ("acks", "2"), ("security.protocol", "TLS")])
     func aWrongPropertyIsNamed(key: String, value: String) async {
         #expect(
@@ -34,7 +46,8 @@ struct ConfigurationTests {
         let changes: [(inout KafkaClient.Configuration) -> Void] = [
             { $0.bootstrapServers = "" }, { $0.clientID = String(repeating: "x", count: 40_000) },
             { $0.callTimeout = .seconds(Int64.max) },
-            { $0.tls = TLSOptions(authoritiesFile: "/nowhere") }, { $0.schemaRegistry = .init(url: "file:/x") },
+            { $0.tls = TLSOptions(authoritiesFile: "/nowhere") }, { $0.consumer.assignor = .uniform },
+            { $0.consumer.instanceID = "" },
             { $0.producer.acks = .leader },
             { $0.producer.compressionLevel = 99 }, { $0.producer.maximumRequestBytes = .max },
             { $0.producer.linger = .seconds(-1) },

@@ -1,4 +1,5 @@
 import Foundation
+import MartletAdmin
 import MartletClient
 import Testing
 
@@ -108,17 +109,54 @@ struct ProducingTests {
         }
     }
 
-    @Test func theLossOfAnEnqueuedRecordCannotBeOverlooked() async throws {
+    @Test func theLossOfAnEnqueuedRecordIsReportedAndStopsNothingElse() async throws {
         try await Fixture.run { test in
-            await expectError(.notFound) {
+            let small = test.name + "-small"
+            try await test.client.admin.createTopic(small, settings: ["max.message.bytes": "1000"])
+            let large = ProducerRecord(topic: small, value: String(repeating: "x", count: 2_000))
+            // The second loss has no flush, so the end of the scope throws it.
+            await expectError(.recordTooLarge) {
                 try await test.client.withProducer { producer in
-                    try await producer.enqueue(test.record("x", in: 7))
-                    await expectError(.notFound) { try await producer.flush() }
-                    await expectError(.invalidState) { try await producer.enqueue(test.record("y")) }
+                    try await producer.enqueue(large)
+                    await expectError(.recordTooLarge) { try await producer.flush() }
+                    try await producer.enqueue(test.record("a"))
+                    try await producer.flush()
+                    try await producer.enqueue(large)
+                    try await producer.send(ProducerRecord(topic: small, value: "b"))
                 }
             }
+            try await test.client.withTransactionalProducer(id: test.name) { producer in
+                await expectError(.recordTooLarge) {
+                    try await producer.withTransaction { transaction in
+                        try await transaction.enqueue(test.record("aborted"))
+                        try await transaction.enqueue(large)
+                        try? await transaction.flush()
+                    }
+                }
+            }
+            #expect(try await test.values() + test.values(small) == ["a", "b"])
         }
     }
+
+    @Test func aPartitionerAndInjectedHeadersApplyToEachRecord() async throws {
+        try await Fixture.run(partitions: 3) { test in
+            var configuration = KafkaProducer.Configuration()
+            configuration.partitioner = .custom { key, _ in key.count }
+            configuration.injectHeaders = { $0[text: "traceparent"] = Self.trace }
+            try await test.client.withProducer(configuration: configuration) { producer in
+                let record = ProducerRecord(
+                    topic: test.name, key: "ab", value: "a", headers: [Header("traceparent", "old")])
+                try await Self.$trace.withValue("new") { _ = try await producer.send(record) }
+                await expectError(.notFound) {
+                    try await producer.send(ProducerRecord(topic: test.name, key: "abc", value: ""))
+                }
+            }
+            let read = try await test.read()
+            #expect(read.map(\.partition) == [2] && read.map(\.headers) == [[Header("traceparent", "new")]])
+        }
+    }
+
+    @TaskLocal private static var trace: String?
 
     @Test func whatOutlivesItsScopeIsClosed() async throws {
         try await Fixture.run { test in

@@ -1,5 +1,6 @@
 import Foundation
 import MartletClient
+import MartletSchemas
 import MartletTesting
 import Testing
 
@@ -50,7 +51,7 @@ struct SerializationTests {
 
     @Test func avroIsReadByANewerSchema() async throws {
         try await run { test, _ in
-            let registry = test.client.schemaRegistry
+            let registry = try SchemaRegistryClient(test.client)
             let old = try Topic(test.name, key: .string, value: .avro(Old.self, schema: Self.old, registry: registry))
             let new = try Topic(test.name, key: .string, value: .avro(New.self, schema: Self.new, registry: registry))
             let framed = try await old.record(key: "k", value: Old())
@@ -77,13 +78,49 @@ struct SerializationTests {
             let schema = #"{"type": "object", "properties": {"name": {"maxLength": 3}}}"#
             let topic = try Topic(
                 test.name, key: .string,
-                value: .optional(.jsonSchema(Old.self, schema: schema, registry: test.client.schemaRegistry)))
+                value: .optional(.jsonSchema(Old.self, schema: schema, registry: SchemaRegistryClient(test.client))))
             await expectError(.serialization) { try await topic.record(key: "k", value: Old(name: "too long")) }
             for value in [Old(), nil] {
                 try await test.client.withProducer { try await $0.send(topic.record(key: "k", value: value)) }
                 #expect(try await topic.decode(test.read().reversed()[0]).value == value)
             }
         }
+    }
+
+    @Test func protobufIsFramedAndItsSchemaRegistered() async throws {
+        try await run { test, _ in
+            let registry = try SchemaRegistryClient(test.client)
+            func topic(schema: String, indexes: [Int]) throws -> Topic<String, UInt8> {
+                // A message whose field 1 is a small number.
+                let serde = try Serde<UInt8>.protobuf(
+                    schema: "syntax = \"proto3\"; \(schema)", messageIndexes: indexes, registry: registry,
+                    encode: { [8, $0] }, decode: { $0[1] })
+                return Topic(test.name, key: .string, value: serde)
+            }
+            let schema = "message A { int32 n = 1; } message B { int32 n = 1; }"
+            for (indexes, bytes) in [([0], [UInt8(0)]), ([1], [2, 2])] {
+                let record = try await topic(schema: schema, indexes: indexes).record(key: "k", value: 7)
+                #expect(record.value == [0, 0, 0, 0, 1] + bytes + [8, 7])
+                #expect(try await topic(schema: schema, indexes: [0]).decode(ConsumerRecord(record)).value == 7)
+            }
+            await expectError(.rejected) {
+                try await topic(schema: "message {", indexes: [0]).record(key: "k", value: 7)
+            }
+            await expectError(.invalidArgument) { try topic(schema: schema, indexes: []) }
+        }
+    }
+
+    @Test func serdesAndRecordsNeedNoBroker() async throws {
+        let context = SerdeContext(topic: "t", isKey: false)
+        #expect(try await Serde.int64.encode(258, context: context) == [0, 0, 0, 0, 0, 0, 1, 2])
+        await expectError(.serialization) { try await Serde.int64.decode([1], context: context) }
+        let time = Date(timeIntervalSince1970: 5)
+        let headers = [Header("a", "1"), Header("b", nil)]
+        let record = ConsumerRecord(
+            topic: "t", partition: 2, offset: 9, key: [], value: nil, headers: headers, timestamp: time)
+        #expect("\(record)" == "t-2@9" && record.key == [] && record.value == nil)
+        #expect(record.headers == headers && record.timestamp == time)
+        #expect(RecordMetadata(topic: "t", partition: 2, offset: 9, timestamp: time).timestamp == time)
     }
 
     @Test func theRegistrysTroubleIsNotTheRecordsFault() async throws {
@@ -97,12 +134,13 @@ struct SerializationTests {
             )
             strict.schemaRegistry?.registersSchemas = false
             for (configuration, code) in [
-                (absent, KafkaError.Code.unavailable), (strict, .notFound), (missing, .invalidState),
+                (absent, KafkaError.Code.unavailable), (strict, .notFound), (missing, .invalidArgument),
             ] {
                 await expectError(code) {
                     try await KafkaClient.withClient(configuration) {
                         try await Topic(
-                            "t", key: .string, value: .avro(Old.self, schema: Self.old, registry: $0.schemaRegistry)
+                            "t", key: .string,
+                            value: .avro(Old.self, schema: Self.old, registry: SchemaRegistryClient($0))
                         ).record(key: "k", value: Old())
                     }
                 }

@@ -1,4 +1,5 @@
 import FoundationEssentials
+import MartletAdmin
 import MartletClient
 import Testing
 
@@ -49,6 +50,18 @@ struct SharingTests {
                     #expect(delivery.record.text == expected && Date() >= due)
                     delivery.accept()
                 }
+            }
+        }
+    }
+
+    @Test func finishEndsAWaitingWorker() async throws {
+        try await Fixture.run { test in
+            try await test.client.withShareConsumer(group: test.name, topics: [test.name]) { consumer in
+                async let next = consumer.deliveries.next()
+                try await test.awaitChanges()
+                consumer.finish()
+                let delivery = try await next
+                #expect(delivery == nil)
             }
         }
     }

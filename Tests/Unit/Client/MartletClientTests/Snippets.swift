@@ -1,7 +1,9 @@
 import FoundationEssentials
+import MartletAdmin
 import MartletClient
+import MartletSchemas
+import MartletTestSupport
 import MartletTesting
-import TestSupport
 import Testing
 
 // The code of the documentation, for the compiler. Tests/TidyTests/ClientTests.swift checks that all of it is here.
@@ -38,8 +40,11 @@ struct Snippets {
     let client: KafkaClient
     let producer: KafkaProducer
     let consumer: KafkaConsumer
+    let process: @Sendable (ConsumerRecord) async throws -> Void
 
-    func gettingStarted(password: String, process: (ConsumerRecord) async throws -> Void) async throws {
+    func gettingStarted(password: String, fetchToken: @escaping @Sendable () async throws -> SASLOptions.Token)
+        async throws
+    {
         try await KafkaClient.withClient(.init(bootstrapServers: "localhost:9092")) { client in
             try await client.withProducer { producer in
                 let place = try await producer.send(ProducerRecord(topic: "greetings", key: "ann", value: "hello"))
@@ -58,13 +63,9 @@ struct Snippets {
             try await producer.flush()
         }
         try await client.withConsumer(.group("billing", topics: ["orders"]), from: .earliest) { consumer in
-            for try await record in consumer.records {
+            try await consumer.forEachRecord { record in
                 try await process(record)
             }
-        }
-        try await client.admin.createTopic("orders", partitions: 6, settings: ["retention.ms": "86400000"])
-        for group in try await client.admin.groups() {
-            print(group, try await client.admin.describeGroup(group).lag)
         }
         var configuration = KafkaClient.Configuration(
             bootstrapServers: "kafka.example.org:9093", tls: TLSOptions(authoritiesFile: "ca.pem"),
@@ -72,49 +73,61 @@ struct Snippets {
         configuration.producer.compression = .zstd
         configuration.consumer.groupProtocol = .consumer
         configuration = try KafkaClient.Configuration(propertiesFile: "client.properties")
-    }
-
-    func manualCommits(archive: ([ConsumerRecord]) async throws -> Void) async throws {
-        var manual = client.configuration.consumer
-        manual.commitsAutomatically = false
-        try await client.withConsumer(.group("archive", topics: ["orders"]), configuration: manual) { consumer in
-            var pending: [ConsumerRecord] = []
-            for try await event in consumer.events {
-                switch event {
-                case .records(let batch):
-                    pending += batch
-                    if pending.count < 1_000 { continue }
-                case .revoked: break
-                case .lost: pending = []
-                case .assigned, .offsetReset: continue
-                }
-                if pending.isEmpty { continue }
-                try await archive(pending)
-                pending = []
-                try await consumer.commit()
-            }
+        configuration.sasl = .oauthBearer { try await fetchToken() }
+        try await client.admin.createTopic("orders", partitions: 6, settings: ["retention.ms": "86400000"])
+        for group in try await client.admin.groups() {
+            print(group, try await client.admin.describeGroup(group).lag)
+        }
+        configuration.producer.injectHeaders = { headers in
+            headers[text: "traceparent"] = Trace.parent
         }
     }
 
-    func exactlyOnce() async throws {
-        var manual = client.configuration.consumer
-        (manual.commitsAutomatically, manual.start) = (false, .earliest)
-        try await client.withTransactionalProducer(id: "copier-1") { producer in
-            try await client.withConsumer(.group("copiers", topics: ["orders"]), configuration: manual) { consumer in
-                for try await batch in consumer.batches {
-                    do {
-                        try await producer.withTransaction(consuming: consumer) { transaction in
-                            for record in batch {
-                                try await transaction.enqueue(
-                                    ProducerRecord(
-                                        topic: "copies", key: record.key, value: record.value, headers: record.headers,
-                                        timestamp: record.timestamp))
-                            }
-                        }
-                    } catch let error as KafkaError where error.isRetriable {
-                        continue
+    func atLeastOnce(archive: ([ConsumerRecord]) async throws -> Void) async throws {
+        try await consumer.forEachRecord { record in
+            try await process(record)
+        }
+        for try await batch in consumer.batches {
+            try await withThrowingDiscardingTaskGroup { group in
+                for record in batch {
+                    group.addTask {
+                        try await process(record)
+                        consumer.markProcessed(record)
                     }
                 }
+            }
+        }
+        try await consumer.forEachPartition { records in
+            for try await record in records {
+                try await process(record)
+                consumer.markProcessed(record)
+            }
+        }
+        while !consumer.hasEnded {
+            let deadline = ContinuousClock.now + .seconds(5)
+            var pending: [ConsumerRecord] = []
+            while pending.count < 1_000, .now < deadline, !consumer.hasEnded {
+                pending += try await consumer.poll(maximumRecords: 1_000 - pending.count, until: deadline)
+            }
+            try await archive(pending)
+            consumer.markProcessed(contentsOf: pending)
+        }
+    }
+
+    func exactlyOnce(producer: TransactionalProducer) async throws {
+        try await client.withTransactionalProducer(id: "copier-1") { producer in
+            try await client.withConsumer(.group("copiers", topics: ["orders"]), from: .earliest) { consumer in
+                try await producer.processRecords(from: consumer) { transaction, records in
+                    for record in records {
+                        try await transaction.enqueue(
+                            ProducerRecord(topic: "copies", key: record.key, value: record.value))
+                    }
+                }
+            }
+        }
+        for try await batch in consumer.batches {
+            try await producer.withTransaction(consuming: batch, from: consumer) { transaction, records in
+                try await transaction.send(contentsOf: records.map { ProducerRecord(topic: "copies", value: $0.value) })
             }
         }
     }
@@ -129,7 +142,7 @@ struct Snippets {
         } catch {
             print("it is not written, and needs a change first: \(error)")
         }
-        for try await record in consumer.records {
+        try await consumer.forEachRecord { record in
             do {
                 print(try await orders.decode(record).value)
             } catch let error as KafkaError where error.code == .serialization {
@@ -139,12 +152,14 @@ struct Snippets {
                         headers: [Header("error", error.message)]))
             }
         }
+        let written = try await orders.record(key: "ann", value: Order(item: "tea", count: 2))
+        try await process(ConsumerRecord(written, offset: 42))
     }
 
-    func serialization() async throws {
+    func serialization(protoText: String, registry: SchemaRegistryClient) async throws {
         let orders = Topic("orders", key: .string, value: .json(Order.self))
         try await producer.send(orders.record(key: "ann", value: Order(item: "tea", count: 2)))
-        for try await record in consumer.records {
+        try await consumer.forEachRecord { record in
             let (customer, order) = try await orders.decode(record)
             print(customer, order.item)
         }
@@ -154,32 +169,83 @@ struct Snippets {
             {"type": "record", "name": "Order", "fields": [{"name": "item", "type": "string"}, {"name": "count", "type": "long"}]}
             """
         try await KafkaClient.withClient(configuration) { client in
+            let registry = try SchemaRegistryClient(client)
             let orders = try Topic(
-                "avro-orders", key: .string, value: .avro(Order.self, schema: schema, registry: client.schemaRegistry))
+                "avro-orders", key: .string, value: .avro(Order.self, schema: schema, registry: registry))
             try await client.withProducer { producer in
                 try await producer.enqueue(orders.record(key: "ann", value: Order(item: "tea", count: 2)))
+            }
+        }
+        let serde = try Serde<OrderMessage>.protobuf(
+            schema: protoText, registry: registry,
+            encode: { try $0.serializedBytes() }, decode: { try OrderMessage(serializedBytes: $0) })
+        _ = serde
+    }
+
+    func queues(send: (ConsumerRecord) async throws -> Void) async throws {
+        try await client.admin.alterSettings(of: .group("mailers"), ["share.auto.offset.reset": "earliest"])
+        try await client.withShareConsumer(group: "mailers", topics: ["mails"]) { consumer in
+            for try await delivery in consumer.deliveries {
+                do {
+                    try await send(delivery.record)
+                    delivery.accept()
+                } catch {
+                    delivery.release()
+                }
+            }
+        }
+        try await client.admin.alterSettings(of: .group("mailers"), ["martlet.share.delay.max.ms": "86400000"])
+        var reminder = ProducerRecord(topic: "mails", value: "Your basket is waiting.")
+        reminder.deliverAt = Date(timeIntervalSinceNow: 3_600)
+        try await producer.send(reminder)
+    }
+}
+
+struct KafkaService: Service {
+    let client: KafkaClient
+
+    func run() async throws {
+        try await withGracefulShutdownHandler {
+            try await client.run()
+        } onGracefulShutdown: {
+            client.finish()
+        }
+    }
+}
+
+struct BillingService: Service {
+    let client: KafkaClient
+
+    func run() async throws {
+        try await client.withConsumer(.group("billing", topics: ["orders"])) { consumer in
+            try await withGracefulShutdownHandler {
+                try await consumer.forEachRecord { print($0) }
+            } onGracefulShutdown: {
+                consumer.finish()
             }
         }
     }
 }
 
-private func jobsForLater(client: KafkaClient, producer: KafkaProducer) async throws {
-    try await client.admin.alterSettings(of: .group("mailers"), ["martlet.share.delay.max.ms": "86400000"])
-    var reminder = ProducerRecord(topic: "mails", value: "Your basket is waiting.")
-    reminder.deliverAt = Date(timeIntervalSinceNow: 3_600)
-    try await producer.send(reminder)
+struct KafkaLogs: KafkaLogHandler {
+    let logger: Logger
+
+    func log(level: KafkaLogLevel, message: String, metadata: [String: String]) {
+        logger.log(
+            level: .init(rawValue: level.rawValue) ?? .info, "\(message)", metadata: metadata.mapValues { .string($0) })
+    }
 }
 
-private func queues(client: KafkaClient, send: (ConsumerRecord) async throws -> Void) async throws {
-    try await client.admin.alterSettings(of: .group("mailers"), ["share.auto.offset.reset": "earliest"])
-    try await client.withShareConsumer(group: "mailers", topics: ["mails"]) { consumer in
-        for try await delivery in consumer.deliveries {
-            do {
-                try await send(delivery.record)
-                delivery.accept()
-            } catch {
-                delivery.release()
-            }
-        }
+struct KafkaMetrics: KafkaMetricsHandler {
+    func incrementCounter(label: String, dimensions: [(String, String)], by amount: Int64) {
+        Counter(label: label, dimensions: dimensions).increment(by: amount)
+    }
+
+    func recordGauge(label: String, dimensions: [(String, String)], value: Double) {
+        Gauge(label: label, dimensions: dimensions).record(value)
+    }
+
+    func recordTimer(label: String, dimensions: [(String, String)], nanoseconds: Int64) {
+        Timer(label: label, dimensions: dimensions).recordNanoseconds(nanoseconds)
     }
 }

@@ -1,3 +1,4 @@
+import MartletAdmin
 import MartletClient
 import Testing
 
@@ -49,20 +50,6 @@ struct TransactingTests {
         }
     }
 
-    @Test func anAbortBringsBackWhatWasHandedOutBeforeASeek() async throws {
-        try await Fixture.run { test in
-            try await test.write("a", "b", "c")
-            try await test.client.withTransactionalProducer(id: test.name) { producer in
-                try await test.member(isManual: true) { consumer in
-                    _ = try await consumer.take(1)
-                    try await consumer.seek(test[0], to: .offset(2))
-                    try? await producer.withTransaction(consuming: consumer) { _ in throw Planned() }
-                    #expect(try await consumer.take(1) == ["a"])
-                }
-            }
-        }
-    }
-
     @Test func aFencedProducerStaysFenced() async throws {
         try await Fixture.run { test in
             try await test.client.withTransactionalProducer(id: test.name) { old in
@@ -81,28 +68,78 @@ struct TransactingTests {
         }
     }
 
-    @Test(arguments: KafkaConsumer.GroupProtocol.allCases) func anAbortRewindsTheConsumer(
-        groupProtocol: KafkaConsumer.GroupProtocol
-    ) async throws {
+    @Test(arguments: KafkaConsumer.GroupProtocol.allCases)
+    func aTransactionCommitsOnlyTheRecordsThatItNames(groupProtocol: KafkaConsumer.GroupProtocol) async throws {
         try await Fixture.run { test in
-            try await test.write("a", "b", "c")
+            try await test.write("a", "b", "c", "d")
             try await test.client.withTransactionalProducer(id: test.name) { producer in
-                try await test.member(groupProtocol, isManual: true) { consumer in
-                    _ = try await consumer.take(1)
-                    try await producer.withTransaction(consuming: consumer) { _ in }
-                    #expect(try await consumer.take(2) == ["b", "c"])
-                    await #expect(throws: Planned.self) {
-                        try await producer.withTransaction(consuming: consumer) { _ in throw Planned() }
+                try await test.member(groupProtocol) { consumer in
+                    let records = try await consumer.records.readAhead(4).reduce(into: []) { $0.append($1) }
+                    func consume(_ range: Range<Int>) async throws -> [String] {
+                        try await producer.withTransaction(consuming: records[range], from: consumer) { $1.map(\.text) }
                     }
-                    #expect(try await consumer.take(2) == ["b", "c"])
-                }
-                #expect(try await test.committed() == 1)
-                try await test.member(groupProtocol) { automatic in
-                    await expectError(.invalidState) {
-                        try await producer.withTransaction(consuming: automatic) { _ in }
+                    #expect(try await consume(0..<1) == ["a"])
+                    #expect(try await test.committed() == 1)
+                    await #expect(throws: Planned.self) {
+                        try await producer.withTransaction(consuming: records[1..<2], from: consumer) { _, _ in
+                            throw Planned()
+                        }
+                    }
+                    // Going on after the abort would skip "b".
+                    await expectError(.invalidState) { try await consume(2..<3) }
+                    #expect(try await consume(0..<3) == ["b", "c"])
+                    await expectError(.invalidArgument) {
+                        let foreign = try await test.read()
+                        try await producer.withTransaction(consuming: foreign, from: consumer) { _, _ in }
                     }
                 }
             }
+            #expect(try await test.committed() == 3)
+        }
+    }
+
+    @Test func aTransactionCommitsExplicitOffsets() async throws {
+        try await Fixture.run { test in
+            try await test.write("a", "b")
+            try await test.client.withTransactionalProducer(id: test.name) { producer in
+                try await test.member { automatic in
+                    await expectError(.invalidState) {
+                        try await producer.withTransaction(committing: [:], for: automatic) { _ in }
+                    }
+                }
+                try await test.member(isManual: true) { consumer in
+                    _ = try await consumer.take(2)
+                    try await producer.withTransaction(committing: [test[0]: 1], for: consumer) { _ in }
+                    #expect(try await consumer.committedOffsets() == [test[0]: 1])
+                    await expectError(.partitionsLost) {
+                        try await producer.withTransaction(committing: [test[1]: 1], for: consumer) { _ in }
+                    }
+                }
+            }
+        }
+    }
+
+    @Test func oneTransactionHasTheRecordsOfManyPartitionsAndIsRepeated() async throws {
+        try await Fixture.run(partitions: 64) { test in
+            let target = test.name + "-copies"
+            try await test.client.producer.send(contentsOf: (0..<256).map { test.record("\($0)", in: $0 % 64) })
+            var sizes: [Int] = []
+            try await test.client.withTransactionalProducer(id: test.name) { producer in
+                try await test.member { consumer in
+                    _ = try await consumer.nextChange()
+                    try await eventually { (0..<64).allSatisfy { consumer.lag(of: test[$0]) == 4 } }
+                    try await producer.processRecords(from: consumer) { transaction, records in
+                        sizes.append(records.count)
+                        try await transaction.send(
+                            contentsOf: records.map { ProducerRecord(topic: target, value: $0.value) })
+                        if sizes.count == 1 { throw KafkaError(.unavailable, "planned") }
+                        consumer.finish()
+                    }
+                }
+            }
+            #expect(sizes == [256, 256])
+            try await eventually { try await test.client.admin.describeGroup(test.name).lag == 0 }
+            #expect(try await test.values(target).count == 256)
         }
     }
 
@@ -112,19 +149,22 @@ struct TransactingTests {
         try await Fixture.run(partitions: 2) { test in
             for partition in 0..<2 { try await test.write("a", in: partition) }
             try await test.member(groupProtocol, isManual: true, rebalanceTimeout: .seconds(1)) { slow in
-                _ = try await slow.take(2)
-                try await test.member(groupProtocol, isManual: true, rebalanceTimeout: .seconds(1)) {
-                    _ = try await $0.take(2)
-                }
-                await expectError(.partitionsLost) { try await slow.commit() }
-                if hasRejoined { while try await slow.nextChange() != "assigned 2" {} }
+                let old = try await slow.read(2)
                 try await test.client.withTransactionalProducer(id: test.name) { producer in
                     let error = await expectError(.partitionsLost) {
-                        try await producer.withTransaction(consuming: slow) { try await $0.send(test.record("result")) }
+                        try await producer.withTransaction(consuming: old, from: slow) { transaction, _ in
+                            try await transaction.send(test.record("result"))
+                            try await test.member(groupProtocol, isManual: true, rebalanceTimeout: .seconds(1)) {
+                                _ = try await $0.take(2)
+                            }
+                            await expectError(.partitionsLost) { try await slow.commit() }
+                            if hasRejoined { while try await slow.nextChange() != "assigned 2" {} }
+                        }
                     }
                     #expect(error?.isRetriable == true)
-                    #expect(try await slow.take(2) == ["a", "a"])
-                    try await producer.withTransaction(consuming: slow) { _ in }
+                    #expect(try await producer.withTransaction(consuming: old, from: slow) { $1.count } == 0)
+                    let again = try await slow.read(2)
+                    #expect(try await producer.withTransaction(consuming: old + again, from: slow) { $1.count } == 2)
                 }
             }
             #expect(try await test.values() == ["a", "a"])

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import TopicRecords
+@testable import MartletTopicRecords
 
 @Suite struct FieldConditionTests {
     @Test(arguments: [

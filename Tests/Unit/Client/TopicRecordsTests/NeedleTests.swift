@@ -1,6 +1,6 @@
 import Testing
 
-@testable import TopicRecords
+@testable import MartletTopicRecords
 
 @Suite struct NeedleTests {
     @Test(arguments: ["a", "ab", "abc", "more than sixteen bytes"])

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaClientCore
-import TestSupport
+import MartletBytes
+import MartletKafkaClientCore
+import MartletTestSupport
 import Testing
 
-@testable import TopicRecords
+@testable import MartletTopicRecords
 
 @Suite struct RecordMergeTests {
     /// Logs with gaps of any size, whose times rise with the offsets.

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaClientCore
-import TestSupport
+import MartletBytes
+import MartletKafkaClientCore
+import MartletTestSupport
 import Testing
 
-@testable import TopicRecords
+@testable import MartletTopicRecords
 
 /// A partition of a dead-letter topic, with the progress that is stored for it.
 private struct Letters {

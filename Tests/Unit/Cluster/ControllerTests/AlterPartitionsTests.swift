@@ -1,9 +1,9 @@
-import Bytes
-import KafkaProtocol
-import Metadata
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMetadata
 import Testing
 
-@testable import Controller
+@testable import MartletController
 
 /// Changes of in-sync replicas that leaders ask for. Codes are those of Kafka's AlterPartition.
 @Suite struct AlterPartitionsTests {

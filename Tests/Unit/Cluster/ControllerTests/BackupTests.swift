@@ -1,10 +1,10 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletKafkaProtocol
+import MartletMetadata
 import Testing
 
-@testable import Controller
+@testable import MartletController
 
 /// Two brokers have the topic `orders`, and the backup is in round 10 with the fence 6.
 @Suite struct BackupTests {

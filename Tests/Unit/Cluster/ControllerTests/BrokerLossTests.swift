@@ -1,10 +1,10 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 import Testing
 
-@testable import Controller
+@testable import MartletController
 
 /// Leaders and in-sync replicas as brokers come and go.
 @Suite struct BrokerLossTests {

@@ -1,11 +1,11 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 import Testing
 
-@testable import Controller
+@testable import MartletController
 
 @Suite struct UpdateFeaturesTests {
     private func update(

@@ -1,12 +1,12 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Simulator
-import TestSupport
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
-@testable import Controller
+@testable import MartletController
 
 /// Random sequences of everything that changes leaders and replicas, on three to five brokers. A model of the data says which
 /// replica has which acknowledged records.

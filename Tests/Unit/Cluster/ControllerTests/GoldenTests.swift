@@ -1,11 +1,11 @@
-import Bytes
 import Foundation
-import KafkaMessages
-import KafkaProtocol
-import TestSupport
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletTestSupport
 import Testing
 
-@testable import Controller
+@testable import MartletController
 
 /// Replays requests for which Apache Kafka's responses were recorded, and compares the responses.
 struct GoldenTests {
@@ -41,7 +41,7 @@ struct GoldenTests {
                         #expect(Int(response.replicationFactor) == row["ReplicationFactor"] as? Int, "\(label)")
                     }
                     if let id = row["TopicId"] as? String {
-                        #expect(response.topicId.isZero == (id == Bytes.UUID.zero.description), "\(label)")
+                        #expect(response.topicId.isZero == (id == MartletBytes.UUID.zero.description), "\(label)")
                     }
                     compared += 1
                 }
@@ -68,7 +68,7 @@ struct GoldenTests {
         var compared = 0
         for (name, steps) in try scenarios("delete_topics") {
             var cluster = try TestCluster()
-            var ids: [String: Bytes.UUID] = ["<uuid nobody>": Bytes.UUID(high: 8, low: 8)]
+            var ids: [String: MartletBytes.UUID] = ["<uuid nobody>": MartletBytes.UUID(high: 8, low: 8)]
             for known in ["a", "b", "one", "two", "three"] {
                 let suffix = name.contains("by_id") ? "delete_topics_by_id" : "delete_topics.\(name.filter(\.isNumber))"
                 ids["<uuid \(known)>"] = try cluster.create([topic("\(known).\(suffix).RUN")])[0].topicId

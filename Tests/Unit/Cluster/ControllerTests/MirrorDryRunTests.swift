@@ -1,10 +1,10 @@
-import Bytes
-import KafkaMessages
-import Metadata
-import Mirroring
+import MartletBytes
+import MartletKafkaMessages
+import MartletMetadata
+import MartletMirroring
 import Testing
 
-@testable import Controller
+@testable import MartletController
 
 struct MirrorDryRunTests {
     @Test func aDryRunSaysWhatTheFirstRoundDoes() throws {

@@ -1,13 +1,13 @@
-import Authorization
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletAuthorization
+import MartletBytes
 import MartletCollections
-import Metadata
-import Mirroring
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletMirroring
 import Testing
 
-@testable import Controller
+@testable import MartletController
 
 extension TestCluster {
     @discardableResult

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaMessages
-import Metadata
+import MartletBytes
+import MartletKafkaMessages
+import MartletMetadata
 import Testing
 
-@testable import Controller
+@testable import MartletController
 
 /// The controller begins the balancer's moves only if the cluster is still as they were planned for.
 @Suite struct PlannedReassignmentTests {

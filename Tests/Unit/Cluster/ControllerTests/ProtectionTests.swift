@@ -1,9 +1,9 @@
-import Bytes
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletMetadata
 import Testing
 
-@testable import Controller
+@testable import MartletController
 
 /// A broker does not start without the protections that the registrations have.
 @Suite struct ProtectionTests {

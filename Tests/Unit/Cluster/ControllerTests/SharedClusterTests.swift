@@ -1,10 +1,10 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 import Testing
 
-@testable import Controller
+@testable import MartletController
 
 @Suite struct ClusterDefaultsTests {
     /// A second broker decides with the settings of the first one, whatever its own are.

@@ -1,10 +1,10 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
-@testable import Controller
+@testable import MartletController
 
 extension TestCluster {
     var image: ClusterImage { controller.image }

@@ -1,9 +1,9 @@
-import Bytes
-import EmbeddedStore
-import Files
-import Metadata
-import SimulatedDisk
-import Simulator
+import MartletBytes
+import MartletEmbeddedStore
+import MartletFiles
+import MartletMetadata
+import MartletSimulatedDisk
+import MartletSimulator
 import Testing
 
 @Suite struct EmbeddedLogTests {

@@ -1,7 +1,7 @@
-import Bytes
-import EmbeddedStore
-import Files
-import SimulatedDisk
+import MartletBytes
+import MartletEmbeddedStore
+import MartletFiles
+import MartletSimulatedDisk
 import Testing
 
 @Suite struct EmbeddedStoreTests {

@@ -1,5 +1,5 @@
-import Simulator
-import TestSupport
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// Random appends, snapshots, restarts, kills and power losses, at any call. Acknowledged records must never be lost.

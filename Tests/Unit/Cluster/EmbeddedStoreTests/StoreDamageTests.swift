@@ -1,7 +1,7 @@
-import EmbeddedStore
-import Files
-import Simulator
-import TestSupport
+import MartletEmbeddedStore
+import MartletFiles
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 @Suite struct StoreDamageTests {

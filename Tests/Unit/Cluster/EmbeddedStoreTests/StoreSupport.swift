@@ -1,6 +1,6 @@
-import EmbeddedStore
-import Files
-import SimulatedDisk
+import MartletEmbeddedStore
+import MartletFiles
+import MartletSimulatedDisk
 
 let directory = "/data/metadata"
 

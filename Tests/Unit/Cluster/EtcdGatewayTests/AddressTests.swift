@@ -1,5 +1,5 @@
-import EtcdGateway
-import Runtime
+import MartletEtcdGateway
+import MartletRuntime
 import Testing
 
 @Suite struct AddressTests {

@@ -1,7 +1,7 @@
 import Foundation
 import Glibc
+import MartletTestSupport
 import MartletTesting
-import TestSupport
 
 /// A real etcd of one member, on a reserved port and in a temporary directory.
 final class EtcdServer {

@@ -1,8 +1,8 @@
-import EtcdGateway
-import EtcdStore
-import HTTPClient
-import Metadata
-import Runtime
+import MartletEtcdGateway
+import MartletEtcdStore
+import MartletHTTPClient
+import MartletMetadata
+import MartletRuntime
 import Testing
 
 /// A metadata log over the gateway, its follower, and what it has proposed.

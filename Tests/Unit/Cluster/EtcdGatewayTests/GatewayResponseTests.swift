@@ -1,9 +1,9 @@
-import EtcdStore
-import HTTPClient
+import MartletEtcdStore
+import MartletHTTPClient
+import MartletTextFormats
 import Testing
-import TextFormats
 
-@testable import EtcdGateway
+@testable import MartletEtcdGateway
 
 /// Responses as etcd 3.4.23 and 3.6.16 give them.
 @Suite struct GatewayResponseTests {

@@ -1,10 +1,10 @@
-import EtcdGateway
-import EtcdStore
 import Foundation
-import HTTPClient
-import Metadata
-import Runtime
-import TestSupport
+import MartletEtcdGateway
+import MartletEtcdStore
+import MartletHTTPClient
+import MartletMetadata
+import MartletRuntime
+import MartletTestSupport
 import Testing
 
 /// The metadata log over the gateway of a real etcd, which is killed, restored and protected by a password.

@@ -1,5 +1,5 @@
-import Simulator
-import TestSupport
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// Several brokers write to one log, while etcd loses requests and responses, falls silent, fills up and is restored.

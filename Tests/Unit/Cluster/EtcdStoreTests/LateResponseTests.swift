@@ -1,7 +1,7 @@
-import Bytes
-import EtcdStore
-import Metadata
-import Simulator
+import MartletBytes
+import MartletEtcdStore
+import MartletMetadata
+import MartletSimulator
 import Testing
 
 /// A broker is asked to recover the log while a response of the lost etcd, with one more entry, is on its way to it.

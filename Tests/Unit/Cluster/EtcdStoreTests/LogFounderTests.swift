@@ -1,10 +1,10 @@
-import Bytes
-import Files
-import Metadata
-import Simulator
+import MartletBytes
+import MartletFiles
+import MartletMetadata
+import MartletSimulator
 import Testing
 
-@testable import EtcdStore
+@testable import MartletEtcdStore
 
 /// The log of a broker that was alone begins only once in etcd, and no other log can begin in its place.
 @Suite struct LogFounderTests {

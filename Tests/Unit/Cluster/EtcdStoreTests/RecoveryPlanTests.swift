@@ -1,10 +1,10 @@
-import Bytes
-import Metadata
-import SASL
-import Simulator
+import MartletBytes
+import MartletMetadata
+import MartletSASL
+import MartletSimulator
 import Testing
 
-@testable import EtcdStore
+@testable import MartletEtcdStore
 
 private let prefix = "/martlet/a/"
 private let topicID = UUID(high: 1, low: 1)

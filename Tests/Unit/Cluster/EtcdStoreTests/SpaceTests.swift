@@ -1,6 +1,6 @@
-import Bytes
-import EtcdStore
-import Metadata
+import MartletBytes
+import MartletEtcdStore
+import MartletMetadata
 import Testing
 
 /// When etcd is nearly full, only what keeps the cluster running is proposed.

@@ -1,8 +1,8 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 import Testing
 
-@testable import EtcdStore
+@testable import MartletEtcdStore
 
 /// What is stored in etcd can be read again, and damaged values are refused.
 @Suite struct StoredValueTests {

@@ -1,4 +1,4 @@
-import SASL
+import MartletSASL
 import Testing
 
 @testable import MartletConfiguration

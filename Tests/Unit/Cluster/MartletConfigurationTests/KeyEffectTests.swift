@@ -1,5 +1,5 @@
 import Foundation
-import TestSupport
+import MartletTestSupport
 import Testing
 
 @testable import MartletConfiguration
@@ -59,8 +59,9 @@ private struct SettingMentions {
         let use = try NSRegularExpression(pattern: #"(?:[\[( ]|BrokerSetting)\.(\w+)"#)
         let folder = packageFolder.appending(path: "Sources")
         let files = try #require(FileManager.default.enumerator(at: folder, includingPropertiesForKeys: nil))
+        let products: Set = ["MartletClient", "MartletStreams"]
         for case let file as URL in files
-        where file.pathExtension == "swift" && !file.pathComponents.contains("MartletClient") {
+        where file.pathExtension == "swift" && products.isDisjoint(with: file.pathComponents) {
             let data = try Data(contentsOf: file)
             if ["BrokerKeys", "GroupKey", "TopicKey"].contains(where: file.lastPathComponent.hasPrefix) {
                 declared.formUnion(Self.captures(of: declaration, in: data))

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Metadata
+@testable import MartletMetadata
 
 @Suite struct ClusterDeltaTests {
     private let first = UUID(high: 1, low: 1)

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Metadata
+@testable import MartletMetadata
 
 @Suite struct MetadataFollowerTests {
     private let follower = MetadataFollower()

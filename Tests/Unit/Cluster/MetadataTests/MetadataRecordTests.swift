@@ -1,9 +1,9 @@
-import Bytes
-import SASL
-import TestSupport
+import MartletBytes
+import MartletSASL
+import MartletTestSupport
 import Testing
 
-@testable import Metadata
+@testable import MartletMetadata
 
 @Suite struct MetadataRecordTests {
     static let samples: [MetadataRecord] = [

@@ -1,9 +1,9 @@
-import Broker
-import Files
-import KafkaMessages
-import KafkaProtocol
+import MartletBroker
+import MartletFiles
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
 import MartletTesting
-import Runtime
 import Testing
 
 /// Configuration and other admin requests, and the effects of the changes.

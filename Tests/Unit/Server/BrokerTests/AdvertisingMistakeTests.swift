@@ -1,7 +1,7 @@
-import Runtime
+import MartletRuntime
 import Testing
 
-@testable import BrokerCore
+@testable import MartletBrokerCore
 
 struct AdvertisingMistakeTests {
     @Test(

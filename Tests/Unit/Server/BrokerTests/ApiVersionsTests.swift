@@ -1,7 +1,7 @@
 import Foundation
-import KafkaProtocol
+import MartletKafkaProtocol
+import MartletTestSupport
 import MartletTesting
-import TestSupport
 import Testing
 
 /// Compares the advertised versions with the response of Apache Kafka 4.3.1 (`Tests/Conformance/golden`).

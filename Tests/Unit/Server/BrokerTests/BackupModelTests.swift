@@ -1,5 +1,5 @@
-import Simulator
-import TestSupport
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// A cluster with a backup, and clusters that are restored from it. `make simulate MODEL=backup` runs many more seeds.

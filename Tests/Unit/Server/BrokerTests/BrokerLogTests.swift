@@ -1,16 +1,16 @@
-import Bytes
-import Files
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
+import MartletFiles
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletLogging
-import Metadata
-import Runtime
+import MartletMetadata
+import MartletRuntime
 import Synchronization
 import Testing
 
-@testable import Broker
-@testable import ControlPlane
+@testable import MartletBroker
+@testable import MartletControlPlane
 
 /// Collects log lines without their time.
 final class Lines: LogSink {

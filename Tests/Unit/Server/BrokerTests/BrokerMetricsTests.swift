@@ -1,13 +1,13 @@
-import Broker
-import Bytes
 import Foundation
-import KafkaMessages
-import KafkaProtocol
+import MartletBroker
+import MartletBytes
 import MartletConfiguration
-import Mirroring
-import Records
-import Runtime
-import TestSupport
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMirroring
+import MartletRecords
+import MartletRuntime
+import MartletTestSupport
 import Testing
 
 /// Tests of `/metrics`, with a broker in this process.

@@ -1,5 +1,5 @@
-import Simulator
-import TestSupport
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// Whole brokers with their clients, through power losses, kills and stops. `make simulate` runs many more seeds.

@@ -1,7 +1,7 @@
-import Broker
-import Files
-import KafkaMessages
-import KafkaProtocol
+import MartletBroker
+import MartletFiles
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletTesting
 import Testing
 

@@ -1,10 +1,10 @@
-import Bytes
-import KafkaProtocol
-import Metadata
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMetadata
 import Testing
 
-@testable import Broker
-@testable import BrokerCore
+@testable import MartletBroker
+@testable import MartletBrokerCore
 
 /// What clients are told about brokers and leaders of a cluster.
 @Suite struct ClientsViewTests {

@@ -1,11 +1,11 @@
-import Bytes
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Records
-import Runtime
-import Simulator
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRecords
+import MartletRuntime
+import MartletSimulator
 import Synchronization
 import Testing
 

@@ -1,5 +1,5 @@
-import Simulator
-import TestSupport
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// Whole clusters with their clients, while brokers end, hang and lose their network. `make simulate MODEL=cluster` runs many more seeds.

@@ -1,17 +1,17 @@
-import Bytes
-import EtcdStore
-import Files
-import KafkaProtocol
-import LogStorage
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Runtime
-import SimulatedDisk
-import Simulator
+import MartletEtcdStore
+import MartletFiles
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletMetadata
+import MartletRuntime
+import MartletSimulatedDisk
+import MartletSimulator
 import Testing
 
-@testable import Broker
-@testable import ControlPlane
+@testable import MartletBroker
+@testable import MartletControlPlane
 
 /// The copy of the metadata on each broker's disk, and the recovery from those copies when no broker runs.
 @Suite struct ClusterRecoveryTests {

@@ -1,15 +1,15 @@
-import Broker
-import Bytes
-import Files
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Runtime
-import SimulatedDisk
-import Simulator
+import MartletBroker
+import MartletBytes
+import MartletFiles
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
+import MartletSimulatedDisk
+import MartletSimulator
 import Testing
 
-@testable import BrokerCore
+@testable import MartletBrokerCore
 
 /// Brokers that share an etcd find out about each other. Everything runs on one thread, with a simulated clock.
 @Suite struct ClusterTests {

@@ -1,5 +1,5 @@
-import Simulator
-import TestSupport
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// All features at once, in two clusters with mirrors. `make simulate MODEL=combined` runs many more seeds.

@@ -1,10 +1,10 @@
-import Broker
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBroker
+import MartletBytes
 import MartletConfiguration
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
 import MartletTesting
-import Records
 import Testing
 
 /// Compaction in a whole broker, with one shard and with three.

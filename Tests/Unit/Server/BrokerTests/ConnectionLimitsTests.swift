@@ -1,11 +1,11 @@
-import HTTPServer
 import MartletConfiguration
-import Quotas
-import Runtime
+import MartletHTTPServer
+import MartletQuotas
+import MartletRuntime
 import Testing
 
-@testable import Broker
-@testable import BrokerCore
+@testable import MartletBroker
+@testable import MartletBrokerCore
 
 @Suite struct ConnectionLimitsTests {
     @Test(arguments: [200, 1_024, 20_000, 1 << 20]) func connectionsAndLogsFitTogether(limit: Int) throws {

@@ -1,11 +1,11 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
+import MartletRecords
 import MartletTesting
-import Records
 import Testing
 
-@testable import Broker
-@testable import BrokerCore
+@testable import MartletBroker
+@testable import MartletBrokerCore
 
 /// Batches whose check is too costly for a shard.
 @Suite struct CostlyBatchTests {

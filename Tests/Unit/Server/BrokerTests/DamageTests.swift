@@ -1,15 +1,15 @@
-import Broker
-import Bytes
-import Files
 import Glibc
-import KafkaProtocol
+import MartletBroker
+import MartletBytes
 import MartletConfiguration
-import Records
-import Simulator
-import TestSupport
+import MartletFiles
+import MartletKafkaProtocol
+import MartletRecords
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
-@testable import BrokerCore
+@testable import MartletBrokerCore
 
 /// Flips bits anywhere in the data of a broker. The broker must start, or name the file that prevents it. Fetches must
 /// return what was written, or CORRUPT_MESSAGE.

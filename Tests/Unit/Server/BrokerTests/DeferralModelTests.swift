@@ -1,5 +1,5 @@
-import Simulator
-import TestSupport
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// The order by key and the delays of share groups. `make simulate MODEL=deferral` runs many more seeds.

@@ -1,10 +1,10 @@
-import Broker
-import Bytes
-import Files
 import Foundation
-import KafkaMessages
-import KafkaProtocol
-import Records
+import MartletBroker
+import MartletBytes
+import MartletFiles
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
 import Testing
 
 /// What `/metrics` says of log directories: free space, damage and compaction.

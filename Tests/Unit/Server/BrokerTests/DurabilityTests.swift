@@ -1,10 +1,10 @@
-import Broker
-import Bytes
-import Files
-import KafkaProtocol
-import LogStorage
+import MartletBroker
+import MartletBytes
 import MartletConfiguration
-import SimulatedDisk
+import MartletFiles
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletSimulatedDisk
 import Testing
 
 @Suite struct DurabilityTests {

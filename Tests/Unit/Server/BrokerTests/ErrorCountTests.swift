@@ -1,11 +1,11 @@
-import KafkaMessages
-import KafkaProtocol
-import Runtime
-import SchemaRegistry
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
+import MartletSchemaRegistry
 import Testing
 
-@testable import Broker
-@testable import BrokerCore
+@testable import MartletBroker
+@testable import MartletBrokerCore
 
 /// Compares `kafka_network_requestmetrics_errors_total` with the error codes in the responses.
 @Suite struct ErrorCountTests {

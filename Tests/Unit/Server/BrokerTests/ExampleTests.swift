@@ -1,6 +1,6 @@
-import KafkaProtocol
+import MartletKafkaProtocol
+import MartletRecords
 import MartletTesting
-import Records
 import Testing
 
 // The example in MartletTesting's README, word for word.

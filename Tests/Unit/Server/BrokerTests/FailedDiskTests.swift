@@ -1,9 +1,9 @@
-import Broker
-import Bytes
-import Files
-import KafkaProtocol
+import MartletBroker
+import MartletBytes
 import MartletConfiguration
-import SimulatedDisk
+import MartletFiles
+import MartletKafkaProtocol
+import MartletSimulatedDisk
 import Testing
 
 /// A disk that fails once: afterwards no shard may acknowledge writes to it.

@@ -1,9 +1,9 @@
-import Broker
-import Bytes
-import Files
-import KafkaProtocol
+import MartletBroker
+import MartletBytes
 import MartletConfiguration
-import SimulatedDisk
+import MartletFiles
+import MartletKafkaProtocol
+import MartletSimulatedDisk
 import Testing
 
 /// Valid requests get a response even if malformed bytes follow them on the connection.

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import BrokerCore
+@testable import MartletBrokerCore
 
 @Suite struct FetchQueueTests {
     private final class Fetch: ParkedFetch {

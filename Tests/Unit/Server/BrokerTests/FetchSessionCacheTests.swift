@@ -1,10 +1,10 @@
-import Bytes
-import KafkaProtocol
-import Partitions
+import MartletBytes
+import MartletKafkaProtocol
+import MartletPartitions
 import Testing
 
-@testable import Broker
-@testable import BrokerCore
+@testable import MartletBroker
+@testable import MartletBrokerCore
 
 @Suite struct FetchSessionCacheTests {
     private func open(_ cache: inout FetchSessionCache, now: Int64, isPrivileged: Bool = false) -> FetchContext? {

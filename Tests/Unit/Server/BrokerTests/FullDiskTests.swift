@@ -1,11 +1,11 @@
-import Broker
-import Bytes
-import Files
 import Glibc
-import KafkaMessages
-import KafkaProtocol
+import MartletBroker
+import MartletBytes
 import MartletConfiguration
-import SimulatedDisk
+import MartletFiles
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletSimulatedDisk
 import Testing
 
 /// A full disk, and what an operator can do about it.

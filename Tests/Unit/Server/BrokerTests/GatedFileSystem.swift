@@ -1,5 +1,5 @@
-import Files
 import Glibc
+import MartletFiles
 import Synchronization
 
 /// The real file system, with control over its log files: writes can be slowed down, the page cache emptied, and calls

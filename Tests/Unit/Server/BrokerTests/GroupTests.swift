@@ -1,12 +1,12 @@
-import Broker
-import Bytes
-import Files
-import KafkaMessages
-import KafkaProtocol
+import MartletBroker
+import MartletBytes
 import MartletConfiguration
+import MartletFiles
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
+import MartletSimulatedDisk
 import MartletTesting
-import Records
-import SimulatedDisk
 import Testing
 
 @Suite struct GroupTests {

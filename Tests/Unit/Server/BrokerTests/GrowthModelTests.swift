@@ -1,5 +1,5 @@
-import Simulator
-import TestSupport
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// A broker becomes the first one of a cluster while its clients work, and is alone again later. It ends at any moment of that.

@@ -1,12 +1,12 @@
-import Broker
-import Files
 import Glibc
+import MartletBroker
 import MartletConfiguration
-import Runtime
-import SimulatedDisk
+import MartletFiles
+import MartletRuntime
+import MartletSimulatedDisk
 import Testing
 
-@testable import BrokerCore
+@testable import MartletBrokerCore
 
 /// The broker's health checks before, during and after its time of service.
 @Suite struct HealthTests {

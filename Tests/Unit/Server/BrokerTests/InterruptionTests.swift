@@ -1,9 +1,9 @@
-import Broker
-import Bytes
-import Files
-import KafkaMessages
-import KafkaProtocol
+import MartletBroker
+import MartletBytes
 import MartletConfiguration
+import MartletFiles
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import Testing
 
 /// Work that was unfinished when a broker ended.

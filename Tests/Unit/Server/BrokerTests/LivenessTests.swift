@@ -1,8 +1,8 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Broker
-@testable import ControlPlane
+@testable import MartletBroker
+@testable import MartletControlPlane
 
 /// What connections, leases and undone work tell a broker about the others.
 @Suite struct LivenessTests {

@@ -1,10 +1,10 @@
-import Bytes
-import Files
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Runtime
-import Simulator
+import MartletBytes
+import MartletFiles
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
+import MartletSimulator
 import Testing
 
 /// A replica that becomes the leader does not serve what was deleted while it was away, or before it existed.

@@ -1,5 +1,5 @@
-import KafkaMessages
-import KafkaProtocol
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletTesting
 import Testing
 

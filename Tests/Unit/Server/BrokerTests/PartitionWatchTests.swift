@@ -1,12 +1,12 @@
-import KafkaProtocol
 import MartletConfiguration
-import Partitions
-import Replication
-import Runtime
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 import Testing
 
-@testable import Broker
-@testable import BrokerCore
+@testable import MartletBroker
+@testable import MartletBrokerCore
 
 /// Fetches that wait for partitions of other shards.
 @Suite struct PartitionWatchTests {

@@ -1,9 +1,9 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 import Testing
 
-@testable import Broker
-@testable import ControlPlane
+@testable import MartletBroker
+@testable import MartletControlPlane
 
 @Suite struct ProposalQueueTests {
     private let log = ScriptedLog()

@@ -1,10 +1,10 @@
-import Broker
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBroker
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
+import MartletTestSupport
 import MartletTesting
-import Runtime
-import TestSupport
 import Testing
 
 /// Clients that exceed their quotas: the pause in the response, and that the broker does not read from them meanwhile.

@@ -1,8 +1,8 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Broker
-@testable import GroupService
+@testable import MartletBroker
+@testable import MartletGroupService
 
 struct RecordTimesTests {
     private let topic = UUID(high: 1, low: 1)

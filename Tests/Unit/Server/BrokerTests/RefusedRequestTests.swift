@@ -1,11 +1,11 @@
-import Broker
-import Bytes
-import Files
-import KafkaMessages
-import KafkaProtocol
+import MartletBroker
+import MartletBytes
 import MartletConfiguration
-import Runtime
-import SimulatedDisk
+import MartletFiles
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
+import MartletSimulatedDisk
 import Testing
 
 /// Requests that fail must not disturb later requests.

@@ -1,8 +1,8 @@
-import Bytes
 import Foundation
+import MartletBytes
+import MartletRecords
+import MartletSchemaRegistry
 import MartletTesting
-import Records
-import SchemaRegistry
 import Testing
 
 /// The acceptance tests have the registry with its clients. These have what is no process of its own.

@@ -1,5 +1,5 @@
-import KafkaMessages
-import KafkaProtocol
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import Testing
 
 /// Requests that name something twice get a response as by Apache Kafka 4.3.

@@ -1,9 +1,9 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 import Testing
 
-@testable import Broker
-@testable import ControlPlane
+@testable import MartletBroker
+@testable import MartletControlPlane
 
 /// Tests of the metrics that count what happens to replicas.
 @Suite struct ReplicaEventsTests {

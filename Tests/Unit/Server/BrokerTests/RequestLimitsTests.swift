@@ -1,8 +1,8 @@
-import Broker
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBroker
+import MartletBytes
 import MartletConfiguration
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletTesting
 import Testing
 

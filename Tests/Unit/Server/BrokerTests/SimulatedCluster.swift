@@ -1,11 +1,11 @@
-import Broker
-import Bytes
-import Files
+import MartletBroker
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Runtime
-import SimulatedDisk
-import Simulator
+import MartletFiles
+import MartletMetadata
+import MartletRuntime
+import MartletSimulatedDisk
+import MartletSimulator
 import Testing
 
 /// Brokers that share an etcd. Everything runs on one thread, with a simulated clock.

@@ -1,10 +1,10 @@
-import Broker
-import Bytes
-import Files
+import MartletBroker
+import MartletBytes
 import MartletConfiguration
-import Runtime
-import SimulatedDisk
-import Simulator
+import MartletFiles
+import MartletRuntime
+import MartletSimulatedDisk
+import MartletSimulator
 import Testing
 
 /// Brokers on one thread, started and stopped by callbacks, and killed between any two steps.

@@ -1,6 +1,6 @@
-import Broker
-import KafkaProtocol
+import MartletBroker
 import MartletConfiguration
+import MartletKafkaProtocol
 import Testing
 
 @Suite struct SlowDiskTests {

@@ -1,11 +1,11 @@
-import Broker
-import Files
 import Foundation
-import KafkaProtocol
+import MartletBroker
 import MartletConfiguration
+import MartletFiles
+import MartletKafkaProtocol
 import Testing
 
-@testable import BrokerCore
+@testable import MartletBrokerCore
 
 /// Starts of a broker whose log directories are incomplete or damaged.
 @Suite struct StartTests {

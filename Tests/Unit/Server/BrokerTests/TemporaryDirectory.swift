@@ -1,5 +1,5 @@
-import Files
 import Glibc
+import MartletFiles
 
 /// A directory for one test, removed with the last reference to it.
 final class TemporaryDirectory {

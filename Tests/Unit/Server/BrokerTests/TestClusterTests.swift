@@ -1,7 +1,7 @@
 import Foundation
-import KafkaProtocol
+import MartletKafkaProtocol
+import MartletTestSupport
 import MartletTesting
-import TestSupport
 import Testing
 
 /// Tests of `TestCluster`, which other packages use in their tests.

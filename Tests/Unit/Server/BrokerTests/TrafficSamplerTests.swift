@@ -1,9 +1,9 @@
-import Bytes
-import KafkaMessages
-import Partitions
+import MartletBytes
+import MartletKafkaMessages
+import MartletPartitions
 import Testing
 
-@testable import BrokerCore
+@testable import MartletBrokerCore
 
 @Suite struct TrafficSamplerTests {
     @Test func ratesAreOfTheLastSampleAndTheHistoryIsOfAnHour() {

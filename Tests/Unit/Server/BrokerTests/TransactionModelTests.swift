@@ -1,5 +1,5 @@
-import Simulator
-import TestSupport
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// Transactions on whole brokers and clusters, through crashes. `make simulate` runs many more seeds.

@@ -1,12 +1,12 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletLogging
-import Runtime
+import MartletRuntime
 import Testing
 
-@testable import Broker
-@testable import BrokerCore
+@testable import MartletBroker
+@testable import MartletBrokerCore
 
 @Suite struct UnservedClientsTests {
     private let lines = Lines()

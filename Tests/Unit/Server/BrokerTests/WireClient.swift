@@ -1,8 +1,8 @@
-import Bytes
 import Glibc
-import KafkaMessages
-import KafkaProtocol
-import Records
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
 import Testing
 
 /// One blocking connection that speaks Kafka's protocol, for tests.

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 import Testing
 
-@testable import Coordination
+@testable import MartletCoordination
 
 @Suite struct CoordinatorTests {
     private let coordinator = Coordinator(

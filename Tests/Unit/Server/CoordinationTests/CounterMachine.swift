@@ -1,6 +1,6 @@
-import Bytes
-import Coordination
-import KafkaProtocol
+import MartletBytes
+import MartletCoordination
+import MartletKafkaProtocol
 
 /// A machine that counts. Its hard state is a number for each name; its soft state is the requests that wait for the
 /// next change.

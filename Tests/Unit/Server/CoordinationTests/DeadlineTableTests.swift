@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Coordination
+@testable import MartletCoordination
 
 @Suite struct DeadlineTableTests {
     @Test func deadlinesComeInTheirOrder() {

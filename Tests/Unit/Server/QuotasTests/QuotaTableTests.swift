@@ -1,6 +1,6 @@
-import Bytes
-import Metadata
-import Quotas
+import MartletBytes
+import MartletMetadata
+import MartletQuotas
 import Testing
 
 /// The quota that applies to a client, and the clients that share a measure.

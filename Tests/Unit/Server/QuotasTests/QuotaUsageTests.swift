@@ -1,4 +1,4 @@
-import Quotas
+import MartletQuotas
 import Testing
 
 /// The measures of several shards, and their limits.

@@ -1,4 +1,4 @@
-import Quotas
+import MartletQuotas
 import Testing
 
 /// The arithmetic of Kafka's `Rate` over samples.

@@ -1,5 +1,5 @@
-import Bytes
-import Quotas
+import MartletBytes
+import MartletQuotas
 import Testing
 
 /// The budget for creating and deleting partitions.

@@ -1,9 +1,9 @@
-import Bytes
-import DiskScheduler
-import Files
-import LogStorage
-import SimulatedDisk
-import Simulator
+import MartletBytes
+import MartletDiskScheduler
+import MartletFiles
+import MartletLogStorage
+import MartletSimulatedDisk
+import MartletSimulator
 import Testing
 
 @Suite struct SyncRoundsTests {

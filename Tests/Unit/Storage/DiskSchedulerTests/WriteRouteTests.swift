@@ -1,14 +1,14 @@
-import Bytes
-import Files
 import Foundation
-import LogStorage
-import Records
-import Runtime
-import SimulatedDisk
-import Simulator
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletRuntime
+import MartletSimulatedDisk
+import MartletSimulator
 import Testing
 
-@testable import DiskScheduler
+@testable import MartletDiskScheduler
 
 struct WriteRouteTests {
     /// How the situation of each row in the README's table comes about. The routes and sizes stand only there.

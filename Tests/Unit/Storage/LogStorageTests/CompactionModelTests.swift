@@ -1,6 +1,6 @@
-import Files
-import Simulator
-import TestSupport
+import MartletFiles
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// A compacted log and a model of it through hundreds of power losses: the newest value of each key is there, nothing

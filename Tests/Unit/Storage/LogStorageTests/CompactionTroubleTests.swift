@@ -1,9 +1,9 @@
-import Bytes
-import Files
-import LogStorage
-import Records
-import SimulatedDisk
-import Simulator
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletSimulatedDisk
+import MartletSimulator
 import Testing
 
 /// Damage, full disks, crashes at every call, and readers that are under way.

@@ -1,10 +1,10 @@
-import BugInjection
-import Bytes
-import Files
-import LogStorage
-import Records
-import SimulatedDisk
-import Simulator
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletSimulatedDisk
+import MartletSimulator
 import Testing
 
 struct DiskTroubleTests {

@@ -1,10 +1,10 @@
-import Bytes
-import Files
 import Foundation
-import LogStorage
-import Records
-import Simulator
-import TestSupport
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// What Apache Kafka's `kafka-dump-log.sh` makes of our files, judged by what it prints. `KAFKA_HOME` names the folder

@@ -1,9 +1,9 @@
-import Bytes
-import Files
-import Simulator
+import MartletBytes
+import MartletFiles
+import MartletSimulator
 import Testing
 
-@testable import LogStorage
+@testable import MartletLogStorage
 
 @Suite struct FutureLogTests {
     private let directory: TemporaryDirectory

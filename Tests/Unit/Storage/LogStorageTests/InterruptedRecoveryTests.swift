@@ -1,9 +1,9 @@
-import Bytes
-import Files
-import LogStorage
-import Records
-import SimulatedDisk
-import Simulator
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletSimulatedDisk
+import MartletSimulator
 import Testing
 
 /// A crash in the middle of recovery leaves nothing by which the next one is misled.

@@ -1,8 +1,8 @@
-import Bytes
-import Files
-import LogStorage
-import SimulatedDisk
-import Simulator
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletSimulatedDisk
+import MartletSimulator
 import Testing
 
 /// The end that is read from a log's files is the one that its recovery finds.

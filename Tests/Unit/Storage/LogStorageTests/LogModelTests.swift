@@ -1,7 +1,7 @@
-import Files
-import LogStorage
-import Simulator
-import TestSupport
+import MartletFiles
+import MartletLogStorage
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// Random operations on a log and a model of it, through hundreds of power losses: what was acknowledged is

@@ -1,8 +1,8 @@
-import Bytes
-import Files
+import MartletBytes
+import MartletFiles
 import Testing
 
-@testable import LogStorage
+@testable import MartletLogStorage
 
 struct OffsetMapTests {
     /// What OpenSSL's SipHash gives for the bytes 0, 1, 2, … with the key 0, 1, 2, …, 15.

@@ -1,10 +1,10 @@
-import Bytes
-import Files
-import LogStorage
-import Records
-import SimulatedDisk
-import Simulator
-import TestSupport
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletSimulatedDisk
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// Damaged batches that are replaced by those of another replica.

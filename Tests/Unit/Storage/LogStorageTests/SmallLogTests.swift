@@ -1,8 +1,8 @@
-import Bytes
-import Files
-import LogStorage
-import SimulatedDisk
-import Simulator
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletSimulatedDisk
+import MartletSimulator
 import Testing
 
 /// What a log with a few records costs, and how many of them are recovered together.

@@ -1,8 +1,8 @@
-import Bytes
-import Files
-import LogStorage
-import Records
-import Simulator
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletSimulator
 import Testing
 
 /// A directory of the real file system that goes away with the test.

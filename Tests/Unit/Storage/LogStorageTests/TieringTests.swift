@@ -1,10 +1,10 @@
-import Bytes
-import Files
-import Records
-import Simulator
+import MartletBytes
+import MartletFiles
+import MartletRecords
+import MartletSimulator
 import Testing
 
-@testable import LogStorage
+@testable import MartletLogStorage
 
 /// A log whose oldest records are only in the bucket.
 @Suite struct TieringTests {

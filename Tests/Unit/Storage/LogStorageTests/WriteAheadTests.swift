@@ -1,11 +1,11 @@
-import Bytes
-import Files
-import LogStorage
-import SimulatedDisk
-import Simulator
-import TestSupport
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletSimulatedDisk
+import MartletSimulator
+import MartletTestSupport
+import MartletWriteAheadLog
 import Testing
-import WriteAheadLog
 
 /// One log with the write-ahead log of its directory, driven as the disk scheduler does it. Its first batch is synced.
 private final class LoggedHarness {

@@ -1,8 +1,8 @@
-import KafkaProtocol
-import LogStorage
+import MartletKafkaProtocol
+import MartletLogStorage
 import Testing
 
-@testable import Partitions
+@testable import MartletPartitions
 
 struct AppendErrorTests {
     @Test func producersGetKafkasCodes() {

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Partitions
+@testable import MartletPartitions
 
 @Suite struct DirectoryHealthTests {
     @Test func thatThereIsNoneIsToldNowAndThenAndThatThereIsSomeOnce() {

@@ -1,8 +1,8 @@
-import Bytes
-import Runtime
+import MartletBytes
+import MartletRuntime
 import Testing
 
-@testable import Partitions
+@testable import MartletPartitions
 
 /// When a new topic may have the directory names of a deleted one.
 @Suite struct DirectoryNamesTests {

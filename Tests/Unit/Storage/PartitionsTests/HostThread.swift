@@ -1,14 +1,14 @@
-import Bytes
-import DiskScheduler
-import Files
-import LogStorage
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Records
-import Replication
-import Runtime
+import MartletDiskScheduler
+import MartletFiles
+import MartletLogStorage
+import MartletMetadata
+import MartletRecords
+import MartletReplication
+import MartletRuntime
 
-@testable import Partitions
+@testable import MartletPartitions
 
 /// One shard with one partition, over a directory in /tmp.
 final class HostThread {

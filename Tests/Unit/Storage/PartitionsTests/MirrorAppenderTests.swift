@@ -1,12 +1,12 @@
-import Bytes
-import LogStorage
-import Metadata
-import Records
-import Replication
-import Runtime
+import MartletBytes
+import MartletLogStorage
+import MartletMetadata
+import MartletRecords
+import MartletReplication
+import MartletRuntime
 import Testing
 
-@testable import Partitions
+@testable import MartletPartitions
 
 @Suite struct MirrorAppenderTests {
     /// A former leader may have mirrored records that the source has compacted away since. It has to cut them.

@@ -1,11 +1,11 @@
-import Bytes
-import Runtime
+import MartletBytes
+import MartletRuntime
 import Synchronization
 import Testing
 
-@testable import BrokerCore
-@testable import Partitions
-@testable import Replication
+@testable import MartletBrokerCore
+@testable import MartletPartitions
+@testable import MartletReplication
 
 @Suite struct PartitionRelayTests {
     /// A read of another shard ends while the partition gets a new leader epoch.

@@ -1,7 +1,7 @@
-import Runtime
+import MartletRuntime
 import Testing
 
-@testable import Partitions
+@testable import MartletPartitions
 
 @Suite struct ReplicationPaceTests {
     private func time(_ seconds: Int64) -> MonotonicTime { MonotonicTime(nanoseconds: seconds * 1_000_000_000) }

@@ -1,9 +1,9 @@
-import Bytes
-import Metadata
-import Runtime
+import MartletBytes
+import MartletMetadata
+import MartletRuntime
 import Testing
 
-@testable import Partitions
+@testable import MartletPartitions
 
 /// Other brokers take over a partition, and it comes back.
 @Suite struct ReturningReplicaTests {

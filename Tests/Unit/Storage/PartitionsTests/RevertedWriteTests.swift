@@ -1,13 +1,13 @@
-import Bytes
-import Files
-import LogStorage
-import Records
-import Replication
-import Runtime
-import SimulatedDisk
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletReplication
+import MartletRuntime
+import MartletSimulatedDisk
 import Testing
 
-@testable import Partitions
+@testable import MartletPartitions
 
 /// Nothing is appended that builds on batches which a full disk has reverted.
 @Suite struct RevertedWriteTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Partitions
+@testable import MartletPartitions
 
 @Suite struct TrafficMeterTests {
     @Test func aSteadyRateIsMeasuredAtAnyMoment() {

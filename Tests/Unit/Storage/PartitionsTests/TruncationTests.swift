@@ -1,15 +1,15 @@
-import Bytes
-import DiskScheduler
-import Files
-import LogStorage
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Records
-import Replication
-import Runtime
+import MartletDiskScheduler
+import MartletFiles
+import MartletLogStorage
+import MartletMetadata
+import MartletRecords
+import MartletReplication
+import MartletRuntime
 import Testing
 
-@testable import Partitions
+@testable import MartletPartitions
 
 /// Truncations of a partition that stays open, with the threads and files of a broker.
 @Suite struct TruncationTests {

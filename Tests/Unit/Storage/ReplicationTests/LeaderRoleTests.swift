@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Replication
+@testable import MartletReplication
 
 /// Broker 1 leads alone, and broker 2 has caught up with its ten records.
 @Suite struct LeaderRoleTests {

@@ -1,5 +1,5 @@
-import Simulator
-import TestSupport
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// Partitions of two shards in one directory through hundreds of power losses and failed syncs: what a producer was told is

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Replication
+@testable import MartletReplication
 
 @Suite struct PartitionSubscribersTests {
     private final class Subscriber: PartitionSubscriber {

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Replication
+@testable import MartletReplication
 
 /// Which follower a leader names to a consumer.
 @Suite struct ReadReplicaTests {

@@ -1,6 +1,6 @@
-import Bytes
-import Records
-import Replication
+import MartletBytes
+import MartletRecords
+import MartletReplication
 import Testing
 
 struct TailCacheTests {

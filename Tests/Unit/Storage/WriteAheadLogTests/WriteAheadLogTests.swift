@@ -1,9 +1,9 @@
-import Bytes
-import Files
-import SimulatedDisk
+import MartletBytes
+import MartletFiles
+import MartletSimulatedDisk
 import Testing
 
-@testable import WriteAheadLog
+@testable import MartletWriteAheadLog
 
 /// A write-ahead log on a simulated disk. Each write has its end offset as its only content.
 private struct Harness {

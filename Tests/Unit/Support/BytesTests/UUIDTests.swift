@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 import Testing
 
 @Suite struct UUIDTests {

@@ -1,5 +1,5 @@
-import Files
 import Glibc
+import MartletFiles
 import Testing
 
 @Suite struct ConcurrencyTests {

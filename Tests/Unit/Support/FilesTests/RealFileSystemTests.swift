@@ -1,5 +1,5 @@
-import Files
 import Glibc
+import MartletFiles
 import Testing
 
 /// A directory that goes away with the test.

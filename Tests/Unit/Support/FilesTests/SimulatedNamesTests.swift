@@ -1,5 +1,5 @@
-import Files
-import SimulatedDisk
+import MartletFiles
+import MartletSimulatedDisk
 import Testing
 
 @Suite struct SimulatedNamesTests {

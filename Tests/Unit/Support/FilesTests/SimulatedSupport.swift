@@ -1,6 +1,6 @@
-import Bytes
-import Files
-import SimulatedDisk
+import MartletBytes
+import MartletFiles
+import MartletSimulatedDisk
 
 extension FileSystem {
     /// Writes a file from its start, without a sync.

@@ -1,6 +1,6 @@
-import HTTPClient
-import HTTPServer
-import Runtime
+import MartletHTTPClient
+import MartletHTTPServer
+import MartletRuntime
 import Synchronization
 import Testing
 

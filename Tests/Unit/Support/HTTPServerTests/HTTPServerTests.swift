@@ -1,8 +1,8 @@
-import Runtime
+import MartletRuntime
 import Synchronization
 import Testing
 
-@testable import HTTPServer
+@testable import MartletHTTPServer
 
 /// The server over real sockets.
 struct HTTPServerTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import HTTPServer
+@testable import MartletHTTPServer
 
 struct RoutesTests {
     private func routes() -> HTTPRoutes {

@@ -1,8 +1,8 @@
-import Runtime
+import MartletRuntime
 import Synchronization
 import Testing
 
-@testable import HTTPServer
+@testable import MartletHTTPServer
 
 /// Bodies that are written while they are sent, and stopping a server.
 struct StreamAndStopTests {

@@ -1,5 +1,5 @@
 import MartletCollections
-import TestSupport
+import MartletTestSupport
 import Testing
 
 @Suite struct DequeTests {

@@ -1,4 +1,4 @@
-import ObjectStorage
+import MartletObjectStorage
 import Testing
 
 @Suite struct ObjectNameTests {

@@ -1,7 +1,7 @@
-import Bytes
-import ObjectStorage
-import Simulator
-import TestSupport
+import MartletBytes
+import MartletObjectStorage
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 @Suite struct ObjectStoreProbeTests {

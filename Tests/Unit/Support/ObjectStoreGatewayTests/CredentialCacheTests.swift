@@ -1,7 +1,7 @@
-import ObjectStorage
+import MartletObjectStorage
 import Testing
 
-@testable import ObjectStoreGateway
+@testable import MartletObjectStoreGateway
 
 @Suite final class CredentialCacheTests {
     private static let hour: Int64 = 3_600_000

@@ -1,11 +1,11 @@
-import Bytes
-import Files
-import ObjectStorage
-import SimulatedDisk
-import TestSupport
+import MartletBytes
+import MartletFiles
+import MartletObjectStorage
+import MartletSimulatedDisk
+import MartletTestSupport
 import Testing
 
-@testable import ObjectStoreGateway
+@testable import MartletObjectStoreGateway
 
 /// A directory through power losses and failures of its disk.
 @Suite struct DirectoryBucketTests {

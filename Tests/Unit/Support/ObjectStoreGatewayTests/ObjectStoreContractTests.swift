@@ -1,12 +1,12 @@
-import Files
 import Foundation
-import ObjectStorage
-import Runtime
-import Simulator
-import TestSupport
+import MartletFiles
+import MartletObjectStorage
+import MartletRuntime
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
-@testable import ObjectStoreGateway
+@testable import MartletObjectStoreGateway
 
 /// The same story for every implementation, so that the simulator's model is known to match the real ones.
 @Suite struct ObjectStoreContractTests {

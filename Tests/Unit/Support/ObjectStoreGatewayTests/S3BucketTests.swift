@@ -1,7 +1,7 @@
-import ObjectStorage
+import MartletObjectStorage
 import Testing
 
-@testable import ObjectStoreGateway
+@testable import MartletObjectStoreGateway
 
 /// A machine with these variables, and without AWS's files.
 func awsConfiguration(_ variables: [String: String] = [:]) throws -> AWSConfiguration {

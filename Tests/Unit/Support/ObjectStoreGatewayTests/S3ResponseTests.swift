@@ -1,10 +1,10 @@
-import Bytes
-import HTTPClient
-import ObjectStorage
-import TestSupport
+import MartletBytes
+import MartletHTTPClient
+import MartletObjectStorage
+import MartletTestSupport
 import Testing
 
-@testable import ObjectStoreGateway
+@testable import MartletObjectStoreGateway
 
 @Suite struct S3ResponseTests {
     private static let listing = """

@@ -1,7 +1,7 @@
-import Cryptography
+import MartletCryptography
 import Testing
 
-@testable import ObjectStoreGateway
+@testable import MartletObjectStoreGateway
 
 /// The four examples of "Signature Calculations for the Authorization Header" in Amazon S3's API reference.
 @Suite struct SignatureTests {

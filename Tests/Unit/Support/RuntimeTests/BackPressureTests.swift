@@ -1,8 +1,8 @@
-import Bytes
 import Glibc
+import MartletBytes
 import Testing
 
-@testable import Runtime
+@testable import MartletRuntime
 
 @Suite struct BackPressureTests {
     /// A peer that asks and does not read: it is not read from either, and what waits for it stays within limits.

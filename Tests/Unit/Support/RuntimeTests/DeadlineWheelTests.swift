@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Runtime
+@testable import MartletRuntime
 
 @Suite struct DeadlineWheelTests {
     /// Against a sorted list, with deadlines near and far, cancelled ones and steps of time of all sizes.

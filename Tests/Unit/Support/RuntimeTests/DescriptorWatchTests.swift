@@ -1,5 +1,5 @@
 import Glibc
-import Runtime
+import MartletRuntime
 import Testing
 
 /// A descriptor that an event loop watches for a C library.
@@ -11,8 +11,8 @@ import Testing
         defer { for end in ends { close(end) } }
         var byte: UInt8 = 1
         try EventLoop.run { eventLoop in
-            var watch: DescriptorWatch?
-            var reported: [DescriptorWatch.Events] = []
+            var watch: (any DescriptorWatch)?
+            var reported: [DescriptorEvents] = []
             /// Lets some ticks pass in which an event could be reported.
             func rest(_ ticks: Int, completion: @escaping () -> Void) {
                 eventLoop.perform { if ticks == 0 { completion() } else { rest(ticks - 1, completion: completion) } }

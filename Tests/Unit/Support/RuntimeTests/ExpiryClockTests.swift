@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 import Testing
 
 @Suite struct ExpiryClockTests {

@@ -1,6 +1,6 @@
-import CAllocations
+import CMartletAllocations
 import Glibc
-import Runtime
+import MartletRuntime
 import Testing
 
 @Suite struct FreedMemoryTests {

@@ -1,5 +1,5 @@
-import Bytes
-import Runtime
+import MartletBytes
+import MartletRuntime
 import Testing
 
 @Suite struct HoldingTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Runtime
+@testable import MartletRuntime
 
 @Suite struct InputMemoryTests {
     private func fill(_ buffer: InputBuffer, _ count: Int) {

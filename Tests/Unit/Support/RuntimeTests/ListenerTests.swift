@@ -1,5 +1,5 @@
 import Glibc
-import Runtime
+import MartletRuntime
 import Testing
 
 @Suite struct ListenerTests {

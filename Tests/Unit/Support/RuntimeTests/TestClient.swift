@@ -1,6 +1,6 @@
-import Bytes
 import Glibc
-import Runtime
+import MartletBytes
+import MartletRuntime
 
 /// A blocking socket, as a peer would use it. Everything gives up after 20 seconds.
 final class TestClient: Sendable {

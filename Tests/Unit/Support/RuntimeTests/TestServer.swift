@@ -1,6 +1,6 @@
-import Bytes
 import Glibc
-import Runtime
+import MartletBytes
+import MartletRuntime
 import Synchronization
 import Testing
 

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Runtime
+@testable import MartletRuntime
 
 @Suite struct TimeSliceTests {
     private static func useUpASlice() {

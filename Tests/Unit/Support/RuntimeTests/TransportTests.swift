@@ -1,6 +1,6 @@
-import Bytes
 import Glibc
-import Runtime
+import MartletBytes
+import MartletRuntime
 import Testing
 
 /// Stands for TLS: it changes every byte, keeps input of its own, says nothing before the peer's greeting, and now and then

@@ -1,4 +1,5 @@
-import TLS
+import MartletCertificatePrincipals
+import MartletTLS
 import Testing
 
 struct PrincipalMappingTests {

@@ -1,5 +1,5 @@
+import MartletTextFormats
 import Testing
-import TextFormats
 
 struct CivilDateTests {
     @Test(arguments: [

@@ -1,7 +1,7 @@
-import TestSupport
+import MartletTestSupport
 import Testing
 
-@testable import TextFormats
+@testable import MartletTextFormats
 
 @Suite struct PropertiesFileTests {
     private func pairs(_ text: String) throws -> [[String]] {

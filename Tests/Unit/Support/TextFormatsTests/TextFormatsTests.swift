@@ -1,5 +1,5 @@
+import MartletTextFormats
 import Testing
-import TextFormats
 
 private func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
 

@@ -1,8 +1,8 @@
 import Foundation
-import TestSupport
+import MartletTestSupport
 import Testing
 
-@testable import MessageGenerator
+@testable import MartletMessageGenerator
 
 func readSchemas() throws -> [Schema] {
     try Directory.read(packageFolder.appendingPathComponent("Protocol").path, suffix: ".message")

@@ -1,8 +1,8 @@
 import Foundation
-import TestSupport
+import MartletTestSupport
 import Testing
 
-@testable import MessageGenerator
+@testable import MartletMessageGenerator
 
 /// Our notation against Kafka's own definitions, where they are at hand.
 @Suite("The notation says what Kafka's definitions say")

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import MessageGenerator
+@testable import MartletMessageGenerator
 
 @Suite("The notation")
 struct SchemaParserTests {

@@ -1,8 +1,8 @@
-import Bytes
 import Foundation
-import KafkaProtocol
-import MessageCodecs
-import TestSupport
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMessageCodecs
+import MartletTestSupport
 import Testing
 
 /// Frames of real clients and of Apache Kafka, where they are at hand.

@@ -1,11 +1,11 @@
-import Bytes
-import CAllocations
-import KafkaProtocol
-import MessageCodecs
-import TestSupport
+import CMartletAllocations
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMessageCodecs
+import MartletTestSupport
 import Testing
 
-@testable import MessageGenerator
+@testable import MartletMessageGenerator
 
 /// Whatever the bytes are, a decoder returns a message or an error, and takes memory only in proportion to them.
 ///

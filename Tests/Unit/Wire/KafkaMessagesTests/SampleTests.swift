@@ -1,9 +1,9 @@
 import Foundation
-import MessageCodecs
-import TestSupport
+import MartletMessageCodecs
+import MartletTestSupport
 import Testing
 
-@testable import MessageGenerator
+@testable import MartletMessageGenerator
 
 /// Bytes made from the notation by other means than the generated code.
 @Suite("Bytes made from the notation")

@@ -1,6 +1,6 @@
-import Bytes
-import CAllocations
-import KafkaProtocol
+import CMartletAllocations
+import MartletBytes
+import MartletKafkaProtocol
 import Testing
 
 @Suite("The hot path", .enabled(if: allocations_are_counted() != 0, "a sanitizer has its own malloc"))

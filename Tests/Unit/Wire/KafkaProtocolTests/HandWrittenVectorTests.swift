@@ -1,5 +1,5 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 import Testing
 
 /// Bytes written down by hand from the protocol's description, with the values that they stand for.

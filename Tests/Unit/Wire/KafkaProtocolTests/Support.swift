@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// What bytes are written down as: text, one byte, or several.
 protocol WirePiece {

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Records
+@testable import MartletRecords
 
 /// A record with its bytes, to compare with.
 struct PlainRecord: Equatable {

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Records
+@testable import MartletRecords
 
 @Suite struct BatchPreparerTests {
     private func batch(ofZeros count: Int, _ compression: Compression) throws -> Buffer {

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Records
+@testable import MartletRecords
 
 /// The responses are those that Apache Kafka 4.3.1 gives to the same bytes.
 @Suite struct BatchVerifierTests {

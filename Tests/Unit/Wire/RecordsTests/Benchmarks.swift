@@ -1,9 +1,9 @@
-import Bytes
 import Foundation
-import TestSupport
+import MartletBytes
+import MartletTestSupport
 import Testing
 
-@testable import Records
+@testable import MartletRecords
 
 /// Prints what the hot calls cost, where MARTLET_BENCH=1; only a release build tells the truth:
 /// `MARTLET_BENCH=1 swift test -c release -Xswiftc -enable-testing --filter RecordsTests.Benchmarks`.

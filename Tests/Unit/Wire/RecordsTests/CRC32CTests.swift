@@ -1,8 +1,8 @@
-import Bytes
 import CMartletSystem
+import MartletBytes
 import Testing
 
-@testable import Records
+@testable import MartletRecords
 
 @Suite struct CRC32CTests {
     @Test func knownValues() {

@@ -1,9 +1,9 @@
-import Bytes
-import CAllocations
+import CMartletAllocations
 import Foundation
+import MartletBytes
 import Testing
 
-@testable import Records
+@testable import MartletRecords
 
 /// Streams of 1 MiB that hold gigabytes.
 enum Bomb {

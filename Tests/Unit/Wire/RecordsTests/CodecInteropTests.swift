@@ -1,9 +1,9 @@
-import Bytes
 import Foundation
-import TestSupport
+import MartletBytes
+import MartletTestSupport
 import Testing
 
-@testable import Records
+@testable import MartletRecords
 
 /// What we pack is read by other libraries, and the other way around. `MARTLET_TEST_PYTHON` names a Python that has
 /// cramjam, python-snappy, lz4 and zstandard.

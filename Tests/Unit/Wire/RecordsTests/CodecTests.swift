@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Records
+@testable import MartletRecords
 
 @Suite struct CodecTests {
     static let codecs: [Compression] = [.gzip, .snappy, .lz4, .zstd]

@@ -1,5 +1,5 @@
-import Bytes
-import Records
+import MartletBytes
+import MartletRecords
 import Testing
 
 @Suite struct FetchedBatchesTests {

@@ -1,9 +1,9 @@
-import Bytes
 import Foundation
-import TestSupport
+import MartletBytes
+import MartletTestSupport
 import Testing
 
-@testable import Records
+@testable import MartletRecords
 
 /// Apache Kafka's own reader opens what is built here. `KAFKA_HOME` names its folder.
 @Suite(.nightly, .needs(.kafka)) struct KafkaInteropTests {

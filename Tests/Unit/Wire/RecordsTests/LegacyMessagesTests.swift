@@ -1,5 +1,5 @@
-import Bytes
-import Records
+import MartletBytes
+import MartletRecords
 import Testing
 
 /// Messages as another library writes them are mirrored in `Tests/Acceptance/mirrors/test_mirrors_sources.py`.

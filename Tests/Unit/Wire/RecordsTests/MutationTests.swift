@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Records
+@testable import MartletRecords
 
 /// Whatever the bytes are: an error or a value, never a trap, never more than the limit.
 @Suite struct MutationTests {

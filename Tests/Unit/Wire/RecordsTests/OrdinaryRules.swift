@@ -1,4 +1,4 @@
-import Records
+import MartletRecords
 
 extension VerificationRules {
     /// Ordinary values, from which a test starts.

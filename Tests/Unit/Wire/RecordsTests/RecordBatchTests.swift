@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import Records
+@testable import MartletRecords
 
 @Suite struct RecordBatchTests {
     /// Three records with headers, nulls and an older timestamp, by an idempotent producer.

@@ -1,8 +1,8 @@
-import Bytes
 import CMartletSystem
+import MartletBytes
 import Testing
 
-@testable import Records
+@testable import MartletRecords
 
 extension SeededGenerator {
     mutating func below(_ bound: Int) -> Int { Int(next() % UInt64(bound)) }

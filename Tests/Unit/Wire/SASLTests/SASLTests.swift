@@ -1,6 +1,6 @@
-import SASL
+import MartletSASL
+import MartletTextFormats
 import Testing
-import TextFormats
 
 /// The server's refusals and the signatures of tokens are tested with other people's code, in
 /// `Tests/Acceptance/security/test_sasl.py`.

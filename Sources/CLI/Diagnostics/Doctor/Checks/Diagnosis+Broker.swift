@@ -1,7 +1,7 @@
-import Admin
+import MartletAdminCore
 import MartletConfiguration
-import PlainText
-import ServerAdmin
+import MartletPlainText
+import MartletServerAdmin
 
 extension Diagnosis {
     /// Checks this machine for a broker.

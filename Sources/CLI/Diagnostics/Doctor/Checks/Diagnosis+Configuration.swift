@@ -1,7 +1,7 @@
-import Admin
+import MartletAdminCore
 import MartletConfiguration
-import PlainText
-import ServerAdmin
+import MartletPlainText
+import MartletServerAdmin
 
 /// Checks for settings that are invalid or conflict with each other.
 extension Diagnosis {

@@ -1,8 +1,8 @@
-import Admin
+import MartletAdminCore
 import MartletConfiguration
-import PlainText
-import ServerAdmin
-import ServerEnvironment
+import MartletPlainText
+import MartletServerAdmin
+import MartletServerEnvironment
 
 /// Checks of a broker's log directories.
 extension Diagnosis {

@@ -1,7 +1,7 @@
-import Admin
 import Glibc
-import Runtime
-import ServerAdmin
+import MartletAdminCore
+import MartletRuntime
+import MartletServerAdmin
 
 /// Checks of the addresses at which clients reach a broker.
 extension Diagnosis {

@@ -1,10 +1,10 @@
-import Admin
-import Broker
-import BrokerCore
+import MartletAdminCore
+import MartletBroker
+import MartletBrokerCore
 import MartletConfiguration
-import PlainText
-import Runtime
-import ServerAdmin
+import MartletPlainText
+import MartletRuntime
+import MartletServerAdmin
 
 /// Checks of the machine on which a broker runs.
 extension Diagnosis {

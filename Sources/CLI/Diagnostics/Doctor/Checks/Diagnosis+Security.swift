@@ -1,7 +1,7 @@
-import Admin
-import PlainText
-import ServerAdmin
-import TLS
+import MartletAdminCore
+import MartletPlainText
+import MartletServerAdmin
+import MartletTLS
 
 /// Checks of certificates, ciphers and the login at etcd.
 extension Diagnosis {

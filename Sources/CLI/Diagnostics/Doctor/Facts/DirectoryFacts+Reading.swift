@@ -1,10 +1,10 @@
-import Files
 import Glibc
-import LogStorage
 import MartletConfiguration
-import PlainText
-import ServerEnvironment
-import TextFormats
+import MartletFiles
+import MartletLogStorage
+import MartletPlainText
+import MartletServerEnvironment
+import MartletTextFormats
 
 extension DirectoryFacts {
     /// How many syncs are measured.

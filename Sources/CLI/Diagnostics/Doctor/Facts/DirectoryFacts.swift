@@ -1,4 +1,4 @@
-import ServerEnvironment
+import MartletServerEnvironment
 
 /// The facts about a log directory. Unknown ones are nil.
 package struct DirectoryFacts: Sendable {

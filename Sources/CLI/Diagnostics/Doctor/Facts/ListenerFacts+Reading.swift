@@ -1,7 +1,7 @@
 import Glibc
 import MartletConfiguration
-import Runtime
-import SASL
+import MartletRuntime
+import MartletSASL
 
 extension ListenerFacts {
     /// Reads the facts about all addresses on which a broker would listen, for Kafka's protocol and for HTTP.

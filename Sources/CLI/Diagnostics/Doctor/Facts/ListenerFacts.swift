@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 
 /// The facts about an address on which a broker is to listen.
 package struct ListenerFacts: Sendable {

@@ -1,8 +1,8 @@
-import CProgram
+import CMartletProgram
 import Glibc
-import PlainText
-import Runtime
-import ServerEnvironment
+import MartletPlainText
+import MartletRuntime
+import MartletServerEnvironment
 
 extension MachineFacts {
     /// Reads the facts from the kernel. Raises this process's limit of open files, as a broker does.

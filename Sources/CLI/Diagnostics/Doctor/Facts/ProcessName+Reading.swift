@@ -1,5 +1,5 @@
 import Glibc
-import PlainText
+import MartletPlainText
 
 extension ProcessName {
     static func of(_ id: Int32) -> ProcessName {

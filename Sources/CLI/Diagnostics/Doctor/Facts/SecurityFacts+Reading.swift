@@ -1,11 +1,11 @@
-import BrokerCore
-import EtcdGateway
-import EtcdStore
-import HTTPClient
+import MartletBrokerCore
 import MartletConfiguration
-import OfflineTools
-import Runtime
-import TLS
+import MartletEtcdGateway
+import MartletEtcdStore
+import MartletHTTPClient
+import MartletOfflineTools
+import MartletRuntime
+import MartletTLS
 
 extension SecurityFacts {
     /// Reads the files that the settings name, and asks etcd.

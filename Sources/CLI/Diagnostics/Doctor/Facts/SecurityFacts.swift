@@ -1,5 +1,5 @@
-import Runtime
-import TLS
+import MartletRuntime
+import MartletTLS
 
 /// The facts about a broker's certificates and ciphers, and about the login at its etcd.
 package struct SecurityFacts {

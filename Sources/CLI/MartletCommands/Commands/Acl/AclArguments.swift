@@ -1,10 +1,10 @@
-import Admin
-import ArgumentParsing
-import Authorization
-import Bytes
-import Metadata
-import PlainText
-import Runtime
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletAuthorization
+import MartletBytes
+import MartletMetadata
+import MartletPlainText
+import MartletRuntime
 
 extension Principal: ExpressibleByArgument {
     /// - Throws: `InvalidArgument` if the name is empty, or its type is neither `User` nor `Group`.

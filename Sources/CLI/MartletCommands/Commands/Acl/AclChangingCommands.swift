@@ -1,11 +1,11 @@
-import Admin
-import ArgumentParsing
-import Authorization
-import CommandSession
-import Metadata
-import PlainText
-import ServerAdmin
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletAuthorization
+import MartletCommandSession
+import MartletMetadata
+import MartletPlainText
+import MartletServerAdmin
+import MartletTextFormats
 
 struct AclGrantCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

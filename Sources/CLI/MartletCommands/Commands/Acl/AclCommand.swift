@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 struct AclCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,12 +1,12 @@
-import Admin
-import ArgumentParsing
-import Authorization
-import Bytes
-import CommandSession
-import Metadata
-import PlainText
-import ServerAdmin
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletAuthorization
+import MartletBytes
+import MartletCommandSession
+import MartletMetadata
+import MartletPlainText
+import MartletServerAdmin
+import MartletTextFormats
 
 struct AclListCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

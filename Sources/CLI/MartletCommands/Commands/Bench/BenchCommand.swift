@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 struct BenchCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

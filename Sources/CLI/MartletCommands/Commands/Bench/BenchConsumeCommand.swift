@@ -1,8 +1,8 @@
-import ArgumentParsing
-import Benchmarking
-import CommandSession
-import KafkaClientCore
-import Runtime
+import MartletArgumentParsing
+import MartletBenchmarking
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletRuntime
 
 struct BenchConsumeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,7 +1,7 @@
-import ArgumentParsing
-import Benchmarking
-import CommandSession
-import KafkaClientCore
+import MartletArgumentParsing
+import MartletBenchmarking
+import MartletCommandSession
+import MartletKafkaClientCore
 
 struct BenchLatencyCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

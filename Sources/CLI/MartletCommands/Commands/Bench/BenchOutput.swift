@@ -1,8 +1,8 @@
-import Admin
-import ArgumentParsing
-import Benchmarking
-import CommandSession
-import PlainText
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBenchmarking
+import MartletCommandSession
+import MartletPlainText
 
 extension ClusterSession {
     /// A session for a benchmark, which prints what that reports and ends the command with it.

@@ -1,6 +1,6 @@
-import ArgumentParsing
-import Benchmarking
-import CommandSession
+import MartletArgumentParsing
+import MartletBenchmarking
+import MartletCommandSession
 
 struct BenchProduceCommand: ParsableCommand {
     static let standardLinger = 5

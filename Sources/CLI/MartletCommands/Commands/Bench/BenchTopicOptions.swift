@@ -1,6 +1,6 @@
-import Admin
-import ArgumentParsing
-import Benchmarking
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBenchmarking
 
 /// The topic that a benchmark writes to and reads from.
 struct BenchTopicOptions: ParsableArguments {

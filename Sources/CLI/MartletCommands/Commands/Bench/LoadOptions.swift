@@ -1,9 +1,9 @@
-import ArgumentParsing
-import Benchmarking
-import KafkaClientCore
-import Records
-import Runtime
-import TextFormats
+import MartletArgumentParsing
+import MartletBenchmarking
+import MartletKafkaClientCore
+import MartletRecords
+import MartletRuntime
+import MartletTextFormats
 
 /// The options for the records that a benchmark sends.
 struct LoadOptions: ParsableArguments {

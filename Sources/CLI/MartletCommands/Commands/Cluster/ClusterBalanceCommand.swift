@@ -1,7 +1,7 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import ServerAdmin
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletServerAdmin
 
 struct ClusterBalanceCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

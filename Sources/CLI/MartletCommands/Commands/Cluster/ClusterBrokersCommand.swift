@@ -1,8 +1,8 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import PlainText
-import Runtime
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletPlainText
+import MartletRuntime
 
 struct ClusterBrokersCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,8 +1,8 @@
-import Admin
-import ArgumentParsing
-import Bytes
-import CommandSession
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletTextFormats
 
 struct ClusterCancelCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

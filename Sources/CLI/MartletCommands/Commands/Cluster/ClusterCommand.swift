@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 struct ClusterCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

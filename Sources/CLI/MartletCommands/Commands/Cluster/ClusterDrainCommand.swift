@@ -1,8 +1,8 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaMessages
-import ServerAdmin
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaMessages
+import MartletServerAdmin
 
 struct ClusterDrainCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,16 +1,16 @@
-import Admin
-import ArgumentParsing
-import Broker
-import Bytes
-import CommandSession
-import EtcdStore
-import Files
-import LogStorage
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBroker
+import MartletBytes
+import MartletCommandSession
 import MartletConfiguration
-import Metadata
-import OfflineTools
-import PlainText
-import TextFormats
+import MartletEtcdStore
+import MartletFiles
+import MartletLogStorage
+import MartletMetadata
+import MartletOfflineTools
+import MartletPlainText
+import MartletTextFormats
 
 struct ClusterExportCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

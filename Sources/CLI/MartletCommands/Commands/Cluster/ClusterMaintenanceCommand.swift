@@ -1,9 +1,9 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import ServerAdmin
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletServerAdmin
+import MartletTextFormats
 
 struct ClusterMaintenanceCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,7 +1,7 @@
-import Admin
-import ArgumentParsing
-import Bytes
-import CommandSession
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
 
 struct ClusterMoveCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,14 +1,14 @@
-import Admin
-import ArgumentParsing
-import Broker
-import Bytes
-import CommandSession
-import EtcdStore
-import Files
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBroker
+import MartletBytes
+import MartletCommandSession
 import MartletConfiguration
-import OfflineTools
-import Runtime
-import TextFormats
+import MartletEtcdStore
+import MartletFiles
+import MartletOfflineTools
+import MartletRuntime
+import MartletTextFormats
 
 struct ClusterRecoverCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

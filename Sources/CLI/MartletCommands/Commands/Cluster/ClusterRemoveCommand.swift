@@ -1,8 +1,8 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import PlainText
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletPlainText
+import MartletTextFormats
 
 struct ClusterRemoveCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,7 +1,7 @@
-import Admin
-import Bytes
-import CommandSession
-import PlainText
+import MartletAdminCore
+import MartletBytes
+import MartletCommandSession
+import MartletPlainText
 
 extension ReassignmentPlan {
     /// The number of moves that are shown one by one.

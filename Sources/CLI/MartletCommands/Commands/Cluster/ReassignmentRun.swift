@@ -1,11 +1,11 @@
-import Admin
-import ArgumentParsing
-import Bytes
-import CommandSession
-import KafkaMessages
-import PlainText
-import ServerAdmin
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaMessages
+import MartletPlainText
+import MartletServerAdmin
+import MartletTextFormats
 
 /// Shows a plan, and the progress of its `Reassignment`.
 struct ReassignmentRun {

@@ -1,9 +1,9 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import PlainText
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletPlainText
+import MartletTextFormats
 
 extension ClusterSession {
     /// Calls `body` if the broker that `resource` names exists, or if it names none. Otherwise ends the command with an

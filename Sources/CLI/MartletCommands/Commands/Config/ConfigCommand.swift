@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 struct ConfigCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

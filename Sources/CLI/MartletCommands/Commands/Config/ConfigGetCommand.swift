@@ -1,9 +1,9 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import KafkaProtocol
-import PlainText
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletPlainText
 
 struct ConfigGetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,6 +1,6 @@
-import Admin
-import ArgumentParsing
-import CommandSession
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
 
 struct ConfigUnsetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

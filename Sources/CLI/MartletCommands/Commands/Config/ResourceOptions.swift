@@ -1,5 +1,5 @@
-import Admin
-import ArgumentParsing
+import MartletAdminCore
+import MartletArgumentParsing
 
 /// The options that name the owner of settings: a topic, a group, a broker, all brokers, or a broker's loggers.
 struct ResourceOptions: ParsableArguments {

@@ -1,8 +1,8 @@
-import Admin
-import ArgumentParsing
-import Diagnostics
-import PlainText
-import ServerAdmin
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletDiagnostics
+import MartletPlainText
+import MartletServerAdmin
 
 extension Diagnosis {
     func text(_ style: Style) -> String {

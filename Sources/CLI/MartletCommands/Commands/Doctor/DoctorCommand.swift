@@ -1,9 +1,9 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import Diagnostics
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
 import MartletConfiguration
-import ServerAdmin
+import MartletDiagnostics
+import MartletServerAdmin
 
 struct DoctorCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 struct GroupCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,10 +1,10 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import KafkaMessages
-import PlainText
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletPlainText
+import MartletTextFormats
 
 struct GroupSkipCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

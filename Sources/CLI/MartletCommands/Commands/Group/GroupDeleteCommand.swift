@@ -1,7 +1,7 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletTextFormats
 
 struct GroupDeleteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

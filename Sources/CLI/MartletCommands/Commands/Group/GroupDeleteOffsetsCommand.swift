@@ -1,9 +1,9 @@
-import Admin
-import ArgumentParsing
-import Bytes
-import CommandSession
-import KafkaClientCore
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletTextFormats
 
 struct GroupDeleteOffsetsCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,9 +1,9 @@
-import Admin
-import ArgumentParsing
-import Bytes
-import CommandSession
-import KafkaClientCore
-import PlainText
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletPlainText
 
 struct GroupDescribeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 /// States of groups, separated by commas: `stable,preparing-rebalance`, in Kafka's spelling or in that of this program.
 struct GroupStates: ExpressibleByArgument {

@@ -1,12 +1,12 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import PlainText
-import RecordStreams
-import Runtime
-import TextFormats
-import TopicRecords
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletPlainText
+import MartletRecordStreams
+import MartletRuntime
+import MartletTextFormats
+import MartletTopicRecords
 
 struct GroupRedriveCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

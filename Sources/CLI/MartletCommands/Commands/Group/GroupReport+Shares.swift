@@ -1,9 +1,9 @@
-import Admin
-import Bytes
-import CommandSession
-import KafkaClientCore
-import KafkaMessages
-import PlainText
+import MartletAdminCore
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletPlainText
 
 extension GroupReport {
     /// The partitions of a share group, who holds what, which keys are blocked, and why records wait.

@@ -1,9 +1,9 @@
-import Admin
-import ArgumentParsing
-import Bytes
-import CommandSession
-import PlainText
-import Runtime
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletPlainText
+import MartletRuntime
 
 struct GroupResetOffsetsCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,6 +1,6 @@
-import Admin
-import CommandSession
-import PlainText
+import MartletAdminCore
+import MartletCommandSession
+import MartletPlainText
 
 /// The members that a group waits for, as readable text.
 extension GroupTimeline {

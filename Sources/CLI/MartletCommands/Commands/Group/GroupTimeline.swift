@@ -1,7 +1,7 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import PlainText
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletPlainText
 
 /// The history of a group as readable text.
 struct GroupTimeline {

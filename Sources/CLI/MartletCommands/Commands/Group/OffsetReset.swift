@@ -1,9 +1,9 @@
-import Admin
-import ArgumentParsing
-import Bytes
-import CommandSession
-import KafkaClientCore
-import PlainText
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletPlainText
 
 /// Looks up a group's present and new offsets, shows them, and sets the new ones if `executes` is true.
 final class OffsetReset {

@@ -1,6 +1,6 @@
-import Admin
-import ArgumentParsing
-import PlainText
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletPlainText
 
 /// The options that say to which offsets a group is moved.
 struct OffsetTargetOptions: ParsableArguments {

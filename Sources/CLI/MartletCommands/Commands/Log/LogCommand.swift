@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 struct LogCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

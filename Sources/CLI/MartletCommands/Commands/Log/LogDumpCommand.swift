@@ -1,13 +1,13 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import Files
-import LogStorage
-import PlainText
-import RecordStreams
-import Records
-import Runtime
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletFiles
+import MartletLogStorage
+import MartletPlainText
+import MartletRecordStreams
+import MartletRecords
+import MartletRuntime
+import MartletTextFormats
 
 struct LogDumpCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

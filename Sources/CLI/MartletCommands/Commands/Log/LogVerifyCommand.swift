@@ -1,11 +1,11 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import LogStorage
-import OfflineTools
-import PlainText
-import Runtime
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletLogStorage
+import MartletOfflineTools
+import MartletPlainText
+import MartletRuntime
+import MartletTextFormats
 
 struct LogVerifyCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,10 +1,10 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import MirrorTools
-import PlainText
-import ServerAdmin
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletMirrorTools
+import MartletPlainText
+import MartletServerAdmin
 
 extension ClusterSession {
     /// Runs a command that only Martlet's brokers can serve.

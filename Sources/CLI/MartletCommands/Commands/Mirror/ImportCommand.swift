@@ -1,14 +1,14 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import Diagnostics
-import KafkaClientCore
-import KafkaMessages
-import MirrorTools
-import Mirroring
-import PlainText
-import ServerAdmin
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletDiagnostics
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletMirrorTools
+import MartletMirroring
+import MartletPlainText
+import MartletServerAdmin
+import MartletTextFormats
 
 struct ImportCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,7 +1,7 @@
-import ArgumentParsing
-import KafkaConnections
-import MirrorTools
-import Mirroring
+import MartletArgumentParsing
+import MartletKafkaConnections
+import MartletMirrorTools
+import MartletMirroring
 
 extension MirrorSettings.Rules: ExpressibleByArgument {}
 

@@ -1,12 +1,12 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaMessages
-import MirrorTools
-import Mirroring
-import PlainText
-import ServerAdmin
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaMessages
+import MartletMirrorTools
+import MartletMirroring
+import MartletPlainText
+import MartletServerAdmin
+import MartletTextFormats
 
 struct MirrorPromoteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,11 +1,11 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaMessages
-import MirrorTools
-import Mirroring
-import PlainText
-import ServerAdmin
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaMessages
+import MartletMirrorTools
+import MartletMirroring
+import MartletPlainText
+import MartletServerAdmin
 
 struct MirrorListCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

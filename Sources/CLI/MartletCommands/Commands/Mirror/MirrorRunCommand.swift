@@ -1,11 +1,11 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import MirrorTools
-import Mirroring
-import PlainText
-import ServerAdmin
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletMirrorTools
+import MartletMirroring
+import MartletPlainText
+import MartletServerAdmin
+import MartletTextFormats
 
 struct MirrorRunCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

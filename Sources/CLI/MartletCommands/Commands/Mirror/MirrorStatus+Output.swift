@@ -1,10 +1,10 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaMessages
-import Mirroring
-import PlainText
-import ServerAdmin
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaMessages
+import MartletMirroring
+import MartletPlainText
+import MartletServerAdmin
 
 extension MirrorStatus {
     /// - Parameter hint: completes a suggested command.

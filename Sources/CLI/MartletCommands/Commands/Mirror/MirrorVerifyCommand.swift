@@ -1,6 +1,6 @@
-import ArgumentParsing
-import CommandSession
-import MirrorTools
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletMirrorTools
 
 struct MirrorVerifyCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

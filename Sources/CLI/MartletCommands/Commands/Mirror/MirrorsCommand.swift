@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 struct MirrorsCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

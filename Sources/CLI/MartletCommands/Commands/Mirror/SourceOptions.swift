@@ -1,8 +1,8 @@
-import ArgumentParsing
-import CommandSession
-import KafkaConnections
-import Mirroring
-import SchemaClient
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaConnections
+import MartletMirroring
+import MartletSchemaClient
 
 /// The options for reaching the cluster that is mirrored.
 struct SourceOptions: ParsableArguments {

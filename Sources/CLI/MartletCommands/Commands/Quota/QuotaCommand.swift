@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 struct QuotaCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

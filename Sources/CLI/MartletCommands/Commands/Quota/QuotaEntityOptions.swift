@@ -1,5 +1,5 @@
-import Admin
-import ArgumentParsing
+import MartletAdminCore
+import MartletArgumentParsing
 
 /// The options that name the user, client ID or address of a quota.
 struct QuotaEntityOptions: ParsableArguments {

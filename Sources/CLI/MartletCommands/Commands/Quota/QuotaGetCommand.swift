@@ -1,7 +1,7 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import PlainText
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletPlainText
 
 struct QuotaGetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,8 +1,8 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import Metadata
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletMetadata
+import MartletTextFormats
 
 struct QuotaSetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,5 +1,5 @@
-import ArgumentParsing
-import CommandSession
+import MartletArgumentParsing
+import MartletCommandSession
 
 struct QuotaUnsetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,12 +1,12 @@
-import ArgumentParsing
-import Bytes
-import CommandSession
-import KafkaClientCore
-import KafkaMessages
-import PlainText
-import RecordStreams
-import Runtime
-import TopicRecords
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletPlainText
+import MartletRecordStreams
+import MartletRuntime
+import MartletTopicRecords
 
 struct ConsumeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

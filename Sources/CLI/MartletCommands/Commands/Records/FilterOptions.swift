@@ -1,6 +1,6 @@
-import ArgumentParsing
-import CommandSession
-import TopicRecords
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletTopicRecords
 
 /// The conditions that a record has to meet.
 struct FilterOptions: ParsableArguments {

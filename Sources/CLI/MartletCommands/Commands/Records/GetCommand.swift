@@ -1,10 +1,10 @@
-import ArgumentParsing
-import Bytes
-import CommandSession
-import KafkaClientCore
-import PlainText
-import RecordStreams
-import TopicRecords
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletPlainText
+import MartletRecordStreams
+import MartletTopicRecords
 
 struct GetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,13 +1,13 @@
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import PlainText
-import RecordStreams
-import Records
-import RegistryProtocol
-import Runtime
-import SchemaRegistry
-import TopicRecords
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletPlainText
+import MartletRecordStreams
+import MartletRecords
+import MartletRegistryProtocol
+import MartletRuntime
+import MartletSchemaRegistry
+import MartletTopicRecords
 
 struct ProduceCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,7 +1,7 @@
-import ArgumentParsing
-import CommandSession
-import RecordStreams
-import TopicRecords
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletRecordStreams
+import MartletTopicRecords
 
 /// How records are printed.
 struct RecordFormatOptions: ParsableArguments {

@@ -1,13 +1,13 @@
-import Admin
-import ArgumentParsing
-import Bytes
-import CommandSession
-import KafkaClientCore
-import PlainText
-import RecordStreams
-import Runtime
-import TextFormats
-import TopicRecords
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletPlainText
+import MartletRecordStreams
+import MartletRuntime
+import MartletTextFormats
+import MartletTopicRecords
 
 struct ReplayCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

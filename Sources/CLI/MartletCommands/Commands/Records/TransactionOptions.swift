@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 /// The options for producing in transactions.
 struct TransactionOptions: ParsableArguments {

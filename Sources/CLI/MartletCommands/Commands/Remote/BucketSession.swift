@@ -1,10 +1,10 @@
-import ArgumentParsing
-import Metadata
-import ObjectStorage
-import ObjectStoreGateway
-import RemoteService
-import RemoteStorage
-import Runtime
+import MartletArgumentParsing
+import MartletMetadata
+import MartletObjectStorage
+import MartletObjectStoreGateway
+import MartletRemoteService
+import MartletRemoteStorage
+import MartletRuntime
 
 /// The options of the commands that work on a cluster's store without a broker.
 struct StoreOptions: ParsableArguments {

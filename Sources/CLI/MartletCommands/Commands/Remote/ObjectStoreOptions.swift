@@ -1,8 +1,8 @@
-import ArgumentParsing
-import ObjectStorage
-import ObjectStoreGateway
-import PlainText
-import Runtime
+import MartletArgumentParsing
+import MartletObjectStorage
+import MartletObjectStoreGateway
+import MartletPlainText
+import MartletRuntime
 
 /// The options that say how a bucket is reached.
 struct ObjectStoreOptions: ParsableArguments {

@@ -1,8 +1,8 @@
-import ArgumentParsing
-import ObjectStorage
-import ObjectStoreGateway
-import PlainText
-import TextFormats
+import MartletArgumentParsing
+import MartletObjectStorage
+import MartletObjectStoreGateway
+import MartletPlainText
+import MartletTextFormats
 
 /// What `martlet remote check` prints.
 struct ProbeReport {

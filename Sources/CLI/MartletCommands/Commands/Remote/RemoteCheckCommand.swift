@@ -1,8 +1,8 @@
-import ArgumentParsing
-import CommandSession
-import ObjectStorage
-import ObjectStoreGateway
-import Runtime
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletObjectStorage
+import MartletObjectStoreGateway
+import MartletRuntime
 
 struct RemoteCheckCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

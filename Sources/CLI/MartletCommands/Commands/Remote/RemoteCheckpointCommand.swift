@@ -1,9 +1,9 @@
-import ArgumentParsing
-import CommandSession
-import KafkaMessages
-import PlainText
-import Runtime
-import ServerAdmin
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaMessages
+import MartletPlainText
+import MartletRuntime
+import MartletServerAdmin
 
 struct RemoteCheckpointCommand: ParsableCommand {
     private static let firstBackoff = Interval.milliseconds(200)

@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 struct RemoteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

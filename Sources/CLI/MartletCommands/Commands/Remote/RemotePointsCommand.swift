@@ -1,9 +1,9 @@
-import ArgumentParsing
-import CommandSession
-import Metadata
-import PlainText
-import RemoteStorage
-import TextFormats
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletMetadata
+import MartletPlainText
+import MartletRemoteStorage
+import MartletTextFormats
 
 struct RemotePointsCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

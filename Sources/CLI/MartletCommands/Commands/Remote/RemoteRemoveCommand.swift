@@ -1,8 +1,8 @@
-import ArgumentParsing
-import CommandSession
-import Metadata
-import RemoteStorage
-import TextFormats
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletMetadata
+import MartletRemoteStorage
+import MartletTextFormats
 
 struct RemoteRemoveCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,17 +1,17 @@
-import ArgumentParsing
-import Broker
-import Bytes
-import CommandSession
-import Files
+import MartletArgumentParsing
+import MartletBroker
+import MartletBytes
+import MartletCommandSession
 import MartletConfiguration
-import Metadata
-import ObjectStorage
-import ObjectStoreGateway
-import PlainText
-import RemoteService
-import RemoteStorage
-import Runtime
-import TextFormats
+import MartletFiles
+import MartletMetadata
+import MartletObjectStorage
+import MartletObjectStoreGateway
+import MartletPlainText
+import MartletRemoteService
+import MartletRemoteStorage
+import MartletRuntime
+import MartletTextFormats
 
 struct RemoteRestoreCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,10 +1,10 @@
-import ArgumentParsing
-import CommandSession
-import KafkaMessages
-import PlainText
-import Runtime
-import ServerAdmin
-import TextFormats
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaMessages
+import MartletPlainText
+import MartletRuntime
+import MartletServerAdmin
+import MartletTextFormats
 
 struct RemoteStatusCommand: ParsableCommand {
     private static let pollInterval = Interval.milliseconds(500)

@@ -1,9 +1,9 @@
-import ArgumentParsing
-import CommandSession
-import KafkaMessages
-import PlainText
-import Runtime
-import ServerAdmin
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaMessages
+import MartletPlainText
+import MartletRuntime
+import MartletServerAdmin
 
 struct RemoteDisableCommand: ParsableCommand {
     private static let pollInterval = Interval.milliseconds(500)

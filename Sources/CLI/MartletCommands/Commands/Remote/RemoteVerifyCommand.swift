@@ -1,10 +1,10 @@
-import ArgumentParsing
-import CommandSession
-import Metadata
-import ObjectStorage
-import PlainText
-import RemoteStorage
-import TextFormats
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletMetadata
+import MartletObjectStorage
+import MartletPlainText
+import MartletRemoteStorage
+import MartletTextFormats
 
 struct RemoteVerifyCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

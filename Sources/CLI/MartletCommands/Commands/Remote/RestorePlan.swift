@@ -1,9 +1,9 @@
-import Bytes
+import MartletBytes
 import MartletCollections
 import MartletConfiguration
-import Metadata
-import PlainText
-import RemoteStorage
+import MartletMetadata
+import MartletPlainText
+import MartletRemoteStorage
 
 /// What a restore brings back, and what it does not.
 struct RestorePlan {

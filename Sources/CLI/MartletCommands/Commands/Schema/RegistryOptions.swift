@@ -1,11 +1,11 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import KafkaConnections
-import Runtime
-import SchemaClient
-import TopicRecords
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletRuntime
+import MartletSchemaClient
+import MartletTopicRecords
 
 /// The option that says where the schema registry is.
 struct RegistryOptions: ParsableArguments {

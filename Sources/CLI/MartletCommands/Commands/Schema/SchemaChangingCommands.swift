@@ -1,10 +1,10 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import RegistryProtocol
-import SchemaClient
-import SchemaRegistry
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletRegistryProtocol
+import MartletSchemaClient
+import MartletSchemaRegistry
+import MartletTextFormats
 
 struct SchemaRegisterCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

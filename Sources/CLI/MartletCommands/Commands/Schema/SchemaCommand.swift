@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 struct SchemaCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

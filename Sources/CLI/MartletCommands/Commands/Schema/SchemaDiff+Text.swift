@@ -1,6 +1,6 @@
-import ArgumentParsing
-import PlainText
-import SchemaClient
+import MartletArgumentParsing
+import MartletPlainText
+import MartletSchemaClient
 
 extension SchemaDiff {
     /// The lines that differ, with three lines around them, and who can read whom.

@@ -1,9 +1,9 @@
-import ArgumentParsing
-import PlainText
-import RegistryProtocol
-import SchemaClient
-import SchemaRegistry
-import TextFormats
+import MartletArgumentParsing
+import MartletPlainText
+import MartletRegistryProtocol
+import MartletSchemaClient
+import MartletSchemaRegistry
+import MartletTextFormats
 
 /// A subject, or one version of it: `SUBJECT` or `SUBJECT@VERSION`.
 struct VersionArgument: ExpressibleByArgument {

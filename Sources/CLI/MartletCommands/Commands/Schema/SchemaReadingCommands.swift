@@ -1,11 +1,11 @@
-import ArgumentParsing
-import CommandSession
-import PlainText
-import RegistryProtocol
-import SchemaClient
-import SchemaCore
-import SchemaRegistry
-import TextFormats
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletPlainText
+import MartletRegistryProtocol
+import MartletSchemaClient
+import MartletSchemaCore
+import MartletSchemaRegistry
+import MartletTextFormats
 
 struct SchemaListCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,9 +1,9 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import KafkaConnections
-import Runtime
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletRuntime
 
 /// Keeps a `TopView` up to date on the screen. While brokers are away it shows the last sample, and why.
 final class TopRun {

@@ -1,9 +1,9 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import KafkaMessages
-import PlainText
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletPlainText
 
 /// The text of `martlet top`.
 struct TopView {

@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 struct TopicCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,10 +1,10 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import KafkaProtocol
-import PlainText
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletPlainText
+import MartletTextFormats
 
 struct TopicCreateCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

@@ -1,9 +1,9 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import KafkaProtocol
-import TextFormats
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletTextFormats
 
 struct TopicDeleteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

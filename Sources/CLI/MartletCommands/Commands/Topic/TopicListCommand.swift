@@ -1,8 +1,8 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import PlainText
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletPlainText
 
 struct TopicListCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

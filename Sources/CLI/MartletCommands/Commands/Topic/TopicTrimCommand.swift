@@ -1,12 +1,12 @@
-import Admin
-import ArgumentParsing
-import Bytes
-import CommandSession
-import KafkaClientCore
-import KafkaProtocol
-import PlainText
-import RecordStreams
-import Runtime
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletPlainText
+import MartletRecordStreams
+import MartletRuntime
 
 struct TopicTrimCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

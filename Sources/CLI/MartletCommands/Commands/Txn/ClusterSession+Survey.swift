@@ -1,7 +1,7 @@
-import Admin
-import CommandSession
-import PlainText
-import Runtime
+import MartletAdminCore
+import MartletCommandSession
+import MartletPlainText
+import MartletRuntime
 
 extension ClusterSession {
     /// Finds the open transactions of the chosen partitions, and which of them hang. An error ends the command.

@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 /// The options that choose a topic, or one of its partitions.
 struct PartitionOptions: ParsableArguments {

@@ -1,8 +1,8 @@
-import Admin
-import ArgumentParsing
-import Bytes
-import CommandSession
-import PlainText
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletPlainText
 
 extension TransactionDescription {
     func ageText(now: Int64) -> String { age(now: now).map(Waiting.text) ?? "-" }

@@ -1,6 +1,6 @@
-import Admin
-import Bytes
-import PlainText
+import MartletAdminCore
+import MartletBytes
+import MartletPlainText
 
 extension TransactionSurvey.Row {
     static let headings = [

@@ -1,4 +1,4 @@
-import ArgumentParsing
+import MartletArgumentParsing
 
 struct TxnCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

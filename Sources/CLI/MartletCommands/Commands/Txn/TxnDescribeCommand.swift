@@ -1,8 +1,8 @@
-import Admin
-import ArgumentParsing
-import CommandSession
-import KafkaClientCore
-import Runtime
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletRuntime
 
 struct TxnDescribeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {

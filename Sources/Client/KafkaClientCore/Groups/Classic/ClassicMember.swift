@@ -1,28 +1,36 @@
-import Bytes
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletNetworking
 
 /// Carries out the steps of `ClassicMembership`.
 final class ClassicMember: GroupMember {
     private let client: Client
     private let configuration: GroupConsumerConfiguration
-    private var membership = ClassicMembership()
+    private var membership: ClassicMembership
+    private var topics: [String]
+    /// The topics of the last JoinGroup.
+    private var joinedTopics: [String] = []
     private var onChange: (MembershipChange) -> Void = { _ in }
-    private var assignment: [TopicPartition] = []
     private var isClosed = false
     private var isHeartbeatUnderWay = false
     private var lastResponse: MonotonicTime
     private var joinBackoff: Backoff
 
     init(client: Client, configuration: GroupConsumerConfiguration) {
-        (self.client, self.configuration) = (client, configuration)
-        (lastResponse, joinBackoff) = (client.loop.now, client.configuration.backoff)
+        self.client = client
+        self.configuration = configuration
+        membership = ClassicMembership(assignor: configuration.classicAssignor)
+        topics = configuration.topics
+        lastResponse = client.loop.now
+        joinBackoff = client.configuration.backoff
     }
 
     var identity: MemberIdentity {
-        MemberIdentity(group: configuration.group, id: membership.memberId, epoch: membership.generation)
+        MemberIdentity(
+            group: configuration.group, id: membership.memberId, epoch: membership.generation,
+            instanceID: configuration.instanceID)
     }
 
     func start(_ onChange: @escaping (MembershipChange) -> Void) {
@@ -31,22 +39,30 @@ final class ClassicMember: GroupMember {
         perform(membership.begin())
     }
 
+    /// The next heartbeat's timer notices the change.
+    func subscribe(to topics: [String]) { self.topics = topics }
+
     func released() { perform(membership.revoked()) }
 
     func metadataChanged() {
         perform(membership.partitionCountsChanged(client.metadata.topics.mapValues(\.partitions.count)))
     }
 
-    func commitFailed(_ error: ErrorCode) -> ErrorCode {
-        perform(membership.handleResponse(error))
-        return error
+    func commitFailed(_ error: ErrorCode, by sender: MemberIdentity) -> ErrorCode {
+        // A cooperative member commits during a rebalance too. Its request may then name the generation that has just
+        // ended, which does not mean that the member was removed.
+        let isOfThisGeneration = sender.epoch == membership.generation
+        if isOfThisGeneration { perform(membership.handleResponse(error)) }
+        let isInterrupted = [.rebalanceInProgress, .illegalGeneration].contains(error) && !membership.owned.isEmpty
+        return isInterrupted && (membership.isRebalancing || !isOfThisGeneration) ? .staleMemberEpoch : error
     }
 
     func leave(completion: @escaping () -> Void) {
         isClosed = true
         let member = membership.memberId
         membership.end()
-        guard !member.isEmpty else { return completion() }
+        // A static member keeps its place until its session ends.
+        guard !member.isEmpty, configuration.instanceID == nil else { return completion() }
         var identity = LeaveGroupRequest.MemberIdentity()
         identity.memberId = member
         identity.reason = "the consumer is closed"
@@ -74,9 +90,9 @@ final class ClassicMember: GroupMember {
             case .lookUp(let topics): lookUp(topics)
             case .sync(let assignments): sync(assignments)
             case .adopt(let partitions):
-                (lastResponse, assignment) = (client.loop.now, partitions)
+                lastResponse = client.loop.now
                 onChange(.assigned(partitions))
-            case .revoke: onChange(.revoked(assignment))
+            case .revoke(let partitions): onChange(.revoked(partitions))
             case .abandon: onChange(.lost)
             case .findCoordinator: client.forgetCoordinator(of: .group(configuration.group))
             case .fail(let error):
@@ -98,12 +114,20 @@ final class ClassicMember: GroupMember {
     }
 
     private func join() {
+        joinedTopics = topics
         var subscription = ConsumerProtocolSubscription()
-        subscription.topics = configuration.topics.sorted()
+        subscription.topics = topics
+        subscription.generationId = membership.ownedGeneration
+        subscription.ownedPartitions = membership.owned.byTopic.map { topic, partitions in
+            var row = ConsumerProtocolSubscription.TopicPartition()
+            row.topic = topic
+            row.partitions = partitions
+            return row
+        }
         var offered = JoinGroupRequest.JoinGroupRequestProtocol()
-        offered.name = RangeAssignment.name
+        offered.name = membership.assignor.rawValue
         do throws(EncodeError) {
-            offered.metadata = try ConsumerProtocolBytes.bytes(subscription, version: 1)
+            offered.metadata = try ConsumerProtocolBytes.bytes(subscription, version: 2)
         } catch {
             return perform([.fail(.invalidTopicException)])
         }
@@ -112,6 +136,7 @@ final class ClassicMember: GroupMember {
         request.sessionTimeoutMs = Int32(clamping: configuration.sessionTimeout.milliseconds)
         request.rebalanceTimeoutMs = Int32(clamping: configuration.rebalanceTimeout.milliseconds)
         request.memberId = membership.memberId
+        request.groupInstanceId = configuration.instanceID
         request.protocolType = ConsumerProtocolBytes.protocolType
         request.protocols = [offered]
         // The coordinator responds when all members have joined, or their time is up.
@@ -147,8 +172,9 @@ final class ClassicMember: GroupMember {
         request.groupId = configuration.group
         request.generationId = membership.generation
         request.memberId = membership.memberId
+        request.groupInstanceId = configuration.instanceID
         request.protocolType = ConsumerProtocolBytes.protocolType
-        request.protocolName = RangeAssignment.name
+        request.protocolName = membership.assignor.rawValue
         request.assignments = assignments.sorted { $0.key < $1.key }.map { member, bytes in
             var row = SyncGroupRequest.SyncGroupRequestAssignment()
             (row.memberId, row.assignment) = (member.text, bytes)
@@ -166,6 +192,7 @@ final class ClassicMember: GroupMember {
     private func scheduleHeartbeat() {
         _ = client.loop.schedule(after: configuration.heartbeatInterval) { [weak self] in
             guard let self, !isClosed else { return }
+            if topics != joinedTopics { perform(membership.rejoin()) }
             if membership.hasSession { beat() }
             // Only the leader can start the rebalance for a new topic or partition.
             if membership.isLeader { client.refreshMetadata() }
@@ -183,6 +210,7 @@ final class ClassicMember: GroupMember {
         request.groupId = configuration.group
         request.generationId = membership.generation
         request.memberId = membership.memberId
+        request.groupInstanceId = configuration.instanceID
         let generation = membership.generation
         sendToCoordinator(request, timeout: configuration.heartbeatTimeout) { [weak self] result in
             guard let self else { return }

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// The subscriptions and assignments of a classic group's members, which brokers pass on as opaque bytes.
 package enum ConsumerProtocolBytes {

@@ -1,9 +1,9 @@
-import Authorization
-import BrokerCore
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// DescribeLoad, version 0: Martlet's own API, by which the balancer learns the sizes and the traffic of another broker.
 enum DescribeLoadHandler {

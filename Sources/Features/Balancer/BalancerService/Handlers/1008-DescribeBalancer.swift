@@ -1,12 +1,12 @@
-import Authorization
-import Balancing
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
+import MartletAuthorization
+import MartletBalancing
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// DescribeBalancer, version 0: Martlet's own API for the balancer's plan. It needs the permission to describe the cluster, and
 /// only counts the moves of topics that the client may not describe.

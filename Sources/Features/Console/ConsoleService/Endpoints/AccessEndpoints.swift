@@ -1,12 +1,12 @@
-import Admin
-import Authorization
-import Bytes
-import HTTPServer
-import KafkaProtocol
-import Metadata
-import Runtime
-import ServerAdmin
-import TextFormats
+import MartletAdminCore
+import MartletAuthorization
+import MartletBytes
+import MartletHTTPServer
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
+import MartletServerAdmin
+import MartletTextFormats
 
 /// Users and ACLs.
 enum AccessEndpoints {

@@ -1,8 +1,8 @@
-import Admin
-import HTTPServer
-import KafkaMessages
-import ServerAdmin
-import TextFormats
+import MartletAdminCore
+import MartletHTTPServer
+import MartletKafkaMessages
+import MartletServerAdmin
+import MartletTextFormats
 
 /// The balancer's plan.
 enum BalancerEndpoint {

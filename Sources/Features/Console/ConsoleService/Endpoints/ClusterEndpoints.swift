@@ -1,16 +1,16 @@
-import Admin
-import BrokerCore
-import Bytes
-import HTTPServer
-import KafkaClientCore
-import KafkaConnections
-import KafkaMessages
+import MartletAdminCore
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Mirroring
-import Runtime
-import ServerAdmin
-import TextFormats
+import MartletHTTPServer
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletMetadata
+import MartletMirroring
+import MartletRuntime
+import MartletServerAdmin
+import MartletTextFormats
 
 /// Brokers, findings, clients, transactions and mirrors.
 enum ClusterEndpoints {

@@ -1,7 +1,7 @@
-import Admin
-import HTTPServer
-import KafkaClientCore
-import TextFormats
+import MartletAdminCore
+import MartletHTTPServer
+import MartletKafkaClientCore
+import MartletTextFormats
 
 /// Groups of all types, and their offsets.
 enum GroupEndpoints {

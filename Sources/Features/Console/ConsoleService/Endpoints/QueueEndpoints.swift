@@ -1,12 +1,12 @@
-import Admin
-import Bytes
-import HTTPServer
-import KafkaClientCore
-import KafkaMessages
-import KafkaProtocol
-import Runtime
-import TextFormats
-import TopicRecords
+import MartletAdminCore
+import MartletBytes
+import MartletHTTPServer
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
+import MartletTextFormats
+import MartletTopicRecords
 
 /// Share groups for languages without a share consumer, and redrives.
 enum QueueEndpoints {
@@ -85,7 +85,7 @@ enum QueueEndpoints {
         let partition = TopicPartition(topic: topic, partition: index)
         let skipped = call.onSuccess { (_: Void) in call.respond(.noContent) }
         call.admin.groups.resolve(recordAt: offset, of: partition, in: call[path: "group"], by: .skip) { result in
-            guard case .failure(let error) = result, error.isAboutEndedLock else { return skipped(result) }
+            guard case .failure(let error) = result, error.isAboutSingleRecord else { return skipped(result) }
             call.fail(Problem(.conflict, detail: error.message, code: .invalidRecordState))
         }
     }
@@ -121,7 +121,7 @@ enum QueueEndpoints {
         var problem = Problem(
             .conflict, detail: "the lock has ended, or the job is finished: \(first.error)", code: .invalidRecordState)
         // A worker does not repeat a request after 409, so any other error takes precedence.
-        if let other = failed.first(where: { !$0.error.isAboutEndedLock }) { problem = Problem(other.error) }
+        if let other = failed.first(where: { !$0.error.isAboutSingleRecord }) { problem = Problem(other.error) }
         problem.records = .array(
             failed.map { JSON(members: ["receipt": .string($0.token), "error": .string($0.error.message)]) })
         call.fail(problem)

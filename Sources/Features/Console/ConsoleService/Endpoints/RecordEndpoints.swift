@@ -1,13 +1,13 @@
-import Admin
-import Bytes
-import HTTPServer
-import KafkaClientCore
+import MartletAdminCore
+import MartletBytes
 import MartletCollections
-import Metadata
-import Records
-import Runtime
-import TextFormats
-import TopicRecords
+import MartletHTTPServer
+import MartletKafkaClientCore
+import MartletMetadata
+import MartletRecords
+import MartletRuntime
+import MartletTextFormats
+import MartletTopicRecords
 
 /// Writing, reading, searching and replaying the records of a topic.
 enum RecordEndpoints {

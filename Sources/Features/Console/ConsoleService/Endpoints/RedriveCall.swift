@@ -1,8 +1,8 @@
-import Admin
-import HTTPServer
-import KafkaClientCore
-import TextFormats
-import TopicRecords
+import MartletAdminCore
+import MartletHTTPServer
+import MartletKafkaClientCore
+import MartletTextFormats
+import MartletTopicRecords
 
 /// A request for one step of a `Redrive`. The client continues with the response's cursor.
 struct RedriveCall {

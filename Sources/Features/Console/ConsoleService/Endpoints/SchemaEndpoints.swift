@@ -1,9 +1,9 @@
-import Admin
-import HTTPServer
-import RegistryProtocol
-import SchemaClient
-import SchemaRegistry
-import TextFormats
+import MartletAdminCore
+import MartletHTTPServer
+import MartletRegistryProtocol
+import MartletSchemaClient
+import MartletSchemaRegistry
+import MartletTextFormats
 
 /// Subjects and their versions. They are only read here; the registry's own API changes them.
 enum SchemaEndpoints {

@@ -1,12 +1,12 @@
-import Admin
-import BrokerCore
-import Bytes
-import HTTPServer
-import KafkaClientCore
-import KafkaConnections
+import MartletAdminCore
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import TextFormats
+import MartletHTTPServer
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletMetadata
+import MartletTextFormats
 
 /// Logging in and out. A session is a signed token, of which the brokers store nothing.
 enum SessionEndpoints {

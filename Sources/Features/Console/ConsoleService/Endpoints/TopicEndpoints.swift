@@ -1,8 +1,8 @@
-import Admin
-import HTTPServer
-import KafkaClientCore
-import KafkaMessages
-import TextFormats
+import MartletAdminCore
+import MartletHTTPServer
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletTextFormats
 
 /// Topics and their settings.
 enum TopicEndpoints {

@@ -1,8 +1,8 @@
-import Authorization
-import BrokerCore
-import KafkaMessages
-import Metadata
-import Runtime
+import MartletAuthorization
+import MartletBrokerCore
+import MartletKafkaMessages
+import MartletMetadata
+import MartletRuntime
 
 /// Impersonate, version 0: Martlet's own API by which a broker's connection becomes that of a user of its HTTP API.
 ///

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Names one delivery of a job. It is signed, so that only who has taken the job can acknowledge it, at any broker.
 ///

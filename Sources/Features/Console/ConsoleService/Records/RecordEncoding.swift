@@ -1,12 +1,12 @@
-import HTTPServer
-import KafkaClientCore
-import RegistryProtocol
-import RegistryService
-import Runtime
-import SchemaClient
-import SchemaRegistry
-import TextFormats
-import TopicRecords
+import MartletHTTPServer
+import MartletKafkaClientCore
+import MartletRegistryProtocol
+import MartletRegistryService
+import MartletRuntime
+import MartletSchemaClient
+import MartletSchemaRegistry
+import MartletTextFormats
+import MartletTopicRecords
 
 /// Turns the body of a write into records, by the latest schemas of their topic. It works in steps, on any thread.
 ///

@@ -1,4 +1,4 @@
-import Runtime
+import MartletRuntime
 
 /// Records as JSON, up to a number, a size, and a time that it takes to make them.
 struct RecordPage {

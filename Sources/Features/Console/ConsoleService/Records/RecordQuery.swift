@@ -1,10 +1,10 @@
-import Admin
-import Bytes
-import HTTPServer
-import KafkaClientCore
-import Records
-import TextFormats
-import TopicRecords
+import MartletAdminCore
+import MartletBytes
+import MartletHTTPServer
+import MartletKafkaClientCore
+import MartletRecords
+import MartletTextFormats
+import MartletTopicRecords
 
 /// The parameters by which requests select and show records.
 struct RecordQuery {

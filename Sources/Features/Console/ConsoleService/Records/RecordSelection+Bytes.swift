@@ -1,6 +1,6 @@
-import Bytes
-import KafkaClientCore
-import TopicRecords
+import MartletBytes
+import MartletKafkaClientCore
+import MartletTopicRecords
 
 /// The content of a cursor, and of the id of an event.
 ///

@@ -1,14 +1,14 @@
-import Admin
-import Bytes
-import HTTPServer
-import KafkaClientCore
-import KafkaConnections
-import Metadata
-import RegistryProtocol
-import Runtime
-import SchemaRegistry
-import TextFormats
-import TopicRecords
+import MartletAdminCore
+import MartletBytes
+import MartletHTTPServer
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletMetadata
+import MartletRegistryProtocol
+import MartletRuntime
+import MartletSchemaRegistry
+import MartletTextFormats
+import MartletTopicRecords
 
 /// Follows a topic by server-sent events. The id of each event has the position behind it in every partition.
 ///

@@ -1,11 +1,11 @@
-import Admin
-import Authorization
-import BrokerCore
-import HTTPServer
-import KafkaClientCore
-import Metadata
-import Runtime
-import TextFormats
+import MartletAdminCore
+import MartletAuthorization
+import MartletBrokerCore
+import MartletHTTPServer
+import MartletKafkaClientCore
+import MartletMetadata
+import MartletRuntime
+import MartletTextFormats
 
 /// A request on a worker thread. It has a client of its user to itself, until it ends.
 final class APICall {

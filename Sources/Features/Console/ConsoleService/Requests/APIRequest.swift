@@ -1,7 +1,7 @@
-import BrokerCore
-import HTTPServer
-import Runtime
-import SASL
+import MartletBrokerCore
+import MartletHTTPServer
+import MartletRuntime
+import MartletSASL
 
 /// A request to the API, as the HTTP thread hands it on.
 struct APIRequest: Sendable {

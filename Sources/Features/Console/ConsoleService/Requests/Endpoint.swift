@@ -1,5 +1,5 @@
-import HTTPServer
-import Metadata
+import MartletHTTPServer
+import MartletMetadata
 
 /// One operation of `openapi.json`.
 struct Endpoint: Sendable {

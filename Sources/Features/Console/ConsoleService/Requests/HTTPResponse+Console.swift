@@ -1,5 +1,5 @@
-import HTTPServer
-import TextFormats
+import MartletHTTPServer
+import MartletTextFormats
 
 extension HTTPResponse {
     /// Keeps a record's content from running as script in an administrator's browser, and other sites from framing the

@@ -1,6 +1,6 @@
-import Admin
-import KafkaClientCore
-import TextFormats
+import MartletAdminCore
+import MartletKafkaClientCore
+import MartletTextFormats
 
 /// A value by which a list is sorted.
 enum SortKey: Comparable {

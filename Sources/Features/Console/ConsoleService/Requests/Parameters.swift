@@ -1,7 +1,7 @@
-import Admin
-import HTTPServer
-import PlainText
-import TextFormats
+import MartletAdminCore
+import MartletHTTPServer
+import MartletPlainText
+import MartletTextFormats
 
 /// The parameters of a request: its query, or the members of its body.
 ///

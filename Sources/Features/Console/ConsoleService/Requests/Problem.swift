@@ -1,10 +1,10 @@
-import HTTPServer
-import KafkaClientCore
-import KafkaProtocol
-import RegistryProtocol
-import SchemaClient
-import SchemaRegistry
-import TextFormats
+import MartletHTTPServer
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletRegistryProtocol
+import MartletSchemaClient
+import MartletSchemaRegistry
+import MartletTextFormats
 
 /// An error of the HTTP API (RFC 9457).
 struct Problem: Error {

@@ -1,12 +1,12 @@
-import Authorization
-import BrokerCore
-import HTTPServer
-import Metadata
-import RegistryService
-import Runtime
-import SchemaClient
-import SchemaRegistry
-import TextFormats
+import MartletAuthorization
+import MartletBrokerCore
+import MartletHTTPServer
+import MartletMetadata
+import MartletRegistryService
+import MartletRuntime
+import MartletSchemaClient
+import MartletSchemaRegistry
+import MartletTextFormats
 
 /// The user behind a request, and what shard 0 knew when it let the request in.
 struct Caller: Sendable {

@@ -1,9 +1,9 @@
-import BrokerCore
-import Bytes
-import HTTPServer
-import Metadata
-import Runtime
-import SASL
+import MartletBrokerCore
+import MartletBytes
+import MartletHTTPServer
+import MartletMetadata
+import MartletRuntime
+import MartletSASL
 
 /// Finds out who has sent a request: by a password, an OAuth token, or the token of an earlier login. Belongs to shard
 /// 0.

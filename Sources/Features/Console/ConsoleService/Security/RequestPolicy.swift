@@ -1,7 +1,7 @@
-import HTTPServer
-import KafkaConnections
 import MartletConfiguration
-import Runtime
+import MartletHTTPServer
+import MartletKafkaConnections
+import MartletRuntime
 
 /// Refuses requests for where they come from, before their credentials are read.
 struct RequestPolicy: Sendable {

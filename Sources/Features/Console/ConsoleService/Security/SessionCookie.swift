@@ -1,4 +1,4 @@
-import HTTPServer
+import MartletHTTPServer
 
 /// The cookie with the token of a login. Browsers share cookies between the ports of a host, so its name has the
 /// cluster's id.

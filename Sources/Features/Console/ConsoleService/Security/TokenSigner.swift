@@ -1,6 +1,6 @@
-import Bytes
-import Cryptography
-import TextFormats
+import MartletBytes
+import MartletCryptography
+import MartletTextFormats
 
 /// Signs and verifies tokens that expire. All brokers of a cluster have the same key, so each accepts the others'
 /// tokens.

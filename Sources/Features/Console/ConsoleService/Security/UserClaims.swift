@@ -1,8 +1,8 @@
-import Admin
-import BrokerCore
-import Metadata
-import Runtime
-import TextFormats
+import MartletAdminCore
+import MartletBrokerCore
+import MartletMetadata
+import MartletRuntime
+import MartletTextFormats
 
 /// The content of a token that stands for a user.
 struct UserClaims {

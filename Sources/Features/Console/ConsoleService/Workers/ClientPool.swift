@@ -1,8 +1,8 @@
-import Authorization
-import BrokerCore
-import KafkaClientCore
-import Metadata
-import Runtime
+import MartletAuthorization
+import MartletBrokerCore
+import MartletKafkaClientCore
+import MartletMetadata
+import MartletRuntime
 
 /// Lends each request a client of its user, and so limits how many requests run at a time. One user gets at most half
 /// of them.

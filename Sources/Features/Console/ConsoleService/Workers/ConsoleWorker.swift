@@ -1,8 +1,8 @@
-import BrokerCore
-import HTTPServer
-import KafkaConnections
-import Metadata
-import Runtime
+import MartletBrokerCore
+import MartletHTTPServer
+import MartletKafkaConnections
+import MartletMetadata
+import MartletRuntime
 
 /// A thread that serves requests of the API, as a Kafka client of their users.
 final class ConsoleWorker {

@@ -1,10 +1,10 @@
-import Admin
-import Authorization
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import Records
-import Runtime
+import MartletAdminCore
+import MartletAuthorization
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletRecords
+import MartletRuntime
 
 /// A Kafka client that all brokers take for one user at one address.
 final class UserClient {

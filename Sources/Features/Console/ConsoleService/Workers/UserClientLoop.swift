@@ -1,11 +1,11 @@
-import Admin
-import BrokerCore
-import Bytes
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Runtime
+import MartletAdminCore
+import MartletBrokerCore
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
 
 /// Makes the connections of a `UserClient`. One to this broker stays within the process, and is the user's from the
 /// start. One to another broker is made as this broker, and opens only when Impersonate has made it the user's.
@@ -61,7 +61,7 @@ final class UserClientLoop: ClientLoop {
                 let securer = LinkSecurer(.plaintext, on: worker.loop, pool: worker.context.resolvers)
                 let base = SecuredLink(connection, securer, handler: link)
                 link.base = base
-                return base
+                return FrameForwarder(to: base)
             }
             worker.manager { [login, listener] in $0.accept(far, of: login, on: listener) }
         } catch {

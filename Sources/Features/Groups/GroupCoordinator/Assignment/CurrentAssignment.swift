@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The partitions that a member has on the way to its target, and those that it has to give up first.
 ///

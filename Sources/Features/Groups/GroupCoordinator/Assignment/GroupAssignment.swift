@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 import MartletCollections
 
 /// The epochs and assignments of a group whose partitions the broker assigns (KIP-848). It knows members only by their

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Partitions by topic id. Every topic in it has at least one partition.
 typealias PartitionSet = [UUID: Set<Int32>]

@@ -1,6 +1,6 @@
-import Bytes
+import MartletBytes
 import MartletCollections
-import Metadata
+import MartletMetadata
 
 /// Detects changes of the topics that groups subscribe to, by their hashes (KIP-1101).
 struct TopicMetadataCache {

@@ -1,7 +1,7 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// A group of the classic protocol, in which a member assigns the partitions. The broker waits for the members to join,
 /// one of them (the leader) computes the assignments, and the broker passes them on.

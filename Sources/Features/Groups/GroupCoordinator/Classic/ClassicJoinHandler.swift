@@ -1,8 +1,8 @@
-public import Bytes
-import Coordination
-public import KafkaMessages
-public import KafkaProtocol
+public import MartletBytes
 import MartletCollections
+import MartletCoordination
+public import MartletKafkaMessages
+public import MartletKafkaProtocol
 
 /// Handles JoinGroup for classic groups.
 struct ClassicJoinHandler {

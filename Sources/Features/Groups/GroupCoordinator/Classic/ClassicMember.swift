@@ -1,6 +1,6 @@
-import Bytes
-import Coordination
-import KafkaMessages
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
 
 /// An assignment protocol that a member supports, and the metadata that the member sends with it.
 struct ClassicProtocol: Equatable {

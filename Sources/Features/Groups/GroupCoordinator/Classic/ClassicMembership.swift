@@ -1,7 +1,7 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// Heartbeats, sessions and leaving in classic groups.
 struct ClassicMembership {

@@ -1,7 +1,7 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// The rebalance of a classic group: gather the members, begin a generation, hand out the assignments.
 struct ClassicRebalancer {

@@ -1,4 +1,4 @@
-public import Bytes
+public import MartletBytes
 
 /// A write of a classic group whose outcome the group waits for.
 public enum ClassicWrite {

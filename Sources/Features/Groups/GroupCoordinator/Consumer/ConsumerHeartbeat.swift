@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 extension ConsumerGroupHeartbeatRequest: ModernHeartbeat {
     static var kind: GroupKind { .consumer }

@@ -1,9 +1,9 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
-import Metadata
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// Subscriptions by regular expression. The matching topics are stored, so that all members with the same expression
 /// read the same topics.

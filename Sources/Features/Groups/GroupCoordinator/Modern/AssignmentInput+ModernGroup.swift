@@ -1,6 +1,6 @@
-import Bytes
+import MartletBytes
 import MartletCollections
-import Metadata
+import MartletMetadata
 
 extension AssignmentInput {
     /// Collects the subscriptions and last targets of the members, and the present topics.

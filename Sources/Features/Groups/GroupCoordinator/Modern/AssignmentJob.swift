@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
+import MartletBugInjection
+import MartletBytes
 import MartletCollections
-import Metadata
+import MartletMetadata
 
 /// Computes the target of a modern group for one epoch. It has all that it needs, so it may run on any thread
 /// (KIP-1263).

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// The error that refuses a request about a modern group. It is thrown before anything is written.
 public struct MemberRefusal: Error, Equatable {

@@ -1,5 +1,5 @@
-import Bytes
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaProtocol
 
 /// The heartbeat of one kind of modern group: what `ModernHeartbeatHandler` needs to know of the kind.
 protocol ModernHeartbeat {

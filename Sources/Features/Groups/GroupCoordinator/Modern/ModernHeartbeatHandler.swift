@@ -1,8 +1,8 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// Handles the heartbeats of consumer, share and streams groups: joining, staying and leaving.
 struct ModernHeartbeatHandler {

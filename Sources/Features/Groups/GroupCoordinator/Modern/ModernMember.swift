@@ -1,5 +1,5 @@
-import Bytes
-import KafkaMessages
+import MartletBytes
+import MartletKafkaMessages
 
 /// A member of a modern group.
 struct ModernMember: Sendable, Equatable {

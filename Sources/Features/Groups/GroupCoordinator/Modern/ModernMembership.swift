@@ -1,8 +1,8 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// A member before and after a request, whose records are not written yet.
 struct MemberChange {

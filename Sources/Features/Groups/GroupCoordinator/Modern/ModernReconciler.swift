@@ -1,8 +1,8 @@
-import Bytes
-import Coordination
-import KafkaMessages
+import MartletBytes
 import MartletCollections
-import Metadata
+import MartletCoordination
+import MartletKafkaMessages
+import MartletMetadata
 
 /// Writes the records of a modern group's epoch, of its target, and of its members' steps towards the target.
 /// `GroupAssignment` makes the decisions.

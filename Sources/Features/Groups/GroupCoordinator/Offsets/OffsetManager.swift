@@ -1,8 +1,8 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// Commits, fetches, deletes and expires offsets.
 struct OffsetManager {

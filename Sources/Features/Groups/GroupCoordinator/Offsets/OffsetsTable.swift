@@ -1,6 +1,6 @@
-import Bytes
-import Coordination
-import KafkaMessages
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
 
 /// The offset that a group has committed for a partition.
 struct CommittedOffset: Sendable, Equatable {

@@ -1,6 +1,6 @@
-import Bytes
-import Coordination
-import KafkaMessages
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
 
 /// The offsets of open transactions, until their markers (KIP-98). Changes can be reverted until they are committed.
 ///

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Gives each member of a share group at least one partition of each of its topics, and all partitions of a topic the same
 /// number of members. Members keep their partitions where that allows it.

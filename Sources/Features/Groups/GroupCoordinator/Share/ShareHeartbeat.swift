@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 extension ShareGroupHeartbeatRequest: ModernHeartbeat {
     /// In bytes: enough for a UUID with hyphens.

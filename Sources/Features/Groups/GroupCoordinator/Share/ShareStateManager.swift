@@ -1,9 +1,9 @@
-import BugInjection
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletBugInjection
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// A command about the delivery states of one share group.
 public enum ShareStateCommand: Sendable {

@@ -1,7 +1,7 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import Metadata
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletMetadata
 
 /// The delivery states of partitions in one share group.
 public typealias ShareStates = [TopicIDPartition: SharePartitionValue]

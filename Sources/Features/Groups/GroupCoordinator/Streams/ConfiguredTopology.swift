@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
-import Metadata
+import MartletBytes
+import MartletKafkaMessages
+import MartletMetadata
 
 /// Why the members of a streams group do not get their tasks, or have to end.
 public struct StreamsStatus: Error {

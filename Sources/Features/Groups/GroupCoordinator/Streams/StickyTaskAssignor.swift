@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
+import MartletBytes
 import MartletCollections
+import MartletKafkaMessages
 
 /// Gives the members of a streams group equal numbers of tasks. A task stays with its member if it can, and else goes to a
 /// process that has its state. No process gets a task twice.

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
-import Metadata
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// The response to a heartbeat of a streams group, and the internal topics to create with the member's rights.
 public struct StreamsHeartbeatReply: Sendable {

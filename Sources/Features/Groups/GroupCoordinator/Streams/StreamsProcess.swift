@@ -1,4 +1,4 @@
-import KafkaMessages
+import MartletKafkaMessages
 
 /// The instance of a streams application of which a member is a thread.
 struct StreamsProcess: Sendable, Equatable {

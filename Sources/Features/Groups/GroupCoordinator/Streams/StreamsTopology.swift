@@ -1,8 +1,8 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// The topics that the subtopologies of a streams application read and write (KIP-1071).
 struct StreamsTopology: Sendable, Equatable {

@@ -1,12 +1,12 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Coordination
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Partitions
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletCoordination
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
 
 /// OffsetCommit, versions 2 to 10. Version 3 added the throttle time; 6 leader epochs; 7 the instance ID; 8 flexible
 /// encoding; 9 member epochs (KIP-848) and their errors. Version 5 removed the retention time; 10 replaced topic names

@@ -1,12 +1,12 @@
-import Authorization
-import BrokerCore
-import Bytes
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Partitions
-import Runtime
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// OffsetFetch, versions 1 to 10. Version 2 added requests for all topics of a group, and an error for the whole
 /// response; 3 the throttle time; 5 leader epochs; 6 flexible encoding; 7 requests for stable offsets only (KIP-447); 8

@@ -1,8 +1,8 @@
-import BrokerCore
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletBrokerCore
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// JoinGroup, versions 0 to 9. Version 1 added the rebalance timeout; 2 the throttle time; 4 a first response that only
 /// assigns the member ID (KIP-394); 5 static members; 6 flexible encoding; 7 the protocol's type; 8 reasons; 9 leaders

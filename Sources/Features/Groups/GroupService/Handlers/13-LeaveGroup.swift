@@ -1,8 +1,8 @@
-import BrokerCore
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletBrokerCore
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// LeaveGroup, versions 0 to 5. Version 1 added the throttle time; 3 several members at once; 4 flexible encoding; 5
 /// reasons.

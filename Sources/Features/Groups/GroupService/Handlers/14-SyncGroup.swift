@@ -1,8 +1,8 @@
-import BrokerCore
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletBrokerCore
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// SyncGroup, versions 0 to 5. Version 1 added the throttle time; 3 static members; 4 flexible encoding; 5 the
 /// protocol's type and name.

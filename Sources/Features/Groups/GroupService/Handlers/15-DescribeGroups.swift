@@ -1,10 +1,10 @@
-import Authorization
-import BrokerCore
-import Bytes
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// DescribeGroups, versions 0 to 6. Version 1 added the throttle time; 3 the allowed operations; 4 instance IDs; 5
 /// flexible encoding. Since version 6 a group that does not exist is an error, before that it was described as dead.

@@ -1,10 +1,10 @@
-import Authorization
-import BrokerCore
-import Bytes
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// ListGroups, versions 0 to 5. Version 1 added the throttle time; 3 flexible encoding; 4 states, and a filter for
 /// them; 5 types, and a filter for them.

@@ -1,9 +1,9 @@
-import BrokerCore
-import Bytes
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletBrokerCore
+import MartletBytes
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// DeleteGroups, versions 0 to 2. Version 1 added the throttle time; 2 flexible encoding.
 enum DeleteGroupsHandler {

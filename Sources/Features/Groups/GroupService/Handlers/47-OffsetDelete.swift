@@ -1,9 +1,9 @@
-import Authorization
-import BrokerCore
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// OffsetDelete, version 0.
 enum OffsetDeleteHandler {

@@ -1,12 +1,12 @@
-import Authorization
-import BrokerCore
-import Controller
-import Coordination
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Runtime
+import MartletAuthorization
+import MartletBrokerCore
+import MartletController
+import MartletCoordination
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
 
 /// ConsumerGroupHeartbeat, versions 0 and 1. Version 1 added regular expressions, and member IDs that clients generate
 /// (KIP-848, KIP-1082).

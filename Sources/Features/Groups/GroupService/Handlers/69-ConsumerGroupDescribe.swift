@@ -1,10 +1,10 @@
-import Authorization
-import BrokerCore
-import Controller
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletController
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// ConsumerGroupDescribe, versions 0 and 1. Version 1 added the type of each member.
 enum ConsumerGroupDescribeHandler {

@@ -1,10 +1,10 @@
-import Authorization
-import BrokerCore
-import Controller
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletController
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// ShareGroupHeartbeat, version 1 (KIP-932).
 enum ShareGroupHeartbeatHandler {

@@ -1,7 +1,7 @@
-import BrokerCore
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
+import MartletBrokerCore
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// ShareGroupDescribe, version 1 (KIP-932).
 enum ShareGroupDescribeHandler {

@@ -1,11 +1,11 @@
-import Authorization
-import BrokerCore
-import Controller
-import Coordination
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
+import MartletAuthorization
+import MartletBrokerCore
+import MartletController
+import MartletCoordination
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// StreamsGroupHeartbeat, version 0 (KIP-1071). It creates missing internal topics, with the rights and the quota of its client.
 enum StreamsGroupHeartbeatHandler {

@@ -1,6 +1,6 @@
-import BrokerCore
-import GroupCoordinator
-import KafkaMessages
+import MartletBrokerCore
+import MartletGroupCoordinator
+import MartletKafkaMessages
 
 /// StreamsGroupDescribe, version 0 (KIP-1071).
 enum StreamsGroupDescribeHandler {

@@ -1,15 +1,15 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import Coordination
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Partitions
-import Runtime
+import MartletController
+import MartletCoordination
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 extension RequestContext {
     /// The client that sent the request, as groups remember it.

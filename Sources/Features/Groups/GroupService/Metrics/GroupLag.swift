@@ -1,5 +1,5 @@
-import Bytes
-import GroupCoordinator
+import MartletBytes
+import MartletGroupCoordinator
 
 /// How far a group has read a partition, and what it still has to read.
 struct GroupLag: Sendable {

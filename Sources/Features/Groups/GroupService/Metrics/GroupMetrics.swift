@@ -1,5 +1,5 @@
-import Bytes
-import GroupCoordinator
+import MartletBytes
+import MartletGroupCoordinator
 import MartletMetrics
 
 /// The metrics of the groups of all shards.

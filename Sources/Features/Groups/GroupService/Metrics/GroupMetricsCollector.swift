@@ -1,6 +1,6 @@
-import BrokerCore
-import Bytes
-import Runtime
+import MartletBrokerCore
+import MartletBytes
+import MartletRuntime
 
 /// Collects the metrics of groups, on shard 0: first the reports of all shards, then the timestamps of the records that groups have to
 /// read next.

@@ -1,8 +1,8 @@
-import Bytes
-import GroupCoordinator
-import LogStorage
+import MartletBytes
 import MartletConfiguration
-import Partitions
+import MartletGroupCoordinator
+import MartletLogStorage
+import MartletPartitions
 
 /// The metrics of one shard's groups.
 struct GroupsReport: Sendable {

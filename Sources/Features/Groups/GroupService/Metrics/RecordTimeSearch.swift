@@ -1,6 +1,6 @@
-import LogStorage
-import Partitions
-import Runtime
+import MartletLogStorage
+import MartletPartitions
+import MartletRuntime
 
 /// Looks up the timestamps of records. A few at a time, so that requests do not have to wait for all of them.
 final class RecordTimeSearch {

@@ -1,11 +1,11 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Mirroring
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletMirroring
 
 /// ManageMirrors, version 0: Martlet's own API for the commands of mirrors.
 enum ManageMirrorsHandler {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Remembers which offsets a mirror has committed for one group, and decides which of the source's it commits next.
 ///

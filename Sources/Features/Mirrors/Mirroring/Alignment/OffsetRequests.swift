@@ -1,4 +1,4 @@
-import KafkaMessages
+import MartletKafkaMessages
 
 /// Divides the offsets that one round sends to one broker into requests of bounded size. A group is never divided.
 public struct OffsetRequests {

@@ -1,4 +1,4 @@
-import Metadata
+import MartletMetadata
 
 /// The ids of the clusters that a mirrored topic, rule or registry has come through, oldest first. Nothing is mirrored
 /// back to one of them, or two clusters that mirror each other would undo each other's changes.

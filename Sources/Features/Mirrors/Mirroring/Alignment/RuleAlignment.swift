@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// Brings ACLs and quotas in line with those of a mirror's source. A rule that this cluster had by itself is never
 /// changed, and one that the source has from this cluster is not mirrored back.

@@ -1,6 +1,6 @@
-import Bytes
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletMetadata
 
 /// The state of a mirror's source, as read in one round.
 public struct SourceSnapshot: Sendable {

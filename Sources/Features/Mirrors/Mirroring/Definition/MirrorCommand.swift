@@ -1,4 +1,4 @@
-import KafkaMessages
+import MartletKafkaMessages
 
 /// A request about mirrors, from the command line or from another broker.
 public typealias MirrorCommand = ManageMirrorsRequest

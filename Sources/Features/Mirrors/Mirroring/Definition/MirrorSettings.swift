@@ -1,5 +1,5 @@
 import MartletConfiguration
-import Metadata
+import MartletMetadata
 
 /// A mirror's source, selection and state. The metadata stores these settings as strings.
 public struct MirrorSettings: Sendable, Equatable {

@@ -1,5 +1,5 @@
 import MartletConfiguration
-import Metadata
+import MartletMetadata
 
 /// Which topics of the source are mirrored, and their names in the target.
 public struct TopicSelection: Sendable, Equatable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// The tables of a mirror as the records of a compacted topic at the target.
 ///

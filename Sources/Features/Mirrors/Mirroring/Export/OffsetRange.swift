@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Consecutive records without a gap, both at the source and in the target.
 public struct OffsetRange: Equatable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Maps a source partition's offsets to those of a target that has its own, and records how far the source was read.
 public struct OffsetTable {

@@ -1,4 +1,4 @@
-import Records
+import MartletRecords
 
 /// Enough of a batch to tell whether another cluster still has its records, although compaction may have thinned either side.
 public struct BatchFingerprint: Sendable, Equatable {

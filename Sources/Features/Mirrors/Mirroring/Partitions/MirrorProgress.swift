@@ -1,4 +1,4 @@
-import KafkaMessages
+import MartletKafkaMessages
 
 /// How far a mirrored partition is behind its source. Times are milliseconds of a monotonic clock.
 public struct MirrorProgress {

@@ -1,6 +1,6 @@
-import KafkaProtocol
-import Metadata
-import Records
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRecords
 
 /// Decides which requests the leader of a mirrored partition sends to the source, and interprets the responses.
 ///

@@ -1,4 +1,4 @@
-import Records
+import MartletRecords
 
 /// The compared fields of a record. Its hashes have 64 bits, and are comparable within one process.
 public struct RecordDigest {

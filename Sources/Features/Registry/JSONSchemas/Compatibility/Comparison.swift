@@ -1,4 +1,4 @@
-import SchemaCore
+import MartletSchemaCore
 
 /// A subschema that reads, and one that writes.
 struct Pair: Hashable {

@@ -1,4 +1,4 @@
-import SchemaCore
+import MartletSchemaCore
 
 /// A declared part of an object or a tuple.
 enum Part: CustomStringConvertible {

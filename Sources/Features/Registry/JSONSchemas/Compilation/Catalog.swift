@@ -1,5 +1,5 @@
-import SchemaCore
-import TextFormats
+import MartletSchemaCore
+import MartletTextFormats
 
 /// A schema resource: a document, or a subschema with an `$id`.
 final class Resource {

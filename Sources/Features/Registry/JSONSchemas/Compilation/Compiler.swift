@@ -1,5 +1,5 @@
-import SchemaCore
-import TextFormats
+import MartletSchemaCore
+import MartletTextFormats
 
 /// Turns the subschemas that the root can reach into nodes. A queue takes the place of recursion.
 final class Compiler {

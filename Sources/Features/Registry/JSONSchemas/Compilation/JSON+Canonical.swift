@@ -1,5 +1,5 @@
-import SchemaCore
-import TextFormats
+import MartletSchemaCore
+import MartletTextFormats
 
 // Confluent's canonical text is what Jackson writes after it has read a schema into a tree with exact decimals.
 extension JSON {

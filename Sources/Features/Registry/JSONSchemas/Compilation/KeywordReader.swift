@@ -1,5 +1,5 @@
-import SchemaCore
-import TextFormats
+import MartletSchemaCore
+import MartletTextFormats
 
 /// Reads those keywords of one subschema that apply only to numbers, strings, arrays or objects.
 struct KeywordReader {

@@ -1,5 +1,5 @@
-import SchemaCore
-import TextFormats
+import MartletSchemaCore
+import MartletTextFormats
 
 enum Draft: Comparable {
     case draft4, draft6, draft7, draft2019, draft2020

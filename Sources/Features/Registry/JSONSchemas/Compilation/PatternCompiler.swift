@@ -1,5 +1,5 @@
-import RegularExpressions
-import SchemaCore
+import MartletRegularExpressions
+import MartletSchemaCore
 
 /// Compiles the patterns of one schema, each text once, within one limit of memory.
 final class PatternCompiler {

@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// A regular expression of ECMA-262, rewritten in RE2's syntax. Mistakes are passed on for RE2 to find.
 struct PatternTranslation {

@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// A URI reference without its fragment (RFC 3986). Any text is taken, since names of references are often not URIs.
 struct URI: Hashable {

@@ -1,4 +1,4 @@
-import RegularExpressions
+import MartletRegularExpressions
 
 /// The value of `pattern`, or a name in `patternProperties`.
 struct Pattern {

@@ -1,4 +1,4 @@
-import SchemaCore
+import MartletSchemaCore
 
 // The keywords that apply to one type of value.
 extension Validator {

@@ -1,4 +1,4 @@
-import SchemaCore
+import MartletSchemaCore
 
 /// The positions of the items or members that keywords have evaluated; nil if no `unevaluated…` will ask.
 typealias Evaluated = BitSet?

@@ -1,5 +1,5 @@
-import SchemaCore
-import TextFormats
+import MartletSchemaCore
+import MartletTextFormats
 
 /// The position of a value's token in an `Instance`.
 typealias ValueIndex = Int

@@ -1,4 +1,4 @@
-import TextFormats
+import MartletTextFormats
 
 /// A set of the names that `type` takes.
 struct Types: OptionSet {

@@ -1,9 +1,9 @@
-import Authorization
-import BrokerCore
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import SchemaRegistry
+import MartletAuthorization
+import MartletBrokerCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletSchemaRegistry
 
 /// ForwardSchema, version 0: Martlet's own API by which a broker forwards a request of the registry to the leader of `_schemas-0`.
 enum ForwardSchemaHandler {

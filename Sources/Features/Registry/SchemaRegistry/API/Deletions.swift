@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import MartletCollections
-import RegistryProtocol
-import TextFormats
+import MartletRegistryProtocol
+import MartletTextFormats
 
 /// Decides on the deletion of versions, subjects and contexts. A permanent deletion has to follow a soft one.
 struct Deletions {

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import MartletCollections
-import RegistryProtocol
-import TextFormats
+import MartletRegistryProtocol
+import MartletTextFormats
 
 /// Stores the records that a mirror brings. Only brokers send that request: the HTTP server does not know its method.
 struct MirroredSchemaRecords {

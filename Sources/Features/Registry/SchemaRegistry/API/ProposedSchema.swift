@@ -1,8 +1,8 @@
-import Bytes
-import ProtobufSchemas
-import RegistryProtocol
-import SchemaCore
-import TextFormats
+import MartletBytes
+import MartletProtobufSchemas
+import MartletRegistryProtocol
+import MartletSchemaCore
+import MartletTextFormats
 
 /// A schema that a request brings for a subject, parsed and in the form in which it would be stored.
 struct ProposedSchema {

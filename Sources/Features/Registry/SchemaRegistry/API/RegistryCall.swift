@@ -1,10 +1,10 @@
-import AvroSchemas
-import Bytes
+import MartletAvroSchemas
+import MartletBytes
 import MartletCollections
-import ProtobufSchemas
-import RegistryProtocol
-import SchemaCore
-import TextFormats
+import MartletProtobufSchemas
+import MartletRegistryProtocol
+import MartletSchemaCore
+import MartletTextFormats
 
 /// What the handler of a route is given: one request, and the image to serve it from.
 struct RegistryCall {

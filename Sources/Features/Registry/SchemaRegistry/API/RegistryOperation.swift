@@ -1,6 +1,6 @@
-import Bytes
-import RegistryProtocol
-import TextFormats
+import MartletBytes
+import MartletRegistryProtocol
+import MartletTextFormats
 
 /// A request with the route that serves it. The list of all routes is here.
 public struct RegistryOperation: Sendable {

@@ -1,6 +1,6 @@
-import Bytes
-import RegistryProtocol
-import TextFormats
+import MartletBytes
+import MartletRegistryProtocol
+import MartletTextFormats
 
 /// A request to the REST API.
 public struct RegistryRequest: Sendable {

@@ -1,6 +1,6 @@
-import Bytes
+import MartletBytes
 import MartletCollections
-import RegistryProtocol
+import MartletRegistryProtocol
 
 /// What a request does to a subject, or to the whole registry.
 public enum RegistryAction: String, Sendable {

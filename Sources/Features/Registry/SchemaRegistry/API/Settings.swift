@@ -1,6 +1,6 @@
 import MartletCollections
-import RegistryProtocol
-import TextFormats
+import MartletRegistryProtocol
+import MartletTextFormats
 
 /// Reads and changes the configuration and the mode of a subject or a context.
 struct Settings {

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import MartletCollections
-import RegistryProtocol
-import TextFormats
+import MartletRegistryProtocol
+import MartletTextFormats
 
 /// Responds to the requests that list contexts, subjects and versions, or name a version.
 struct SubjectQueries {

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import MartletCollections
-import RegistryProtocol
-import SchemaCore
+import MartletRegistryProtocol
+import MartletSchemaCore
 
 extension RegistryImage {
     /// A line for each thing of this registry that would not work in a mirror of it. This parses all schemas that are not deleted.

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import MartletCollections
-import RegistryProtocol
-import TextFormats
+import MartletRegistryProtocol
+import MartletTextFormats
 
 /// What a mirror stores here so that this registry has the schemas of another one, with their ids and versions.
 ///

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import MartletCollections
-import RegistryProtocol
-import TextFormats
+import MartletRegistryProtocol
+import MartletTextFormats
 
 /// Reads another registry through Confluent's REST API: it makes the requests, and handles the responses.
 ///

@@ -1,9 +1,9 @@
-public import Bytes
+public import MartletBytes
 import MartletCollections
 public import MartletConfiguration
-public import Records
-import RegistryProtocol
-public import SchemaCore
+public import MartletRecords
+import MartletRegistryProtocol
+public import MartletSchemaCore
 
 /// Checks that the records of one batch have schemas that are registered for their topic.
 public struct BatchValidator {

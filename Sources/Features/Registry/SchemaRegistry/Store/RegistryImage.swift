@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import MartletCollections
-import RegistryProtocol
-import TextFormats
+import MartletRegistryProtocol
+import MartletTextFormats
 
 /// What the records of `_schemas` add up to. A copy costs nothing, and may be read on any thread.
 public struct RegistryImage: Sendable {

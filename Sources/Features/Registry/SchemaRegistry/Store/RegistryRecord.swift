@@ -1,6 +1,6 @@
-import Bytes
-import RegistryProtocol
-import TextFormats
+import MartletBytes
+import MartletRegistryProtocol
+import MartletTextFormats
 
 /// A record of the topic `_schemas`, in the format of Confluent's registry. A value of nil is a tombstone.
 enum RegistryRecord: Sendable {

@@ -1,6 +1,6 @@
-import Bytes
-import Records
-import RegistryProtocol
+import MartletBytes
+import MartletRecords
+import MartletRegistryProtocol
 
 /// The beginning of `_schemas-0`, as far as it has been read.
 public struct RegistryReplay: Sendable {

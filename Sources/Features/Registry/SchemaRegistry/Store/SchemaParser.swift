@@ -1,7 +1,7 @@
-import AvroSchemas
-import Bytes
-import RegistryProtocol
-public import SchemaCore
+import MartletAvroSchemas
+import MartletBytes
+import MartletRegistryProtocol
+public import MartletSchemaCore
 import Synchronization
 
 /// Parses schemas with all that they refer to, and keeps the ones that were used last. Any thread may use it that may wait.

@@ -1,6 +1,6 @@
-public import Bytes
-import RegistryProtocol
-import TextFormats
+public import MartletBytes
+import MartletRegistryProtocol
+import MartletTextFormats
 
 /// A schema as one version of a subject.
 public final class SchemaVersion: Sendable {

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Each context numbers its schemas by itself.
 struct SchemaID: Hashable, Sendable {

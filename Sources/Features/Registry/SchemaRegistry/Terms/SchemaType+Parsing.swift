@@ -1,8 +1,8 @@
-import AvroSchemas
-import JSONSchemas
-import ProtobufSchemas
-import RegistryProtocol
-import SchemaCore
+import MartletAvroSchemas
+import MartletJSONSchemas
+import MartletProtobufSchemas
+import MartletRegistryProtocol
+import MartletSchemaCore
 
 extension SchemaType {
     /// Parses a schema. For Protobuf this waits for another process, so it is not for an event loop that serves clients.

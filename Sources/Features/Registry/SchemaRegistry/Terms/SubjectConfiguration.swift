@@ -1,5 +1,5 @@
-import RegistryProtocol
-import TextFormats
+import MartletRegistryProtocol
+import MartletTextFormats
 
 /// What may be written to a subject or a context.
 enum RegistryMode: String, Sendable {

@@ -1,13 +1,13 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
 import MartletCollections
-import Metadata
-import RemoteStorage
-import Runtime
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRemoteStorage
+import MartletRuntime
 
 /// ManageBackup, version 0: Martlet's own API for the commands `martlet remote`.
 enum ManageBackupHandler {

@@ -1,11 +1,11 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import RemoteStorage
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRemoteStorage
 
 /// BackupRound, version 0: Martlet's own API, by which the driver of a round has another broker take a step.
 enum BackupRoundHandler {

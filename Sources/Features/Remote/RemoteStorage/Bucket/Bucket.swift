@@ -1,7 +1,7 @@
-import LogStorage
-import Metadata
-import ObjectStorage
-import Records
+import MartletLogStorage
+import MartletMetadata
+import MartletObjectStorage
+import MartletRecords
 
 /// Reads and writes the objects of backups. Requests are repeated, and everything that is read is verified.
 public final class Bucket {

@@ -1,4 +1,4 @@
-import ObjectStorage
+import MartletObjectStorage
 
 /// What a broker has asked of its bucket since it started. Repeated requests count each time.
 public struct BucketStatistics: Sendable {

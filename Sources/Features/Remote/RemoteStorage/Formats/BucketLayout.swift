@@ -1,5 +1,5 @@
-import Metadata
-import ObjectStorage
+import MartletMetadata
+import MartletObjectStorage
 
 /// The keys of a store. They consist of ids and numbers, never of names that users have chosen.
 enum BucketLayout {

@@ -1,6 +1,6 @@
-import Bytes
-import LogStorage
-import Metadata
+import MartletBytes
+import MartletLogStorage
+import MartletMetadata
 
 /// What a reader has to know of an extent or a page in order to find records without downloading all of it.
 struct EntryIndex: Sendable, Equatable {

@@ -1,7 +1,7 @@
-import Bytes
-import LogStorage
-import Metadata
-import ObjectStorage
+import MartletBytes
+import MartletLogStorage
+import MartletMetadata
+import MartletObjectStorage
 
 /// Says where the bucket has a range of a partition's offsets.
 struct ManifestEntry: Sendable, Equatable {

@@ -1,6 +1,6 @@
-import Bytes
-import ObjectStorage
-import Records
+import MartletBytes
+import MartletObjectStorage
+import MartletRecords
 
 /// The frame of everything but records: a signature of four letters, a version, the fields, and a CRC-32C of all that.
 struct ObjectFormat {

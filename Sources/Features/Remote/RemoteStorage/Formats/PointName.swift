@@ -1,4 +1,4 @@
-import Metadata
+import MartletMetadata
 
 /// The name of a restore point: `ROUND-TIME-KIND-FLOOR-TOKEN`, such as `17-1798512000000-complete-3-9f0c4be2d1a07355`.
 ///

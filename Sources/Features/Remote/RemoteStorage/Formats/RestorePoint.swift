@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import ObjectStorage
+import MartletMetadata
+import MartletObjectStorage
 
 /// The metadata of a cluster at one instant, with the pointers to its records. A pin is a copy of one.
 public struct RestorePoint: Sendable {

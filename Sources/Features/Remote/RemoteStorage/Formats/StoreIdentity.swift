@@ -1,6 +1,6 @@
-import Bytes
-import Metadata
-import ObjectStorage
+import MartletBytes
+import MartletMetadata
+import MartletObjectStorage
 
 /// The first object of a store. A broker writes nothing into a bucket that lacks it, because that is another bucket.
 public struct StoreIdentity: Sendable, Equatable {

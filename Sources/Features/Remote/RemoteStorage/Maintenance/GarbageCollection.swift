@@ -1,6 +1,6 @@
-import Bytes
-import Metadata
-import ObjectStorage
+import MartletBytes
+import MartletMetadata
+import MartletObjectStorage
 
 /// Deletes what no restore point needs any more. One rule covers retention, rewrites, deleted topics and failed uploads:
 ///

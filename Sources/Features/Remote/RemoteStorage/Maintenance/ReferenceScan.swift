@@ -1,5 +1,5 @@
-import Metadata
-import ObjectStorage
+import MartletMetadata
+import MartletObjectStorage
 
 /// Records that cannot be restored.
 public struct Damage: Sendable, CustomStringConvertible {

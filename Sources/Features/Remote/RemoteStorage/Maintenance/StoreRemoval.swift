@@ -1,5 +1,5 @@
-import Metadata
-import ObjectStorage
+import MartletMetadata
+import MartletObjectStorage
 
 /// Deletes a store that no cluster uses any more. After an interruption it can be run again.
 public struct StoreRemoval {

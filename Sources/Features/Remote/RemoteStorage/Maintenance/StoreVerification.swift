@@ -1,5 +1,5 @@
-import Metadata
-import ObjectStorage
+import MartletMetadata
+import MartletObjectStorage
 
 /// Checks that the restore points of a store could be restored. It changes nothing, and may run beside the cluster.
 public final class StoreVerification {

@@ -1,6 +1,6 @@
-import Bytes
-import Controller
-import Metadata
+import MartletBytes
+import MartletController
+import MartletMetadata
 
 /// The log of an elected leader that does not serve yet. A call fails once the recovery has been replaced or given up.
 public protocol RecoveringLog: AnyObject {

@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// Brings a log up to a pointer: it *compares* the two, *truncates* the log to what they have in common, and *appends* the
 /// other extents in their order. A tiered log needs no records, and only restarts at the end of the pointer.

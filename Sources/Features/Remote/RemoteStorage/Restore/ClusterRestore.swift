@@ -1,5 +1,5 @@
-import BugInjection
-import Metadata
+import MartletBugInjection
+import MartletMetadata
 
 /// The part of a restore that works on the bucket: it *chooses* a point, and *prepares* the new cluster's store. The caller
 /// then stores the metadata, and the brokers do the rest.

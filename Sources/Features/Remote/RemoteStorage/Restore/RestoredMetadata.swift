@@ -1,7 +1,7 @@
-import Bytes
-import Controller
+import MartletBytes
 import MartletConfiguration
-import Metadata
+import MartletController
+import MartletMetadata
 
 /// The brokers that a cluster is restored to.
 public enum RestoreTarget: Sendable {

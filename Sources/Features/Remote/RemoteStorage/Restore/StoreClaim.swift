@@ -1,5 +1,5 @@
-import Controller
-import Metadata
+import MartletController
+import MartletMetadata
 
 /// Moves a running cluster into a new store, when another cluster has written to its old one.
 ///

@@ -1,5 +1,5 @@
-import Controller
-import Metadata
+import MartletController
+import MartletMetadata
 
 /// The decisions of a round's driver. Each stores a record, so its image is known to be the newest one.
 extension Controller {

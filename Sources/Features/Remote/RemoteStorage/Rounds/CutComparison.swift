@@ -1,6 +1,6 @@
-import Bytes
+import MartletBytes
 import MartletCollections
-import Metadata
+import MartletMetadata
 
 /// Compares the pointers at the end of a round with what the leaders have reported.
 struct CutComparison {

@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Controller
-import Metadata
+import MartletBugInjection
+import MartletBytes
+import MartletController
+import MartletMetadata
 
 /// What a round has achieved.
 public struct RoundOutcome: Sendable {

@@ -1,6 +1,6 @@
-import Bytes
-import Controller
-import Metadata
+import MartletBytes
+import MartletController
+import MartletMetadata
 
 /// Runs the rounds and the garbage collections while its broker is the one that clients take for the controller.
 ///

@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// Names a round.
 public struct RoundID: Sendable, Equatable {

@@ -1,8 +1,8 @@
-import BugInjection
-import Bytes
-import LogStorage
+import MartletBugInjection
+import MartletBytes
 import MartletCollections
-import Metadata
+import MartletLogStorage
+import MartletMetadata
 
 /// The blocks of tiered partitions that the readers of one shard have asked for, or are expected to ask for next.
 ///

@@ -1,5 +1,5 @@
 import MartletCollections
-import Metadata
+import MartletMetadata
 
 /// Keeps the decoded parts of objects that were read last. Objects never change, so nothing here becomes wrong.
 final class DownloadCache<Value> {

@@ -1,8 +1,8 @@
-import BugInjection
-import Bytes
-import LogStorage
-import Metadata
-import Records
+import MartletBugInjection
+import MartletBytes
+import MartletLogStorage
+import MartletMetadata
+import MartletRecords
 
 /// Finds and downloads the blocks of tiered partitions. A `BlockCache` decides which ones.
 public protocol BlockSource: AnyObject {

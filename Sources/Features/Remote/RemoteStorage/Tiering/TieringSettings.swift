@@ -1,4 +1,4 @@
-import LogStorage
+import MartletLogStorage
 
 /// The settings of a tiered topic that concern its part of the bucket.
 public struct TieringSettings: Sendable {

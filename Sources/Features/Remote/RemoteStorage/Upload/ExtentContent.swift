@@ -1,8 +1,8 @@
-import BugInjection
-import Bytes
-import LogStorage
-import Metadata
-import Records
+import MartletBugInjection
+import MartletBytes
+import MartletLogStorage
+import MartletMetadata
+import MartletRecords
 
 /// Verified batches of a log, on their way into the bucket.
 struct ExtentContent {

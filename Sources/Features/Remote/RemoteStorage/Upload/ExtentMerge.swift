@@ -1,5 +1,5 @@
-import LogStorage
-import Metadata
+import MartletLogStorage
+import MartletMetadata
 
 /// Uploads the records of some entries again, as few extents in objects of their own. Each new extent takes the place of
 /// whole old ones, so what is known of their transactions stays true.

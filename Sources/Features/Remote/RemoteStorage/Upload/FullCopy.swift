@@ -1,5 +1,5 @@
-import LogStorage
-import Metadata
+import MartletLogStorage
+import MartletMetadata
 
 /// Uploads a whole log from the disk, as extents in objects of their own.
 ///

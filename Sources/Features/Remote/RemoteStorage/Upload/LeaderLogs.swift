@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// A partition that this broker leads, in one leader epoch.
 public struct LedPartition: Sendable, Hashable {

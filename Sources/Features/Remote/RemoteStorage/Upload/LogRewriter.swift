@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import LogStorage
-import Metadata
+import MartletBugInjection
+import MartletBytes
+import MartletLogStorage
+import MartletMetadata
 
 /// Extents that were uploaded between rounds, and wait for a round to commit them.
 struct Rewrite {

@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// The present manifest of each partition that this broker leads, which saves a request in each round.
 final class ManifestCache {

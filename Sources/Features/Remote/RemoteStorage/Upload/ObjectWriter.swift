@@ -1,4 +1,4 @@
-import Metadata
+import MartletMetadata
 
 /// Uploads new objects under the number of one round.
 struct ObjectWriter {

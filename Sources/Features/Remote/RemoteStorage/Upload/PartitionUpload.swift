@@ -1,8 +1,8 @@
-import BugInjection
-import Bytes
-import Controller
-import LogStorage
-import Metadata
+import MartletBugInjection
+import MartletBytes
+import MartletController
+import MartletLogStorage
+import MartletMetadata
 
 /// One partition's part in a round: its next manifest, while that is being built.
 final class PartitionUpload {

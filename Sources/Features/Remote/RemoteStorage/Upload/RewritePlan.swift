@@ -1,6 +1,6 @@
-import BugInjection
-import Bytes
-import Metadata
+import MartletBugInjection
+import MartletBytes
+import MartletMetadata
 
 /// Which records of a partition are to be uploaded a second time.
 enum RewritePlan: Equatable {

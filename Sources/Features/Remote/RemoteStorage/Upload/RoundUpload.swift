@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import Controller
-import Metadata
+import MartletBugInjection
+import MartletBytes
+import MartletController
+import MartletMetadata
 
 /// A broker's uploads in one round. The steps follow each other, each for all partitions:
 ///

@@ -1,5 +1,5 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
 /// Uploads the partitions that one broker leads: their new records in each round, and rewrites between the rounds.
 public final class Uploader {

@@ -1,4 +1,4 @@
-import KafkaMessages
+import MartletKafkaMessages
 
 /// In a group with an order or with delays, a fetch takes no new records. The leader scans the log ahead of the fetches
 /// instead. It *admits* each record to `ranges` when it may be delivered, and *defers* it until then.

@@ -1,5 +1,5 @@
-import BugInjection
-import Bytes
+import MartletBugInjection
+import MartletBytes
 
 /// The unfinished records of one key in an ordered group.
 ///

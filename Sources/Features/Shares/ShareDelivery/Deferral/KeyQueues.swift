@@ -1,5 +1,5 @@
-import BugInjection
-import Bytes
+import MartletBugInjection
+import MartletBytes
 import MartletCollections
 
 /// The keys that have unfinished records in an ordered group. It decides which record of a key is delivered next.

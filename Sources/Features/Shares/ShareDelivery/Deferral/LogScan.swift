@@ -1,7 +1,7 @@
-import BugInjection
-import Bytes
-import KafkaMessages
-import Records
+import MartletBugInjection
+import MartletBytes
+import MartletKafkaMessages
+import MartletRecords
 
 /// Stands for a record's key. Two keys with the same hash are ordered as if they were one, which loses no guarantee.
 typealias KeyHash = Int64

@@ -1,5 +1,5 @@
-import BugInjection
-import Bytes
+import MartletBugInjection
+import MartletBytes
 
 /// The records of a partition that wait for their time, apart from those that `KeyQueues` has.
 ///

@@ -1,5 +1,5 @@
-import BugInjection
-import Bytes
+import MartletBugInjection
+import MartletBytes
 import MartletCollections
 
 /// A record that waits for its time. Records leave the schedule in this type's order.

@@ -1,9 +1,9 @@
-import Authorization
-import BrokerCore
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Runtime
+import MartletAuthorization
+import MartletBrokerCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
 
 /// ShareState, version 0: Martlet's own API between brokers. See `ShareRouter`.
 enum ShareStateHandler {

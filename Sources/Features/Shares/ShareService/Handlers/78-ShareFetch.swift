@@ -1,10 +1,10 @@
-import BrokerCore
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Partitions
-import Runtime
-import ShareDelivery
+import MartletBrokerCore
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletRuntime
+import MartletShareDelivery
 
 /// ShareFetch, versions 1 and 2 (KIP-932). Version 2 added the acquire mode (KIP-1206) and renewing locks (KIP-1222).
 enum ShareFetchHandler {

@@ -1,9 +1,9 @@
-import BrokerCore
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Partitions
-import ShareDelivery
+import MartletBrokerCore
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletShareDelivery
 
 /// ShareAcknowledge, versions 1 and 2 (KIP-932). Version 2 added renewing locks (KIP-1222).
 enum ShareAcknowledgeHandler {

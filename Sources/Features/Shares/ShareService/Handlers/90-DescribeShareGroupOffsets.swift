@@ -1,14 +1,14 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Partitions
-import Runtime
-import ShareDelivery
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
+import MartletShareDelivery
 
 /// DescribeShareGroupOffsets, versions 0 and 1. Version 1 added the lag (KIP-1226), for which the coordinator asks the
 /// leaders.

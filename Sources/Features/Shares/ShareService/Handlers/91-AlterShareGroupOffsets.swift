@@ -1,13 +1,13 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Partitions
-import Runtime
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
 
 /// AlterShareGroupOffsets, version 0. As in Kafka it creates the group, and accepts offsets outside of the log.
 enum AlterShareGroupOffsetsHandler {

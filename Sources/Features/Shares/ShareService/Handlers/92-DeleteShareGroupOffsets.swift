@@ -1,12 +1,12 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Partitions
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
 
 /// DeleteShareGroupOffsets, version 0.
 enum DeleteShareGroupOffsetsHandler {

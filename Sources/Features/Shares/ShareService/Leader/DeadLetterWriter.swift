@@ -1,16 +1,16 @@
-import BrokerCore
-import BugInjection
-import Bytes
-import Controller
-import KafkaMessages
-import KafkaProtocol
-import LogStorage
+import MartletBrokerCore
+import MartletBugInjection
+import MartletBytes
 import MartletConfiguration
-import Partitions
-import Records
-import Replication
-import Runtime
-import ShareDelivery
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletPartitions
+import MartletRecords
+import MartletReplication
+import MartletRuntime
+import MartletShareDelivery
 
 /// Writes the dead letters of a share partition, one batch at a time, and finishes their records. It never gives up.
 ///

@@ -1,11 +1,11 @@
-import BrokerCore
-import BugInjection
-import Bytes
-import KafkaProtocol
-import LogStorage
-import Partitions
-import Runtime
-import ShareDelivery
+import MartletBrokerCore
+import MartletBugInjection
+import MartletBytes
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletPartitions
+import MartletRuntime
+import MartletShareDelivery
 
 /// Reads the log for a group with an order or with delays, one `LogScan` at a time and for one purpose.
 final class LogScanner {

@@ -1,5 +1,5 @@
 import MartletCollections
-import Runtime
+import MartletRuntime
 
 /// Spreads the reads of groups with an order or with delays over the ticks of a shard.
 ///

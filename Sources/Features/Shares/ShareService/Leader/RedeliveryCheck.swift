@@ -1,7 +1,7 @@
-import KafkaMessages
-import KafkaProtocol
-import Runtime
-import ShareDelivery
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
+import MartletShareDelivery
 
 /// Removes the redeliveries of records that are still deferred, which would otherwise come early, out of order and twice.
 /// It refuses those of dead records whose time has not come.

@@ -1,8 +1,8 @@
-import Bytes
-import LogStorage
-import Partitions
-import Replication
-import ShareDelivery
+import MartletBytes
+import MartletLogStorage
+import MartletPartitions
+import MartletReplication
+import MartletShareDelivery
 
 /// The log of a partition that this shard leads, as `ShareDelivery` sees it.
 struct ReplicaLeaderLog: LeaderLog {

@@ -1,14 +1,14 @@
-import BrokerCore
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletLogStorage
 import MartletLogging
-import Partitions
-import Replication
-import Runtime
-import ShareDelivery
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
+import MartletShareDelivery
 
 /// The share partitions of one shard. They are loaded by their first fetch, and dropped when nobody uses them.
 final class ShareHost {

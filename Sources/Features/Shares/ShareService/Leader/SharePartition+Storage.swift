@@ -1,14 +1,14 @@
-import BrokerCore
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import LogStorage
+import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletLogStorage
 import MartletLogging
-import Partitions
-import Replication
-import Runtime
-import ShareDelivery
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
+import MartletShareDelivery
 
 /// The timers and messages of `ShareStateStorage`, which has the states, and schedules claims and writes.
 extension SharePartition {

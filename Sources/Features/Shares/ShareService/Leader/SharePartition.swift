@@ -1,16 +1,16 @@
-import BrokerCore
-import BugInjection
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import LogStorage
+import MartletBrokerCore
+import MartletBugInjection
+import MartletBytes
 import MartletConfiguration
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletLogStorage
 import MartletLogging
-import Metadata
-import Partitions
-import Replication
-import Runtime
-import ShareDelivery
+import MartletMetadata
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
+import MartletShareDelivery
 
 /// One partition for one share group, at its leader.
 ///

@@ -1,11 +1,11 @@
-import BugInjection
-import Bytes
-import KafkaProtocol
-import LogStorage
-import Partitions
-import Records
-import Runtime
-import ShareDelivery
+import MartletBugInjection
+import MartletBytes
+import MartletKafkaProtocol
+import MartletLogStorage
+import MartletPartitions
+import MartletRecords
+import MartletRuntime
+import MartletShareDelivery
 
 /// Names a fetch among those of all shards.
 struct ShareFetchID: Equatable, Sendable {

@@ -1,13 +1,13 @@
-import Authorization
-import BrokerCore
-import Bytes
-import GroupCoordinator
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Partitions
-import Runtime
-import ShareDelivery
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletGroupCoordinator
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
+import MartletShareDelivery
 
 /// Serves a `ShareRequest` on the shard of its connection.
 ///

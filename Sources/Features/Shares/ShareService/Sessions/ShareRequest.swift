@@ -1,8 +1,8 @@
-import BrokerCore
-import Bytes
-import Partitions
-import Runtime
-import ShareDelivery
+import MartletBrokerCore
+import MartletBytes
+import MartletPartitions
+import MartletRuntime
+import MartletShareDelivery
 
 /// A ShareFetch or a ShareAcknowledge.
 struct ShareRequest {

@@ -1,10 +1,10 @@
-import BrokerCore
-import Bytes
-import KafkaProtocol
-import Metadata
-import Partitions
-import Runtime
-import ShareDelivery
+import MartletBrokerCore
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
+import MartletShareDelivery
 import Synchronization
 
 /// A member of a share group, as the holder of locks.

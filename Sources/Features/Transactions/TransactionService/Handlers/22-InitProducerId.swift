@@ -1,12 +1,12 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import Coordination
-import KafkaProtocol
-import Metadata
-import Runtime
-import TransactionCoordinator
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletCoordination
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// InitProducerId, versions 0 to 5. Version 2 added flexible encoding; 3 the producer's present ID and epoch (KIP-360);
 /// 4 the error PRODUCER_FENCED; 5 the error TRANSACTION_ABORTABLE.

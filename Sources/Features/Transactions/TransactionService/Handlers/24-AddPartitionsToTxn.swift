@@ -1,14 +1,14 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import Coordination
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Partitions
-import Runtime
-import TransactionCoordinator
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// AddPartitionsToTxn, versions 0 to 5. Version 2 added the error PRODUCER_FENCED; 3 flexible encoding. From version 4
 /// on it comes from the leaders of partitions, has several transactions, and may only verify them (KIP-890).

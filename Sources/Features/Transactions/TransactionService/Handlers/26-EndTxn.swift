@@ -1,12 +1,12 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import Coordination
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import TransactionCoordinator
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletTransactionCoordinator
 
 /// EndTxn, versions 0 to 5. Version 2 added the error PRODUCER_FENCED; 3 flexible encoding; 4 the error
 /// TRANSACTION_ABORTABLE. Version 5 raises the epoch, and tells the producer of the next transaction (KIP-890).

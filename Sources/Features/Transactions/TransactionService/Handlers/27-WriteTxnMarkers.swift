@@ -1,12 +1,12 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Runtime
-import TransactionCoordinator
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// WriteTxnMarkers, versions 1 and 2: from the coordinators of other brokers, and from tools that abort a hanging
 /// transaction. Version 2 added the transaction version (KIP-1228).

@@ -1,13 +1,13 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import Coordination
-import GroupService
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import TransactionCoordinator
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletCoordination
+import MartletGroupService
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletTransactionCoordinator
 
 /// TxnOffsetCommit, versions 0 to 5. Version 2 added leader epochs; 3 flexible encoding and the member on whose behalf
 /// the producer commits (KIP-447); 4 the error TRANSACTION_ABORTABLE. Version 5 needs no AddOffsetsToTxn (KIP-890).

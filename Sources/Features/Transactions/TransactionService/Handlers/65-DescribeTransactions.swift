@@ -1,13 +1,13 @@
-import Authorization
-import BrokerCore
-import Bytes
-import Controller
-import Coordination
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Runtime
-import TransactionCoordinator
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// DescribeTransactions, version 0 (KIP-664). With a tagged field that Kafka does not have, a client can ask which
 /// client has initialized each id.

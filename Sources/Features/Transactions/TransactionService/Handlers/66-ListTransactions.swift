@@ -1,11 +1,11 @@
-import BrokerCore
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import RegularExpressions
-import Runtime
-import TransactionCoordinator
+import MartletBrokerCore
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRegularExpressions
+import MartletRuntime
+import MartletTransactionCoordinator
 
 /// ListTransactions, versions 0 to 2 (KIP-664). Version 1 added a filter for the duration; 2 one for the id, by a
 /// regular expression in RE2's syntax.

@@ -1,8 +1,8 @@
-import BrokerCore
-import Bytes
-import Coordination
-import KafkaProtocol
-import TransactionCoordinator
+import MartletBrokerCore
+import MartletBytes
+import MartletCoordination
+import MartletKafkaProtocol
+import MartletTransactionCoordinator
 
 extension RequestContext {
     /// Submits a command to a transaction's coordinator, and responds with its result.

@@ -1,9 +1,9 @@
-import BrokerCore
-import Bytes
-import LogStorage
-import Partitions
-import Replication
-import Runtime
+import MartletBrokerCore
+import MartletBytes
+import MartletLogStorage
+import MartletPartitions
+import MartletReplication
+import MartletRuntime
 
 /// The transaction that holds back the last stable offset of a partition.
 struct HeldPartition: Sendable {

@@ -1,7 +1,7 @@
-import Bytes
-import Coordination
+import MartletBytes
+import MartletCoordination
 import MartletMetrics
-import TransactionCoordinator
+import MartletTransactionCoordinator
 
 /// The transactions whose markers the coordinators of one shard have begun to send.
 struct TransactionCounts: Sendable {

@@ -1,7 +1,7 @@
-import TestSupport
+import MartletTestSupport
 import Testing
 
-@testable import Benchmarking
+@testable import MartletBenchmarking
 @testable import MartletCommands
 
 /// Compares the histogram with the exact durations.

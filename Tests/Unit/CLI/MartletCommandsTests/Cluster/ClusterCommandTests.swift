@@ -3,7 +3,7 @@ import MartletTesting
 import Testing
 
 @testable import MartletCommands
-@testable import PlainText
+@testable import MartletPlainText
 
 /// Tests of `martlet cluster` with a broker.
 struct ClusterCommandTests {

@@ -1,10 +1,10 @@
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import ServerAdmin
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletServerAdmin
 import Testing
 
-@testable import Admin
+@testable import MartletAdminCore
 @testable import MartletCommands
 
 /// Plans of `martlet cluster move`, `drain` and `balance`.

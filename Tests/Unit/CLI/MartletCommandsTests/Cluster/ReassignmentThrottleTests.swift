@@ -1,9 +1,9 @@
-import Bytes
-import KafkaClientCore
+import MartletBytes
+import MartletKafkaClientCore
 import MartletTesting
 import Testing
 
-@testable import Admin
+@testable import MartletAdminCore
 @testable import MartletCommands
 
 /// `martlet cluster move --throttle`.

@@ -1,13 +1,13 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
 import Testing
 
-@testable import Admin
-@testable import Diagnostics
-@testable import KafkaClientCore
+@testable import MartletAdminCore
 @testable import MartletCommands
-@testable import ServerAdmin
+@testable import MartletDiagnostics
+@testable import MartletKafkaClientCore
+@testable import MartletServerAdmin
 
 /// The findings of `martlet doctor` about a cluster.
 struct ClusterDiagnosisTests {

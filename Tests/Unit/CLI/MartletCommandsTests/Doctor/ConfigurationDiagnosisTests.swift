@@ -1,10 +1,10 @@
-import ArgumentParsing
+import MartletArgumentParsing
 import MartletConfiguration
 import Testing
 
-@testable import Diagnostics
 @testable import MartletCommands
-@testable import ServerAdmin
+@testable import MartletDiagnostics
+@testable import MartletServerAdmin
 
 /// The findings of `martlet doctor` about settings.
 struct ConfigurationDiagnosisTests {

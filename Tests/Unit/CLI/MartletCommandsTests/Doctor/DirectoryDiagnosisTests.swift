@@ -1,11 +1,11 @@
 import MartletConfiguration
 import Testing
 
-@testable import Diagnostics
 @testable import MartletCommands
-@testable import PlainText
-@testable import ServerAdmin
-@testable import ServerEnvironment
+@testable import MartletDiagnostics
+@testable import MartletPlainText
+@testable import MartletServerAdmin
+@testable import MartletServerEnvironment
 
 /// The findings of `martlet doctor` about log directories.
 struct DirectoryDiagnosisTests {

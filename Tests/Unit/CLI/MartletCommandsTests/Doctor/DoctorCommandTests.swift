@@ -2,9 +2,9 @@ import Foundation
 import MartletTesting
 import Testing
 
-@testable import Diagnostics
 @testable import MartletCommands
-@testable import ServerAdmin
+@testable import MartletDiagnostics
+@testable import MartletServerAdmin
 
 /// Tests of `martlet doctor` as a whole command.
 struct DoctorCommandTests {

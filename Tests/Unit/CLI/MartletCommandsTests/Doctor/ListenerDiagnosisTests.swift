@@ -1,10 +1,10 @@
 import Glibc
-import Runtime
+import MartletRuntime
 import Testing
 
-@testable import Diagnostics
 @testable import MartletCommands
-@testable import ServerAdmin
+@testable import MartletDiagnostics
+@testable import MartletServerAdmin
 
 /// The findings of `martlet doctor` about listeners.
 struct ListenerDiagnosisTests {

@@ -1,10 +1,10 @@
 import MartletConfiguration
 import Testing
 
-@testable import Diagnostics
 @testable import MartletCommands
-@testable import ServerAdmin
-@testable import ServerEnvironment
+@testable import MartletDiagnostics
+@testable import MartletServerAdmin
+@testable import MartletServerEnvironment
 
 /// The findings of `martlet doctor` about a machine.
 struct MachineDiagnosisTests {

@@ -1,12 +1,12 @@
-import ArgumentParsing
-import Bytes
-import KafkaProtocol
+import MartletArgumentParsing
+import MartletBytes
+import MartletKafkaProtocol
 import Testing
 
-@testable import Admin
-@testable import KafkaClientCore
+@testable import MartletAdminCore
 @testable import MartletCommands
-@testable import PlainText
+@testable import MartletKafkaClientCore
+@testable import MartletPlainText
 
 struct GroupReportTests {
     private func partition(_ number: Int32) -> TopicPartition { TopicPartition(topic: "orders", partition: number) }

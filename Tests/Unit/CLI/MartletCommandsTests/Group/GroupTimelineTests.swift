@@ -1,12 +1,12 @@
-import ArgumentParsing
-import Bytes
+import MartletArgumentParsing
+import MartletBytes
 import MartletTesting
 import Testing
 
-@testable import Admin
-@testable import CommandSession
-@testable import KafkaClientCore
+@testable import MartletAdminCore
+@testable import MartletCommandSession
 @testable import MartletCommands
+@testable import MartletKafkaClientCore
 
 struct GroupStoryTests {
     private let app = GroupHistory.Member(id: "m1", instanceId: nil, clientId: "app", host: "10.0.0.7")

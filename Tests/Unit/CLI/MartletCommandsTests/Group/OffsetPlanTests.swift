@@ -1,8 +1,8 @@
-import ArgumentParsing
-import Bytes
+import MartletArgumentParsing
+import MartletBytes
 import Testing
 
-@testable import Admin
+@testable import MartletAdminCore
 @testable import MartletCommands
 
 struct OffsetPlanTests {

@@ -1,7 +1,7 @@
 import Testing
 
 @testable import MartletCommands
-@testable import PlainText
+@testable import MartletPlainText
 
 struct PrintableTests {
     @Test(arguments: [

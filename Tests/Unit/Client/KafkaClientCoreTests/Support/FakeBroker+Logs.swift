@@ -1,8 +1,8 @@
-import Bytes
-import KafkaProtocol
-import Records
-import Runtime
-import ScriptedLinks
+import MartletBytes
+import MartletKafkaProtocol
+import MartletRecords
+import MartletRuntime
+import MartletScriptedLinks
 
 extension FakeBroker {
     func produce(_ request: ProduceRequestReader, _ code: ErrorCode, into writer: inout ByteWriter) throws -> Reply {

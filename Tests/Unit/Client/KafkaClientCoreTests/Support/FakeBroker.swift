@@ -1,11 +1,11 @@
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
-import Records
-import Runtime
-import ScriptedLinks
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
+import MartletRuntime
+import MartletScriptedLinks
 
 /// A broker that keeps its logs in memory and misbehaves when told to.
 final class FakeBroker: ScriptedBroker {

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
 /// The coordinator of one transactional id. It writes no markers.
 final class FakeTransactionCoordinator {

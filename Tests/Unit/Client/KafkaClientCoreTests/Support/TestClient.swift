@@ -1,9 +1,9 @@
-import Bytes
-import KafkaClientCore
-import KafkaConnections
-import KafkaProtocol
-import Runtime
-import ScriptedLinks
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletRuntime
+import MartletScriptedLinks
 
 /// A client of one fake broker on a scripted loop.
 final class TestClient {

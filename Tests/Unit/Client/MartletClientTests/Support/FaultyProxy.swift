@@ -1,6 +1,6 @@
 import Foundation
-import KafkaProtocol
 import MartletClient
+import MartletKafkaProtocol
 import MartletTesting
 import Testing
 
@@ -32,7 +32,8 @@ final class FaultyProxy: Sendable {
             proxy.broker.stop()
         }
         var configuration = KafkaClient.Configuration(bootstrapServers: proxy.port.address)
-        (configuration.closeTimeout, configuration.onWarning) = (.milliseconds(100), { _ in })
+        configuration.closeTimeout = .milliseconds(100)
+        configuration.logHandler = Recorder()
         configure(&configuration)
         try await Fixture.run(configuration, partitions: partitions) { try await body($0, proxy) }
     }
@@ -53,6 +54,9 @@ final class FaultyProxy: Sendable {
 
     deinit { close(listener) }
 
+    /// The sizes of the requests so far, in bytes.
+    let requests = Locked<[(key: ApiKey?, size: Int)]>([])
+
     func interfere(_ decide: @escaping @Sendable (ApiKey?, [UInt8]) -> Action) { rule.change { $0.decide = decide } }
 
     /// Does this to the next response of an API, and then calls `completion`.
@@ -65,14 +69,14 @@ final class FaultyProxy: Sendable {
         }
     }
 
-    /// Runs `body` in a task that is cancelled while it waits for a response, which never comes.
-    func cancel(during key: ApiKey, _ body: @escaping @Sendable () async throws -> Void) async -> KafkaError? {
+    /// Runs `body` in a task that is cancelled while it waits for a response, which never comes. Returns its error.
+    func cancel(during key: ApiKey, _ body: @escaping @Sendable () async throws -> Void) async -> (any Error)? {
         let (hangs, continuation) = AsyncStream<Void>.makeStream()
         once(key, .hang) { continuation.finish() }
         let task = Task(operation: body)
         for await _ in hangs {}
         task.cancel()
-        return await expectError(.cancelled) { try await task.value }
+        return await #expect(throws: (any Error).self) { try await task.value }
     }
 
     private func serve(_ client: Int32) {
@@ -80,9 +84,11 @@ final class FaultyProxy: Sendable {
         defer { _ = (close(client), close(server)) }
         guard Self.call(connect, server, broker.port) else { return }
         while let request = readFrame(client) {
+            let key = ApiKey(rawValue: Int16(request[0]) << 8 | Int16(request[1]))
+            requests.change { $0.append((key, request.count)) }
             write(request, to: server)
             guard let response = readFrame(server) else { return }
-            switch rule.value.decide(ApiKey(rawValue: Int16(request[0]) << 8 | Int16(request[1])), response) {
+            switch rule.value.decide(key, response) {
             case .send(let frame): write(frame, to: client)
             case .hang: while readFrame(client) != nil {}
             case .disconnect: return

@@ -1,7 +1,8 @@
+import MartletAdmin
 import MartletClient
+import MartletTestSupport
 import MartletTesting
 import Synchronization
-import TestSupport
 import Testing
 
 /// A client with names of its own. The cluster is the one of `CLIENT_BOOTSTRAP`, such as Apache Kafka, or else a new broker.
@@ -48,6 +49,11 @@ struct Fixture {
         try await client.withProducer { try await $0.send(contentsOf: values.map { record($0, in: partition) }) }
     }
 
+    /// Writes the numbers from 0 on.
+    func write(count: Int, in partition: Int = 0) async throws {
+        try await client.producer.send(contentsOf: (0..<count).map { record("\($0)", in: partition) })
+    }
+
     func read(_ topic: String? = nil) async throws -> [ConsumerRecord] {
         try await client.withConsumer(.topics([topic ?? name], untilEnd: true)) {
             try await $0.records.reduce(into: []) { $0.append($1) }
@@ -67,12 +73,14 @@ struct Fixture {
 
     func member(
         _ groupProtocol: KafkaConsumer.GroupProtocol = .classic, isManual: Bool = false,
-        rebalanceTimeout: Duration = .seconds(60), _ body: (KafkaConsumer) async throws -> Void
+        rebalanceTimeout: Duration = .seconds(60), configure: (inout KafkaConsumer.Configuration) -> Void = { _ in },
+        _ body: (KafkaConsumer) async throws -> Void
     ) async throws {
         var configuration = client.configuration.consumer
         (configuration.groupProtocol, configuration.commitsAutomatically, configuration.rebalanceTimeout) = (
             groupProtocol, !isManual, rebalanceTimeout
         )
+        configure(&configuration)
         try await client.withConsumer(.group(name, topics: [name]), configuration: configuration, body)
     }
 }
@@ -82,8 +90,16 @@ extension ConsumerRecord {
 }
 
 extension KafkaConsumer {
+    /// Reads records, and does not mark them.
+    func read(_ count: Int) async throws -> [ConsumerRecord] {
+        try await records.prefix(count).reduce(into: []) { $0.append($1) }
+    }
+
+    /// Reads records, marks them as processed, and returns their values.
     func take(_ count: Int) async throws -> [String] {
-        try await records.prefix(count).reduce(into: []) { $0.append($1.text) }
+        let taken = try await read(count)
+        markProcessed(contentsOf: taken)
+        return taken.map(\.text)
     }
 
     /// The next event that has no records, such as `assigned 2` for two partitions.
@@ -130,4 +146,43 @@ final class Locked<Value: Sendable>: Sendable {
     var value: Value { state.withLock { $0 } }
 
     func change<Result: Sendable>(_ body: (inout Value) -> Result) -> Result { state.withLock { body(&$0) } }
+}
+
+/// Keeps the log events and the measurements of a client.
+final class Recorder: KafkaLogHandler, KafkaMetricsHandler {
+    let events = Locked<[(level: KafkaLogLevel, message: String, metadata: [String: String])]>([])
+    /// Sums of counters, last values of gauges, and counts of timers, by label and the values of the dimensions.
+    let values = Locked<[String: Double]>([:])
+
+    func log(level: KafkaLogLevel, message: String, metadata: [String: String]) {
+        events.change { $0.append((level, message, metadata)) }
+    }
+
+    func incrementCounter(label: String, dimensions: [(String, String)], by amount: Int64) {
+        values.change { $0[Self.name(label, dimensions), default: 0] += Double(amount) }
+    }
+
+    func recordGauge(label: String, dimensions: [(String, String)], value: Double) {
+        values.change { $0[Self.name(label, dimensions)] = value }
+    }
+
+    func recordTimer(label: String, dimensions: [(String, String)], nanoseconds: Int64) {
+        incrementCounter(label: label, dimensions: dimensions, by: 1)
+    }
+
+    private static func name(_ label: String, _ dimensions: [(String, String)]) -> String {
+        ([label] + dimensions.map(\.1)).joined(separator: " ")
+    }
+}
+
+extension AsyncSequence where Self: Sendable, Element: Sendable {
+    /// Reads ahead of its reader in a task of its own, as `buffer` and `merge` of swift-async-algorithms do.
+    ///
+    /// It returns once it has read `count` elements, and reads no more.
+    func readAhead(_ count: Int) async throws -> AsyncStream<Element> {
+        let (stream, continuation) = AsyncStream<Element>.makeStream()
+        try await Task { for try await element in prefix(count) { continuation.yield(element) } }.value
+        continuation.finish()
+        return stream
+    }
 }

@@ -1,5 +1,5 @@
-import Balancing
-import Bytes
+import MartletBalancing
+import MartletBytes
 import Testing
 
 @Suite struct RepairTests {

@@ -1,5 +1,5 @@
-import Balancing
-import Bytes
+import MartletBalancing
+import MartletBytes
 
 let gigabyte: Int64 = 1 << 30
 let megabyte: Int64 = 1 << 20

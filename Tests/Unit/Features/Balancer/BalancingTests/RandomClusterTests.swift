@@ -1,6 +1,6 @@
-import Balancing
-import Bytes
-import TestSupport
+import MartletBalancing
+import MartletBytes
+import MartletTestSupport
 import Testing
 
 /// Holds the plans for random clusters to the invariants in the module's README. `MARTLET_SEED` repeats a run.

@@ -1,8 +1,8 @@
-import HTTPServer
+import MartletHTTPServer
+import MartletTextFormats
 import Testing
-import TextFormats
 
-@testable import ConsoleService
+@testable import MartletConsoleService
 
 @Suite struct DescriptionTests {
     @Test func openAPIHasExactlyTheEndpointsAndTheirParameters() throws {

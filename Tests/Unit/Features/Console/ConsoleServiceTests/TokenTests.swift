@@ -1,10 +1,10 @@
-import Bytes
-import TestSupport
+import MartletBytes
+import MartletTestSupport
+import MartletTextFormats
+import MartletTopicRecords
 import Testing
-import TextFormats
-import TopicRecords
 
-@testable import ConsoleService
+@testable import MartletConsoleService
 
 @Suite struct TokenTests {
     private let signer = TokenSigner(secret: [1])

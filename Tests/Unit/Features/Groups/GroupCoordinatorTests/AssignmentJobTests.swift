@@ -1,10 +1,10 @@
-import Bytes
-import Coordination
-import KafkaMessages
+import MartletBytes
 import MartletCollections
+import MartletCoordination
+import MartletKafkaMessages
 import Testing
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// Groups whose targets are computed on another thread.
 @Suite struct AssignmentJobTests {

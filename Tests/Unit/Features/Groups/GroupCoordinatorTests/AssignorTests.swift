@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// A generator whose numbers depend on its seed alone.
 struct SeededGenerator: RandomNumberGenerator {

@@ -1,9 +1,9 @@
-import Bytes
 import Foundation
-import TestSupport
+import MartletBytes
+import MartletTestSupport
 import Testing
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// Prints how long a shard is busy with a large group, if MARTLET_BENCH=1. Only a release build gives useful numbers:
 /// `MARTLET_BENCH=1 swift test -c release -Xswiftc -enable-testing --filter GroupCoordinatorTests.Benchmarks`.

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// A member of the classic protocol that behaves like a consumer with the cooperative assignor.
 final class ClassicClient {

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import Testing
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// The choice of a protocol that all members of a classic group support.
 @Suite struct ClassicProtocolTests {

@@ -1,11 +1,11 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import Testing
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// Joining, staying and leaving by the consumer protocol.
 @Suite struct ConsumerHeartbeatTests {

@@ -1,10 +1,10 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import Testing
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// Offsets of groups of the consumer protocol, and the end of such groups.
 @Suite struct ConsumerOffsetsTests {

@@ -1,8 +1,8 @@
-import KafkaMessages
-import KafkaProtocol
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import Testing
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// Heartbeats that are refused and write nothing.
 @Suite struct ConsumerRefusalTests {

@@ -1,12 +1,12 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
-import Metadata
-import TestSupport
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletTestSupport
 import Testing
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// Members of both protocols join, leave, fall silent and come back, while topics grow and the coordinator moves.
 ///

@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// The steps of a member to its target.
 @Suite struct CurrentAssignmentTests {

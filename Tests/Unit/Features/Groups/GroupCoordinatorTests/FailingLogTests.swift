@@ -1,11 +1,11 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import TestSupport
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletTestSupport
+import MartletTranscripts
 import Testing
-import Transcripts
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// Random requests of all kinds, valid or not, over a log that fails now and then.
 ///

@@ -1,13 +1,13 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
-import Metadata
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletTranscripts
 import Testing
-import Transcripts
 
-@testable import Coordination
-@testable import GroupCoordinator
+@testable import MartletCoordination
+@testable import MartletGroupCoordinator
 
 /// A coordinator of groups with a log that never fails unless told to. After each step its log is loaded into a second
 /// machine, whose hard state has to be the same.

@@ -1,8 +1,8 @@
-import KafkaMessages
-import KafkaProtocol
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import Testing
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// Requests that are invalid in any state of their group.
 @Suite struct GroupRefusalTests {

@@ -1,10 +1,10 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import Testing
 
-@testable import Coordination
-@testable import GroupCoordinator
+@testable import MartletCoordination
+@testable import MartletGroupCoordinator
 
 /// Groups that their first offset creates. `GroupBench` checks in each test that groups are counted correctly.
 @Suite struct GroupTableTests {

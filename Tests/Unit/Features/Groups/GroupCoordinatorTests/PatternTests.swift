@@ -1,12 +1,12 @@
-import Bytes
-import Coordination
-import GroupService
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
+import MartletCoordination
+import MartletGroupService
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import Testing
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// Subscriptions by regular expression.
 @Suite struct PatternTests {

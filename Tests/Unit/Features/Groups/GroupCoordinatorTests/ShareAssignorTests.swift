@@ -1,7 +1,7 @@
-import Bytes
+import MartletBytes
 import Testing
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 struct ShareAssignorTests {
     private let topic = UUID(high: 7, low: 7)

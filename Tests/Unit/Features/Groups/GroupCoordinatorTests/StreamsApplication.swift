@@ -1,9 +1,9 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import Testing
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// The threads of a Kafka Streams application. After each heartbeat it checks that no task runs twice.
 final class StreamsApplication {

@@ -1,9 +1,9 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import Testing
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 struct StreamsGroupTests {
     /// Six stateless tasks that feed six stateful ones.

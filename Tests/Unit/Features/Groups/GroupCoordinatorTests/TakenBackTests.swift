@@ -1,11 +1,11 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
+import MartletKafkaMessages
+import MartletKafkaProtocol
 import Testing
 
-@testable import Coordination
-@testable import GroupCoordinator
+@testable import MartletCoordination
+@testable import MartletGroupCoordinator
 
 /// Groups after a failed write on which later decisions were based, and after a restart.
 @Suite struct TakenBackTests {

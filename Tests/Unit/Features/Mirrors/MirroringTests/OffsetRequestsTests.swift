@@ -1,5 +1,5 @@
-import KafkaMessages
-import Mirroring
+import MartletKafkaMessages
+import MartletMirroring
 import Testing
 
 struct OffsetRequestsTests {

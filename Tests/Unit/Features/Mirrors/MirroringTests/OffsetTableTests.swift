@@ -1,5 +1,5 @@
-import Bytes
-import Mirroring
+import MartletBytes
+import MartletMirroring
 import Testing
 
 private let place = TopicPartition(topic: "copy", partition: 3)

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaProtocol
-import Mirroring
-import Records
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMirroring
+import MartletRecords
 import Testing
 
 /// A batch with a record for each value, from `offset` on.

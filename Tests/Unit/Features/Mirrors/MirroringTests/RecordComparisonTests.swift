@@ -1,4 +1,4 @@
-import Mirroring
+import MartletMirroring
 import Testing
 
 /// `k` is a value of the key k, `k-` its tombstone, and `k!` an aborted value.

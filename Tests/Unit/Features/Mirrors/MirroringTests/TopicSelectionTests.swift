@@ -1,4 +1,4 @@
-import Mirroring
+import MartletMirroring
 import Testing
 
 struct TopicSelectionTests {

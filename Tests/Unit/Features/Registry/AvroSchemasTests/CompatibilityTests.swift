@@ -1,7 +1,7 @@
-import AvroSchemas
-import SchemaCore
+import MartletAvroSchemas
+import MartletSchemaCore
+import MartletTextFormats
 import Testing
-import TextFormats
 
 struct CompatibilityTests {
     @Test func rulesAreThoseOfJava() throws {

@@ -1,8 +1,8 @@
-import AvroSchemas
-import Bytes
-import SchemaCore
+import MartletAvroSchemas
+import MartletBytes
+import MartletSchemaCore
+import MartletTextFormats
 import Testing
-import TextFormats
 
 struct LimitTests {
     @Test func itemsWithoutBytesAreCounted() throws {

@@ -1,7 +1,7 @@
-import AvroSchemas
-import SchemaCore
+import MartletAvroSchemas
+import MartletSchemaCore
+import MartletTextFormats
 import Testing
-import TextFormats
 
 private let decimal = "{'type':'bytes','logicalType':'decimal','precision':4,'scale':2}"
 private let date = "{'type':'int','logicalType':'date'}"

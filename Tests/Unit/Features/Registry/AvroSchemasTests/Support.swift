@@ -1,8 +1,8 @@
-import AvroSchemas
 import Foundation
-import SchemaCore
+import MartletAvroSchemas
+import MartletSchemaCore
+import MartletTextFormats
 import Testing
-import TextFormats
 
 /// The rows of a file that Tables/make.py has written.
 func table(_ name: String) throws -> [JSON] {

@@ -1,7 +1,7 @@
-import JSONSchemas
-import SchemaCore
+import MartletJSONSchemas
+import MartletSchemaCore
+import MartletTextFormats
 import Testing
-import TextFormats
 
 struct CompatibilityTests {
     /// `backward` lists the rules that break when `new` reads what `old` writes, `forward` the other way round.

@@ -1,9 +1,9 @@
 import Foundation
-import JSONSchemas
-import SchemaCore
-import TestSupport
+import MartletJSONSchemas
+import MartletSchemaCore
+import MartletTestSupport
+import MartletTextFormats
 import Testing
-import TextFormats
 
 /// Runs the cases of other projects, if environment variables name checkouts of them.
 struct ConformanceTests {

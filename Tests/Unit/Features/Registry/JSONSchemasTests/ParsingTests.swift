@@ -1,7 +1,7 @@
-import JSONSchemas
-import SchemaCore
+import MartletJSONSchemas
+import MartletSchemaCore
+import MartletTextFormats
 import Testing
-import TextFormats
 
 struct ParsingTests {
     @Test func textsAreCompactAndSortedOnlyWhenNormalized() throws {

@@ -1,8 +1,8 @@
 import Foundation
-import JSONSchemas
-import SchemaCore
+import MartletJSONSchemas
+import MartletSchemaCore
+import MartletTextFormats
 import Testing
-import TextFormats
 
 /// The lines of a file in `Tables`. Their expectations are written by hand, not recorded from a program.
 func table(_ name: String) throws -> [JSON] {

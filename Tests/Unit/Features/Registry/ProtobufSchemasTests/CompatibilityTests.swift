@@ -1,9 +1,9 @@
 import Foundation
-import ProtobufSchemas
-import SchemaCore
-import TestSupport
+import MartletProtobufSchemas
+import MartletSchemaCore
+import MartletTestSupport
+import MartletTextFormats
 import Testing
-import TextFormats
 
 struct CompatibilityTests {
     struct Pair: Decodable {

@@ -1,8 +1,8 @@
 import Foundation
-import SchemaCore
+import MartletSchemaCore
 import Testing
 
-@testable import ProtobufSchemas
+@testable import MartletProtobufSchemas
 
 /// The schema is harmless; the limits are made too small for it.
 struct LimitTests {

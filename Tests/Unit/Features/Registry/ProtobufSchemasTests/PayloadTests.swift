@@ -1,9 +1,9 @@
 import Foundation
-import SchemaCore
+import MartletSchemaCore
+import MartletTextFormats
 import Testing
-import TextFormats
 
-@testable import ProtobufSchemas
+@testable import MartletProtobufSchemas
 
 struct PayloadTests {
     static let text = """

@@ -1,7 +1,7 @@
 import Foundation
-import ProtobufSchemas
-import SchemaCore
-import TextFormats
+import MartletProtobufSchemas
+import MartletSchemaCore
+import MartletTextFormats
 
 func schema(_ body: String, syntax: Int = 3, imports: [String: String] = [:]) throws(SchemaError) -> ProtobufSchema {
     let head = "syntax = \"proto\(syntax)\";\n"

@@ -1,8 +1,8 @@
 import Foundation
-import ProtobufSchemas
-import SchemaCore
+import MartletProtobufSchemas
+import MartletSchemaCore
+import MartletTextFormats
 import Testing
-import TextFormats
 
 struct TextTests {
     struct Generated: Decodable {

@@ -1,9 +1,9 @@
-import Bytes
-import LogStorage
-import Metadata
+import MartletBytes
+import MartletLogStorage
+import MartletMetadata
 import Testing
 
-@testable import RemoteStorage
+@testable import MartletRemoteStorage
 
 /// A clock that moves only when a test says so.
 final class ManualEnvironment: RemoteEnvironment {

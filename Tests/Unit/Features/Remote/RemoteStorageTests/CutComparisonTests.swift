@@ -1,8 +1,8 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 import Testing
 
-@testable import RemoteStorage
+@testable import MartletRemoteStorage
 
 /// A point is complete only if the bucket has each partition exactly as it was at the cut.
 @Suite struct CutComparisonTests {

@@ -1,10 +1,10 @@
-import Bytes
-import Metadata
-import ObjectStorage
-import TestSupport
+import MartletBytes
+import MartletMetadata
+import MartletObjectStorage
+import MartletTestSupport
 import Testing
 
-@testable import RemoteStorage
+@testable import MartletRemoteStorage
 
 /// The objects in a bucket outlive the version that wrote them.
 @Suite struct FormatTests {

@@ -1,8 +1,8 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 import Testing
 
-@testable import RemoteStorage
+@testable import MartletRemoteStorage
 
 @Suite struct ManifestTests {
     private var manifest = Manifest(entries: [Samples.entry(0..<10), Samples.entry(10..<20), Samples.entry(20..<30)])

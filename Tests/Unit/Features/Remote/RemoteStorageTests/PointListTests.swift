@@ -1,7 +1,7 @@
-import Metadata
+import MartletMetadata
 import Testing
 
-@testable import RemoteStorage
+@testable import MartletRemoteStorage
 
 /// The window is 100 ms, and the time is 1,000.
 @Suite struct PointListTests {

@@ -1,7 +1,7 @@
-import Bytes
-import Metadata
+import MartletBytes
+import MartletMetadata
 
-@testable import RemoteStorage
+@testable import MartletRemoteStorage
 
 enum Samples {
     static let storeID = StoreID(0xA)

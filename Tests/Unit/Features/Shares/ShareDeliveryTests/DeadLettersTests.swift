@@ -1,8 +1,8 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Records
-import ShareDelivery
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRecords
+import MartletShareDelivery
 import Testing
 
 struct DeadLettersTests {

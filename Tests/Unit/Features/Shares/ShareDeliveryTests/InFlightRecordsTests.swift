@@ -1,8 +1,8 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import ShareDelivery
-import TestSupport
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletShareDelivery
+import MartletTestSupport
 import Testing
 
 /// A partition whose log has batches of equal length.

@@ -1,7 +1,7 @@
-import Bytes
-import KafkaMessages
-import ShareDelivery
-import TestSupport
+import MartletBytes
+import MartletKafkaMessages
+import MartletShareDelivery
+import MartletTestSupport
 import Testing
 
 /// A log that is written as the epoch of each of its records.

@@ -1,8 +1,8 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import ShareDelivery
-import TestSupport
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletShareDelivery
+import MartletTestSupport
 import Testing
 
 /// Generated messages are not `Equatable`, so effects are compared as text.

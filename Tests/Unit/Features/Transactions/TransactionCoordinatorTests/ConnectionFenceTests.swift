@@ -1,7 +1,7 @@
-import Bytes
-import Coordination
+import MartletBytes
+import MartletCoordination
+import MartletTransactionCoordinator
 import Testing
-import TransactionCoordinator
 
 @Suite struct ConnectionFenceTests {
     private let producer = ProducerIDAndEpoch(id: 1, epoch: 0)

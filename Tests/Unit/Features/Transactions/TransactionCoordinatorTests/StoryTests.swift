@@ -1,8 +1,8 @@
 import Foundation
-import KafkaProtocol
+import MartletKafkaProtocol
+import MartletTransactionCoordinator
+import MartletTranscripts
 import Testing
-import TransactionCoordinator
-import Transcripts
 
 @Suite struct TransactionStoryTests {
     /// The error codes with which Kafka's coordinator responds to each request in each state, whoever sends it.

@@ -1,9 +1,9 @@
-import Bytes
-import Coordination
-import KafkaProtocol
-import Transcripts
+import MartletBytes
+import MartletCoordination
+import MartletKafkaProtocol
+import MartletTranscripts
 
-@testable import TransactionCoordinator
+@testable import MartletTransactionCoordinator
 
 /// Stories about the transactional id `t`. A producer sends the id and epoch that it was told last, unless the story
 /// says `as=ID/EPOCH`. Of all topics only `orders` and `payments` exist.

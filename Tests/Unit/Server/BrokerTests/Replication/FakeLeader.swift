@@ -1,8 +1,8 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Runtime
-import ScriptedLinks
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletRuntime
+import MartletScriptedLinks
 
 /// A leader that serves followers from logs in memory, with sessions and long polls as Kafka has them.
 final class FakeLeader: ScriptedBroker {

@@ -1,11 +1,11 @@
-import Bytes
-import KafkaProtocol
-import Runtime
-import ScriptedLinks
+import MartletBytes
+import MartletKafkaProtocol
+import MartletRuntime
+import MartletScriptedLinks
 
-@testable import Broker
-@testable import BrokerCore
-@testable import Partitions
+@testable import MartletBroker
+@testable import MartletBrokerCore
+@testable import MartletPartitions
 
 /// One record of a fake log, which is also its form on the wire: there are no batches.
 struct FakeRecord: Equatable {

@@ -1,11 +1,11 @@
-import Bytes
-import KafkaProtocol
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletRuntime
 import Testing
 
-@testable import Broker
-@testable import BrokerCore
-@testable import Partitions
+@testable import MartletBroker
+@testable import MartletBrokerCore
+@testable import MartletPartitions
 
 @Suite struct FetchPlanTests {
     /// A plan with the positions of its partitions and a clock.

@@ -1,12 +1,12 @@
-import Bytes
-import KafkaConnections
-import Metadata
-import Runtime
-import ScriptedLinks
+import MartletBytes
+import MartletKafkaConnections
+import MartletMetadata
+import MartletRuntime
+import MartletScriptedLinks
 import Testing
 
-@testable import Broker
-@testable import BrokerCore
+@testable import MartletBroker
+@testable import MartletBrokerCore
 
 /// Leaders change, cut their logs, forget sessions and vanish, disks get stuck, records are damaged. In the end the logs are equal.
 @Suite struct FollowerModelTests {

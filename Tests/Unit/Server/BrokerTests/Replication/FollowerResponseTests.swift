@@ -1,8 +1,8 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Runtime
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
 import Testing
 
 /// The responses of brokers about a partition that they do not lead. The values are those of Apache Kafka 4.3.

@@ -1,10 +1,10 @@
-import Bytes
-import KafkaProtocol
-import Partitions
-import Replication
+import MartletBytes
+import MartletKafkaProtocol
+import MartletPartitions
+import MartletReplication
 import Testing
 
-@testable import BrokerCore
+@testable import MartletBrokerCore
 
 struct FollowerSessionTests {
     private final class SilentPartition: PartitionPublisher {

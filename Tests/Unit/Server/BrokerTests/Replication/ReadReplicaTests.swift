@@ -1,7 +1,7 @@
-import Bytes
-import KafkaProtocol
-import Metadata
-import Runtime
+import MartletBytes
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
 import Testing
 
 /// Consumers read from a replica in their rack (KIP-392). Brokers 1 and 3 are in rack a, 2 in b, 4 in c.

@@ -1,17 +1,17 @@
-import Bytes
-import Controller
-import KafkaConnections
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Records
-import Runtime
+import MartletController
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRecords
+import MartletRuntime
 import Testing
 
-@testable import Broker
-@testable import BrokerCore
-@testable import ControlPlane
-@testable import Partitions
+@testable import MartletBroker
+@testable import MartletBrokerCore
+@testable import MartletControlPlane
+@testable import MartletPartitions
 
 /// A follower that replicates from a real broker.
 @Suite struct RealLeaderTests {

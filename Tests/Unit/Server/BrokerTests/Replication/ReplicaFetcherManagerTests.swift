@@ -1,13 +1,13 @@
-import Bytes
-import KafkaConnections
-import KafkaProtocol
-import Metadata
-import Runtime
-import ScriptedLinks
+import MartletBytes
+import MartletKafkaConnections
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
+import MartletScriptedLinks
 import Testing
 
-@testable import Broker
-@testable import BrokerCore
+@testable import MartletBroker
+@testable import MartletBrokerCore
 
 /// Whole followers against leaders in memory, over a loop without sockets.
 @Suite struct ReplicaFetcherManagerTests {

@@ -1,17 +1,17 @@
-import Bytes
-import Files
-import KafkaConnections
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletConfiguration
-import Metadata
-import Runtime
-import SimulatedDisk
-import Simulator
+import MartletFiles
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
+import MartletSimulatedDisk
+import MartletSimulator
 import Synchronization
 import Testing
 
-@testable import Broker
+@testable import MartletBroker
 
 /// Three brokers that share an etcd, and a producer that waits for all in-sync replicas.
 @Suite struct ReplicatedProduceTests {

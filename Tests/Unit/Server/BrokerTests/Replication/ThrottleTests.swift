@@ -1,8 +1,8 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Runtime
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletRuntime
 import Testing
 
 /// Throttles of replication (KIP-73): a new replica fetches records no faster than they allow.

@@ -1,9 +1,9 @@
-import Bytes
-import Files
-import LogStorage
-import Records
-import SimulatedDisk
-import Simulator
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletSimulatedDisk
+import MartletSimulator
 import Testing
 
 /// What a partition had before its files were damaged.

@@ -1,9 +1,9 @@
-import Bytes
-import Files
-import LogStorage
-import SimulatedDisk
-import Simulator
-import TestSupport
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletSimulatedDisk
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// What says whose a directory is, cut at every length and changed in every bit: it is read right, or it is not believed.

@@ -1,9 +1,9 @@
-import Files
-import LogStorage
-import Records
-import SimulatedDisk
-import Simulator
-import TestSupport
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletSimulatedDisk
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// Bits flipped in a batch's last offset, by which readers find their way: the records of that batch are said to be lost,

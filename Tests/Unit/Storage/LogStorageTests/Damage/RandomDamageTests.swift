@@ -1,8 +1,8 @@
-import Bytes
-import Files
-import LogStorage
-import Simulator
-import TestSupport
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// Random flips of single bits over all files of a log directory.

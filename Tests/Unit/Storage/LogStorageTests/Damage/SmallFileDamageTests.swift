@@ -1,8 +1,8 @@
-import Bytes
-import Files
-import LogStorage
-import Simulator
-import TestSupport
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// Every small file of a partition and of its log directory, cut at every length and changed in every bit (or at some

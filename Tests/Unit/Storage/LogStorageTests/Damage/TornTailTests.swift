@@ -1,10 +1,10 @@
-import Bytes
-import Files
-import LogStorage
-import Records
-import SimulatedDisk
-import Simulator
-import TestSupport
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletRecords
+import MartletSimulatedDisk
+import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// A log whose end a power loss tore: at every byte of its last batches (or at some, see `DamageSampler`), with nothing or

@@ -1,4 +1,4 @@
-@testable import MessageGenerator
+@testable import MartletMessageGenerator
 
 /// A message as bytes, made from the notation alone: it shares no code with what the generator writes.
 struct Sample {

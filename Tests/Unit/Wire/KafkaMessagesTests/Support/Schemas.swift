@@ -1,9 +1,9 @@
 import Foundation
-import KafkaProtocol
-import MessageCodecs
-import TestSupport
+import MartletKafkaProtocol
+import MartletMessageCodecs
+import MartletTestSupport
 
-@testable import MessageGenerator
+@testable import MartletMessageGenerator
 
 enum Schemas {
     static let testFolder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()

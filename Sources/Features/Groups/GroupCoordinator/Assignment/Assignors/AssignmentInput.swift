@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 import MartletCollections
 
 /// The input of an assignor, which is a pure function: it returns a target for each member id. Each partition of a

@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Gives each member a range of each topic's partitions. Topics with equally many partitions and the same subscribers
 /// get the same ranges, so partitions with the same number go to the same member. Earlier targets do not matter.

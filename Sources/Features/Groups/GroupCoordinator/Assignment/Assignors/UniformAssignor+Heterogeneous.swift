@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// For members with different subscriptions. Each partition without a member goes to the subscriber that has the
 /// fewest. Then single partitions move between members as long as that makes their numbers more equal.

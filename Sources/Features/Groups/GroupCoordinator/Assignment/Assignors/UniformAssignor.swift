@@ -1,4 +1,4 @@
-import Bytes
+import MartletBytes
 
 /// Gives members as equal numbers of partitions as their subscriptions allow. Other partitions stay with their members.
 enum UniformAssignor {

@@ -1,6 +1,6 @@
-import Bytes
-import KafkaMessages
-import Metadata
+import MartletBytes
+import MartletKafkaMessages
+import MartletMetadata
 
 /// Assignments in the format of classic consumers. The broker reads and writes them where it takes over from a group's
 /// leader, or hands over to one.

@@ -1,9 +1,9 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
-import Metadata
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// Handles the requests of members of a consumer group that use the classic protocol. The broker acts as their leader:
 /// JoinGroup returns the member's epoch, and SyncGroup its partitions, both without waiting for other members.

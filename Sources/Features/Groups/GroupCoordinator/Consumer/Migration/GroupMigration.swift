@@ -1,9 +1,9 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
+import MartletBytes
 import MartletCollections
-import Metadata
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
 
 /// Changes the kind of a group. A classic group becomes a consumer group when a member of the consumer protocol joins;
 /// the other members go on with the classic protocol. It becomes a classic group again when the last such member leaves.

@@ -1,6 +1,6 @@
-import KafkaProtocol
+import MartletKafkaProtocol
+import MartletTranscripts
 import Testing
-import Transcripts
 
 /// The stories show every state, and every response that Kafka gives in it.
 @Suite struct CoverageTests {

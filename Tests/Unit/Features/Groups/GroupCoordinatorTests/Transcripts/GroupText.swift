@@ -1,9 +1,9 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Transcripts
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletTranscripts
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// The responses and the records of groups as text.
 enum GroupText {

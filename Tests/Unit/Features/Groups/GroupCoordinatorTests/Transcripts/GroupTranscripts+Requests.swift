@@ -1,7 +1,7 @@
-import Bytes
-import KafkaMessages
-import KafkaProtocol
-import Transcripts
+import MartletBytes
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletTranscripts
 
 /// The requests that the lines of a story stand for.
 extension GroupTranscripts {

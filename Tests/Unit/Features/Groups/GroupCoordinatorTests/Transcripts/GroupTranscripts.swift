@@ -1,11 +1,11 @@
-import Bytes
-import Coordination
-import KafkaMessages
-import KafkaProtocol
-import Metadata
-import Transcripts
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletTranscripts
 
-@testable import GroupCoordinator
+@testable import MartletGroupCoordinator
 
 /// Stories about groups. Clients behave correctly unless the story says otherwise: they send the member id, generation
 /// and protocol that they were told, and join again with the protocols and timeouts of last time.

@@ -1,4 +1,4 @@
-import KafkaProtocol
+import MartletKafkaProtocol
 
 /// A response of Apache Kafka about groups and offsets, and the story that shows it.
 struct ResponseRow: Sendable {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Transcripts
+@testable import MartletTranscripts
 
 /// The errors of the story player, and its report of differences.
 @Suite struct PlayerTests {

@@ -1,6 +1,6 @@
 import Foundation
+import MartletTranscripts
 import Testing
-import Transcripts
 
 /// Playing the stories in Stories/ gives the responses that are written there.
 @Suite struct TranscriptTests {

@@ -1,0 +1,212 @@
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
+
+/// What a cluster's brokers can do, by a name such as `metadata.version`.
+public struct ClusterFeature: Sendable, Equatable {
+    public let name: String
+    /// What the cluster has agreed on; nil where the feature is off.
+    public let level: Int16?
+    /// What the broker that was asked can do; nil where it does not know the feature.
+    public let supported: ClosedRange<Int16>?
+}
+
+/// A directory of a broker's partitions.
+public struct DescribedLogDirectory: Sendable {
+    public let path: String
+    /// Why it is out of use; nil while it works.
+    public let error: ErrorCode?
+    public let partitionCount: Int
+    /// Those of them that are on their way here from another directory.
+    public let arrivingCount: Int
+    /// Bytes that the partitions take.
+    public let size: Int64
+    /// Bytes of the file system that holds the directory, and those left; nil from brokers that do not report it.
+    public let space: (total: Int64, usable: Int64)?
+    /// Where reads have met damage on the disk: offsets whose records are lost. Kafka's brokers do not report it.
+    public var corruptOffsets: [(partition: TopicPartition, offsets: ClosedRange<Int64>)] = []
+    /// Partitions that compaction leaves alone for damage. Kafka's brokers do not report it.
+    public var uncleanable: [TopicPartition] = []
+    var topics: [DescribeLogDirsResponse.DescribeLogDirsTopic] = []
+
+    /// Bytes of each partition, without those that are on their way here from another directory. Computed on each access.
+    public var sizes: [TopicPartition: Int64] {
+        topics.reduce(into: [:]) { sizes, topic in
+            for row in topic.partitions where !row.isFutureKey {
+                sizes[TopicPartition(topic: topic.name, partition: row.partitionIndex)] = row.partitionSize
+            }
+        }
+    }
+}
+
+/// What the clock of a cluster's controller showed.
+public struct ControllerTime: Sendable, Equatable {
+    public let controller: Int32
+    /// Milliseconds since 1970.
+    public let time: Int64
+}
+
+/// A problem that a broker of Martlet has with the etcd of its cluster.
+public enum EtcdProblem: String, Sendable, CaseIterable {
+    case unavailable = "etcd:unavailable"
+    case nearlyFull = "etcd:nearly_full"
+    case full = "etcd:full"
+    /// The broker does not follow the metadata any more.
+    case notFollowed = "etcd:not_followed"
+}
+
+/// Describes the brokers, their features and their log directories.
+public struct ClusterAdmin {
+    package let client: Client
+
+    /// Asks a broker for its problems with etcd. Kafka's brokers have none.
+    public func etcdProblems(of broker: Int32, completion: @escaping (Result<[EtcdProblem], ClientError>) -> Void) {
+        client.send(
+            DescribeQuorumRequest.ofMetadata, to: .node(broker),
+            completion: { result in
+                completion(
+                    result.map { response in
+                        (response.errorMessage ?? "").split(separator: " ").compactMap {
+                            EtcdProblem(rawValue: String($0))
+                        }
+                    })
+            })
+    }
+
+    /// Requests the time on the controller's clock, at some moment between request and response; nil from brokers that do
+    /// not report it (before Kafka 3.3).
+    public func controllerTime(completion: @escaping (Result<ControllerTime?, ClientError>) -> Void) {
+        client.send(DescribeQuorumRequest.ofMetadata, refusal: { $0.errorCode }) { result in
+            completion(
+                result.map { response in
+                    guard let row = response.topics.first?.partitions.first, row.errorCode == .none else { return nil }
+                    // The leader is caught up with itself when it responds.
+                    let leader = row.currentVoters.first { $0.replicaId == row.leaderId }
+                    guard let leader, leader.lastCaughtUpTimestamp > 0 else { return nil }
+                    return ControllerTime(controller: row.leaderId, time: leader.lastCaughtUpTimestamp)
+                })
+        }
+    }
+
+    /// Asks a broker of Martlet for the offset of the newest record in its metadata.
+    ///
+    /// - Parameter timeout: for all attempts together.
+    public func metadataOffset(
+        of broker: Int32, timeout: Interval, completion: @escaping (Result<Int64, ClientError>) -> Void
+    ) {
+        client.send(
+            DescribeQuorumRequest.ofMetadata, to: .node(broker), timeout: timeout,
+            refusal: { $0.errorCode }
+        ) {
+            result in
+            completion(
+                result.flatMap { response -> Result<Int64, ClientError> in
+                    guard let row = response.topics.first?.partitions.first, row.errorCode == .none,
+                        row.highWatermark > 0
+                    else { return .failure(.leftOut("the metadata log")) }
+                    return .success(row.highWatermark - 1)
+                })
+        }
+    }
+
+    /// The `metadataOffset` of each of these brokers that responds within three seconds.
+    func metadataOffsets(
+        of brokers: ArraySlice<Int32>, known: [Int32: Int64] = [:], completion: @escaping ([Int32: Int64]) -> Void
+    ) {
+        guard let broker = brokers.first else { return completion(known) }
+        metadataOffset(of: broker, timeout: .seconds(3)) { result in
+            var known = known
+            known[broker] = try? result.get()
+            metadataOffsets(of: brokers.dropFirst(), known: known, completion: completion)
+        }
+    }
+
+    /// Asks a broker for features, sorted by name; there are none from brokers that do not report it.
+    public func describeFeatures(completion: @escaping (Result<[ClusterFeature], ClientError>) -> Void) {
+        var request = ApiVersionsRequest()
+        request.clientSoftwareName = "martlet"
+        request.clientSoftwareVersion = "1"
+        client.send(request, refusal: { $0.errorCode }) { result in
+            completion(
+                result.flatMap { response -> Result<[ClusterFeature], ClientError> in
+                    guard response.errorCode == .none else {
+                        return .failure(ClientError(response.errorCode, doing: "requesting features"))
+                    }
+                    return .success(ClusterFeature.all(in: response))
+                })
+        }
+    }
+
+    /// Describes the log directories of one broker.
+    ///
+    /// - Parameter timeout: for all attempts together; nil is the configuration's `callTimeout`.
+    public func describeLogDirectories(
+        of broker: Int32, timeout: Interval? = nil,
+        completion: @escaping (Result<[DescribedLogDirectory], ClientError>) -> Void
+    ) {
+        var request = DescribeLogDirsRequest()
+        request.topics = nil
+        client.send(request, to: .node(broker), timeout: timeout, refusal: { $0.errorCode }) {
+            result in
+            completion(
+                result.flatMap { response -> Result<[DescribedLogDirectory], ClientError> in
+                    guard response.errorCode == .none else {
+                        let what = "describing the log directories of broker \(broker)"
+                        return .failure(ClientError(response.errorCode, doing: what))
+                    }
+                    return .success(response.results.map(DescribedLogDirectory.init))
+                })
+        }
+    }
+}
+
+extension DescribeQuorumRequest {
+    fileprivate static var ofMetadata: DescribeQuorumRequest {
+        var partition = DescribeQuorumRequest.PartitionData()
+        partition.partitionIndex = 0
+        var topic = DescribeQuorumRequest.TopicData()
+        topic.topicName = "__cluster_metadata"
+        topic.partitions = [partition]
+        var request = DescribeQuorumRequest()
+        request.topics = [topic]
+        return request
+    }
+}
+
+extension ClusterFeature {
+    fileprivate static func all(in response: ApiVersionsResponse) -> [ClusterFeature] {
+        let levels = Dictionary(
+            response.finalizedFeatures.map { ($0.name, $0.maxVersionLevel) }, uniquingKeysWith: { first, _ in first })
+        let supported = Dictionary(
+            response.supportedFeatures.compactMap { feature in
+                feature.minVersion <= feature.maxVersion ? (feature.name, feature.minVersion...feature.maxVersion) : nil
+            }, uniquingKeysWith: { first, _ in first })
+        return Set(levels.keys).union(supported.keys).sorted().map {
+            ClusterFeature(name: $0, level: levels[$0], supported: supported[$0])
+        }
+    }
+}
+
+extension DescribedLogDirectory {
+    fileprivate init(_ result: DescribeLogDirsResponse.DescribeLogDirsResult) {
+        path = result.logDir
+        error = result.errorCode == .none ? nil : result.errorCode
+        let partitions = result.topics.flatMap(\.partitions)
+        partitionCount = partitions.count
+        arrivingCount = partitions.count { $0.isFutureKey }
+        size = partitions.reduce(0) { $0 &+ $1.partitionSize }
+        space = result.totalBytes >= 0 ? (result.totalBytes, result.usableBytes) : nil
+        topics = result.topics
+        for topic in result.topics {
+            for partition in topic.partitions where partition.isUncleanable || !partition.corruptOffsets.isEmpty {
+                let id = TopicPartition(topic: topic.name, partition: partition.partitionIndex)
+                if partition.isUncleanable { uncleanable.append(id) }
+                corruptOffsets += partition.corruptOffsets.filter { $0.first <= $0.last }.map {
+                    (partition: id, offsets: $0.first...$0.last)
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,127 @@
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
+
+/// Consecutive records of a partition, written like `jobs-0@17` or `jobs-0@17-42`.
+package struct RecordRange: Equatable, CustomStringConvertible, Sendable {
+    package let partition: TopicPartition
+    package let offsets: ClosedRange<Int64>
+
+    package init(partition: TopicPartition, offsets: ClosedRange<Int64>) {
+        self.partition = partition
+        self.offsets = offsets
+    }
+
+    /// Returns nil unless the text has one of the two forms.
+    package init?(_ text: String) {
+        let parts = text.split(separator: "@", omittingEmptySubsequences: false)
+        guard parts.count == 2, let dash = parts[0].lastIndex(of: "-"), dash > parts[0].startIndex else { return nil }
+        guard let index = Int32(parts[0][dash...].dropFirst()) else { return nil }
+        let bounds = parts[1].split(separator: "-", omittingEmptySubsequences: false)
+        guard bounds.count <= 2, let first = Int64(bounds[0]), let last = Int64(bounds[bounds.count - 1]) else {
+            return nil
+        }
+        guard first <= last, last < .max else { return nil }
+        partition = TopicPartition(topic: String(parts[0][..<dash]), partition: index)
+        offsets = first...last
+    }
+
+    package var description: String {
+        let first = "\(partition)@\(offsets.lowerBound)"
+        return offsets.lowerBound == offsets.upperBound ? first : "\(first)-\(offsets.upperBound)"
+    }
+}
+
+extension GroupAdmin {
+    /// So many blocked keys of a group are read for a report, in the order of `BlockedKey.isListed(before:)`.
+    package static let maximumShownKeys = 20
+    /// So many bytes of each are kept.
+    private static let maximumKeyBytes = 200
+
+    /// Has a share group skip or get again one record. It needs READ on the group and on the topic.
+    ///
+    /// - Parameter completion: fails with INVALID_RECORD_STATE if the group does not read the partition, if a record to
+    ///   deliver again is not in the log, or if a record to skip blocks no key.
+    package func resolve(
+        recordAt offset: Int64, of partition: TopicPartition, in group: String, by action: DeadRecordAction,
+        completion: @escaping AdminCompletion<Void>
+    ) {
+        let measured = orFail(completion) { (logs: OffsetRanges) in
+            guard action == .skip || logs[partition]?.contains(offset) == true else {
+                return completion(.failure(ClientError(.broker(.invalidRecordState), "the log has no such record")))
+            }
+            let topicID = client.metadata.topics[partition.topic]?.id ?? .zero
+            let key = PartitionKey(topicID: topicID, partition: partition.partition)
+            let member = SessionlessMember(client: client, group: group)
+            member.acknowledge([offset: .resolution(action)], in: key) { errors in
+                guard let error = errors[offset] else { return completion(.success(())) }
+                guard action == .skip, error.code == .broker(.invalidRecordState) else {
+                    return completion(.failure(error))
+                }
+                let message = "it blocks no key; martlet group describe lists the records that do"
+                completion(.failure(ClientError(error.code, message)))
+            }
+        }
+        let described = orFail(completion) { (progress: [TopicPartition: ShareProgress]) in
+            // The leader would otherwise give the group a position in the partition.
+            guard progress[partition] != nil else {
+                let message = "there is no share group \(group) that reads \(partition)"
+                return completion(.failure(ClientError(.broker(.invalidRecordState), message)))
+            }
+            client.bounds(of: [partition], completion: measured)
+        }
+        progress(ofShareGroup: group, completion: described)
+    }
+
+    /// Adds the first blocked keys to the progress, from the records that block them. It leaves out what it cannot read.
+    func readBlockedKeys(
+        in shares: [TopicPartition: ShareProgress], completion: @escaping ([TopicPartition: ShareProgress]) -> Void
+    ) {
+        var wanted: [(partition: TopicPartition, index: Int, blocked: ShareProgress.BlockedKey)] = []
+        for (partition, progress) in shares.sorted(by: { $0.key < $1.key }) {
+            for (index, blocked) in (progress.details?.deferral?.blockedKeys ?? []).enumerated() {
+                wanted.append((partition, index, blocked))
+            }
+        }
+        wanted.sort { $0.blocked.isListed(before: $1.blocked) }
+        wanted = Array(wanted.prefix(Self.maximumShownKeys))
+        let keys = ResultCollector<[UInt8]?>(count: wanted.count) { [wanted] keys in
+            var shares = shares
+            for (place, key) in zip(wanted, keys) {
+                shares[place.partition]?.details?.deferral?.blockedKeys[place.index].key = key
+            }
+            completion(shares)
+        }
+        for (index, place) in wanted.enumerated() {
+            readKey(at: place.blocked.offset, of: place.partition) { keys.put($0, at: index) }
+        }
+    }
+
+    private func readKey(at offset: Int64, of partition: TopicPartition, completion: @escaping ([UInt8]?) -> Void) {
+        var key: [UInt8]?
+        // Its own completion keeps the reader alive.
+        var reader: RangeReader?
+        let timer = client.loop.schedule(after: client.configuration.callTimeout) { reader?.stop() }
+        reader = RangeReader(
+            [partition: offset..<offset + 1], client: client, isolationLevel: .readUncommitted, fetchBytes: 16 << 10
+        ) { record, _ in
+            key = record.key.map { Array($0.prefix(Self.maximumKeyBytes)) }
+            return true
+        } completion: { _ in
+            client.loop.cancel(timer)
+            reader = nil
+            completion(key)
+        }
+    }
+}
+
+extension ShareProgress.BlockedKey {
+    /// Dead records come first, since they need a person. Then come the keys with the most waiting records.
+    package func isListed(before other: Self) -> Bool {
+        if (reason == .dead) != (other.reason == .dead) { return reason == .dead }
+        return waiting > other.waiting
+    }
+}

@@ -1,0 +1,215 @@
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletTextFormats
+
+/// How far a share group is in one partition. Counts are of offsets.
+package struct ShareProgress: Equatable, Sendable {
+    package struct Lock: Equatable, Sendable {
+        package let member: String
+        package let offsets: ClosedRange<Int64>
+    }
+
+    /// A key whose records wait for one of them, in a group with an order.
+    package struct BlockedKey: Equatable, Sendable {
+        /// The record that blocks the key.
+        package let offset: Int64
+        package let reason: BlockedKeyReason
+        /// How many records wait behind it.
+        package let waiting: Int64
+        /// Brokers know only a key's hash. `GroupAdmin.report` reads some of the keys, if the user may.
+        package var key: [UInt8]?
+    }
+
+    /// The records that wait for their time, or for their turn in their key.
+    package struct Deferral: Equatable, Sendable {
+        package let scheduled: Int64
+        /// In milliseconds since 1970; nil if nothing is scheduled.
+        package let nextDueTime: Int64?
+        /// The first record that waits for a worker.
+        let lagStart: Int64
+        package let blockedKeyCount: Int
+        /// All with a dead record, and then some of the others.
+        package var blockedKeys: [BlockedKey]
+    }
+
+    /// What only Martlet reports.
+    package struct Details: Equatable, Sendable {
+        package let locks: [Lock]
+        /// They were released, and wait for another delivery.
+        package let retrying: Int64
+        /// They wait for their dead letters.
+        package let dying: Int64
+        /// All that were ever rejected or delivered too often.
+        package let dead: Int64
+        /// Why dead letters cannot be written.
+        package let problem: String?
+        /// By how many offsets the group went back since its last reset, because the log had lost records.
+        package let rewound: Int64
+        /// The log has deleted them before they were finished, since the group's last reset.
+        package let deleted: Int64
+        /// Why a group with an order or with delays cannot go on.
+        package let deliveryProblem: String?
+        package var deferral: Deferral?
+
+        package var inFlight: Int64 { locks.sum { $0.offsets.upperBound &- $0.offsets.lowerBound &+ 1 } }
+    }
+
+    /// No unfinished record comes before it.
+    package let start: Int64
+    /// All unfinished records, apart from scheduled ones; nil if that is not known.
+    let lag: Int64?
+    package var details: Details?
+
+    /// The records that were never delivered.
+    package var waiting: Int64? {
+        details.flatMap { details in lag.map { $0 &- details.inFlight &- details.retrying &- details.dying } }
+    }
+}
+
+extension ShareProgress: JSONRepresentable {
+    package var json: JSON {
+        let locks = (details?.locks ?? []).map {
+            JSON(members: [
+                "member": .string($0.member), "first": .integer($0.offsets.lowerBound),
+                "last": .integer($0.offsets.upperBound),
+            ])
+        }
+        let deferral = details?.deferral
+        return JSON(members: [
+            "waiting": .nullable(waiting), "inFlight": .nullable(details?.inFlight),
+            "retrying": .nullable(details?.retrying), "dead": .nullable(details?.dead),
+            "pendingDeadLetters": .nullable(details?.dying), "problem": .nullable(details?.problem),
+            "rewound": .nullable(details?.rewound), "locks": .array(locks),
+            "deleted": .nullable(details?.deleted), "deliveryProblem": .nullable(details?.deliveryProblem),
+            "scheduled": .integer(deferral?.scheduled ?? 0), "nextDueTime": .nullable(deferral?.nextDueTime),
+            "blockedKeyCount": .integer(deferral?.blockedKeyCount ?? 0),
+            "blockedKeys": .array(deferral?.blockedKeys.map(\.json) ?? []),
+        ])
+    }
+}
+
+extension ShareProgress.BlockedKey: JSONRepresentable {
+    package var json: JSON {
+        let text = key.map { String(decoding: $0, as: UTF8.self) }
+        return JSON(members: [
+            "offset": .integer(offset), "reason": .string("\(reason)"), "waiting": .integer(waiting),
+            "key": .nullable(text),
+        ])
+    }
+}
+
+extension GroupAdmin {
+    /// Of the partitions in which the group has a position.
+    package func progress(
+        ofShareGroup group: String, completion: @escaping AdminCompletion<[TopicPartition: ShareProgress]>
+    ) {
+        let request = DescribeShareGroupOffsetsRequest([group], includesDetails: true)
+        client.sendToCoordinator(
+            of: .group(group), request, refusal: { $0.groups.first?.errorCode ?? .none }
+        ) { result in
+            completion(
+                result.flatMap { response in
+                    guard let row = response.groups.first else { return .failure(.leftOut(group)) }
+                    return row.errorCode == .none
+                        ? .success(row.progress)
+                        : .failure(
+                            ClientError(
+                                row.errorCode, row.errorMessage, doing: "reading the offsets of share group \(group)"))
+                })
+        }
+    }
+
+    /// The committed offsets, or the start offsets of a share group.
+    func positions(
+        of group: String, isShared: Bool, completion: @escaping AdminCompletion<[TopicPartition: GroupOffset]>
+    ) {
+        guard isShared else { return client.committedOffsets(of: group, completion: completion) }
+        progress(ofShareGroup: group) { completion($0.map { $0.mapValues { GroupOffset(offset: $0.start) } }) }
+    }
+
+    /// For a group without members. -1 deletes a position.
+    func setStartOffsets(
+        of group: String, to offsets: [TopicPartition: Int64],
+        completion: @escaping AdminCompletion<[TopicPartition: Result<Void, ClientError>]>
+    ) {
+        var request = AlterShareGroupOffsetsRequest()
+        request.groupId = group
+        request.topics = Dictionary(grouping: offsets, by: \.key.topic).map { name, entries in
+            var topic = AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic()
+            topic.topicName = name
+            topic.partitions = entries.map {
+                var row = AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestPartition()
+                (row.partitionIndex, row.startOffset) = ($0.key.partition, $0.value)
+                return row
+            }
+            return topic
+        }
+        let what = "setting offsets of share group \(group)"
+        let received = orFail(completion) { (response: AlterShareGroupOffsetsResponse) in
+            guard response.errorCode == .none else {
+                return completion(.failure(ClientError(response.errorCode, response.errorMessage, doing: what)))
+            }
+            let codes = response.responses.flatMap { topic in
+                topic.partitions.map {
+                    (TopicPartition(topic: topic.topicName, partition: $0.partitionIndex), $0.errorCode)
+                }
+            }
+            completion(
+                .success(
+                    Dictionary(codes) { $1 }.mapValues {
+                        $0 == .none ? .success(()) : .failure(ClientError($0, doing: what))
+                    }))
+        }
+        client.sendToCoordinator(
+            of: .group(group), request, refusal: { $0.errorCode }, completion: received)
+    }
+}
+
+extension DescribeShareGroupOffsetsRequest {
+    init(_ names: [String], includesDetails: Bool) {
+        self.init()
+        includeDetails = includesDetails
+        groups = names.map {
+            var row = DescribeShareGroupOffsetsRequestGroup()
+            (row.groupId, row.topics) = ($0, nil)
+            return row
+        }
+    }
+}
+
+extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup {
+    var progress: [TopicPartition: ShareProgress] {
+        var found: [TopicPartition: ShareProgress] = [:]
+        for topic in topics {
+            for row in topic.partitions where row.errorCode == .none && row.startOffset >= 0 {
+                let details = row.details.map {
+                    ShareProgress.Details(
+                        locks: $0.holders.map {
+                            .init(member: $0.memberId, offsets: $0.firstOffset...max($0.firstOffset, $0.lastOffset))
+                        },
+                        retrying: $0.retryCount, dying: $0.archivingCount, dead: $0.deadCount,
+                        problem: $0.deadLetterProblem, rewound: $0.rewoundCount, deleted: $0.deletedCount,
+                        deliveryProblem: $0.deliveryProblem, deferral: $0.deferral.map(ShareProgress.Deferral.init))
+                }
+                found[TopicPartition(topic: topic.topicName, partition: row.partitionIndex)] = ShareProgress(
+                    start: row.startOffset, lag: row.lag < 0 ? nil : row.lag, details: details)
+            }
+        }
+        return found
+    }
+}
+
+extension ShareProgress.Deferral {
+    fileprivate init(_ described: DescribeShareGroupOffsetsResponse.Deferral) {
+        scheduled = described.scheduledCount
+        nextDueTime = described.nextDueTime < 0 ? nil : described.nextDueTime
+        lagStart = described.lagStartOffset
+        blockedKeyCount = Int(described.blockedKeyCount)
+        blockedKeys = described.blockedKeys.compactMap { row in
+            guard let reason = BlockedKeyReason(rawValue: row.reason), 0..<Int64.max ~= row.offset else { return nil }
+            return ShareProgress.BlockedKey(offset: row.offset, reason: reason, waiting: row.waitingCount)
+        }
+    }
+}

@@ -1,0 +1,144 @@
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
+
+/// Lists, describes and deletes groups, and changes their offsets.
+public struct GroupAdmin {
+    package let client: Client
+
+    /// Lists the groups of all brokers, sorted by name. It fails if a broker does.
+    public func list(completion: @escaping (Result<[ListedGroup], ClientError>) -> Void) {
+        list(waitsForBrokers: true) {
+            completion($0.flatMap { $0.problems.first.map(Result.failure) ?? .success($0.items) })
+        }
+    }
+
+    /// Lists the groups of the brokers that respond to the first attempt.
+    package func listAvailable(completion: @escaping AdminCompletion<PartialList<ListedGroup>>) {
+        list(waitsForBrokers: false, completion: completion)
+    }
+
+    private func list(waitsForBrokers: Bool, completion: @escaping AdminCompletion<PartialList<ListedGroup>>) {
+        let found = orFail(completion) { [weak client] (cluster: ClusterMetadata) in
+            let results = ResultCollector<Result<[ListedGroup], ClientError>>(count: cluster.brokers.count) {
+                let parts = PartialList($0)
+                completion(
+                    .success(
+                        PartialList(items: parts.items.joined().sorted { $0.name < $1.name }, problems: parts.problems))
+                )
+            }
+            for (place, node) in cluster.brokers.keys.sorted().enumerated() {
+                client?.admin.groups.list(at: node, waits: waitsForBrokers) { results.put($0, at: place) }
+            }
+        }
+        client.describeCluster(topics: [], completion: found)
+    }
+
+    private func list(at node: Int32, waits: Bool, completion: @escaping AdminCompletion<[ListedGroup]>) {
+        let received = orFail(completion) { [weak client] (response: ListGroupsResponse) in
+            if !waits, let client, response.errorCode == .coordinatorLoadInProgress {
+                return client.admin.groups.list(at: node, waits: true, completion: completion)
+            }
+            guard response.errorCode == .none else {
+                return completion(
+                    .failure(ClientError(response.errorCode, doing: "listing the groups of broker \(node)")))
+            }
+            completion(.success(response.groups.map { ListedGroup($0, coordinator: node) }))
+        }
+        if waits {
+            client.send(ListGroupsRequest(), to: .node(node), refusal: { $0.errorCode }) {
+                received($0)
+            }
+        } else {
+            client.attempt(ListGroupsRequest(), to: .node(node), timeout: .seconds(5)) { received($0) }
+        }
+    }
+
+    /// Deletes a group without members, and its offsets.
+    public func delete(_ name: String, completion: @escaping (Result<Void, ClientError>) -> Void) {
+        var request = DeleteGroupsRequest()
+        request.groupsNames = [name]
+        client.sendToCoordinator(
+            of: .group(name), request, refusal: { $0.results.first?.errorCode ?? .none }
+        ) { result in
+            completion(
+                result.flatMap { response in
+                    guard let row = response.results.first else { return .failure(.leftOut(name)) }
+                    guard row.errorCode == .none else {
+                        return .failure(ClientError(row.errorCode, doing: "deleting group \(name)"))
+                    }
+                    return .success(())
+                })
+        }
+    }
+
+    /// Sets offsets of a group that nobody is in.
+    ///
+    /// - Parameter completion: is given a response for each partition.
+    public func setOffsets(
+        of group: String, to offsets: [TopicPartition: GroupOffset],
+        completion: @escaping (Result<[TopicPartition: Result<Void, ClientError>], ClientError>) -> Void
+    ) {
+        var request = OffsetCommitRequest(offsets)
+        request.groupId = group
+        client.sendToCoordinator(
+            of: .group(group), request, versions: OffsetCommitRequest.byName,
+            refusal: { $0.firstRetriable }, completion: { completion($0.map { $0.outcomes(of: group) }) })
+    }
+
+    /// Deletes committed offsets of a group.
+    ///
+    /// - Parameter completion: is given a response for each partition.
+    public func deleteOffsets(
+        of group: String, in partitions: [TopicPartition],
+        completion: @escaping (Result<[TopicPartition: Result<Void, ClientError>], ClientError>) -> Void
+    ) {
+        var request = OffsetDeleteRequest()
+        request.groupId = group
+        request.topics = partitions.byTopic.map { topic, partitions in
+            var row = OffsetDeleteRequest.OffsetDeleteRequestTopic()
+            row.name = topic
+            row.partitions = partitions.map {
+                var partition = OffsetDeleteRequest.OffsetDeleteRequestPartition()
+                partition.partitionIndex = $0
+                return partition
+            }
+            return row
+        }
+        client.sendToCoordinator(of: .group(group), request, refusal: { $0.errorCode }) { result in
+            completion(
+                result.flatMap { response in
+                    guard response.errorCode == .none else {
+                        return .failure(
+                            ClientError(response.errorCode, doing: "deleting offsets of group \(group)"))
+                    }
+                    var outcomes: [TopicPartition: Result<Void, ClientError>] = [:]
+                    for topic in response.topics {
+                        for row in topic.partitions {
+                            let partition = TopicPartition(topic: topic.name, partition: row.partitionIndex)
+                            outcomes[partition] =
+                                row.errorCode == .none
+                                ? .success(())
+                                : .failure(ClientError(row.errorCode, doing: "deleting the offset of \(partition)"))
+                        }
+                    }
+                    return .success(outcomes)
+                })
+        }
+    }
+}
+
+extension ListedGroup {
+    fileprivate init(_ row: ListGroupsResponse.ListedGroup, coordinator: Int32) {
+        self.coordinator = coordinator
+        name = row.groupId
+        protocolType = row.protocolType
+        state = row.groupState.isEmpty ? nil : row.groupState
+        type = row.groupType.isEmpty ? nil : row.groupType
+    }
+}
+
+/// An address without the slash that Kafka puts before it.
+func shownHost(_ text: String) -> String { text.hasPrefix("/") ? String(text.dropFirst()) : text }

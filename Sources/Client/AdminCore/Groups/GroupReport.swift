@@ -1,0 +1,221 @@
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletPlainText
+import MartletTextFormats
+
+/// The state of a group: its members, and how far it has read each partition.
+package struct GroupReport: Equatable {
+    /// A partition for which the group has committed an offset, or that is assigned to a member.
+    package struct Row: Equatable {
+        package let partition: TopicPartition
+        /// The committed offset; nil if there is none.
+        package let committed: GroupOffset?
+        /// The first offset of the log. Only known for partitions without a committed offset.
+        package let start: Int64?
+        /// The offset that the next record gets; nil if unknown, for example because the topic was deleted.
+        package let end: Int64?
+        /// The timestamp of the oldest unread record, in milliseconds since 1970; nil if there is none, or if it is
+        /// unknown.
+        let oldestUnread: Int64?
+        package let member: GroupDescription.Member?
+        /// In a share group, whose start offset takes the place of the committed one.
+        package var share: ShareProgress?
+
+        /// The number of unread records; nil if unknown. Below 0 if the committed offset is beyond the log's end,
+        /// because the topic was deleted and created again.
+        package var lag: Int64? {
+            guard share == nil, let committed, let end else { return share?.lag }
+            let (lag, overflow) = end.subtractingReportingOverflow(committed.offset)
+            return overflow ? nil : lag
+        }
+
+        /// The number of records in the log of a partition without a committed offset. How many of them the member
+        /// reads depends on its `auto.offset.reset`, which brokers do not know.
+        package var uncommitted: Int64? {
+            guard committed == nil, let start, let end else { return nil }
+            let (count, overflow) = end.subtractingReportingOverflow(start)
+            return overflow ? nil : max(0, count)
+        }
+
+        /// The age of the oldest unread record in milliseconds; 0 if there is none, nil if unknown.
+        package func lagMilliseconds(now: Int64) -> Int64? {
+            guard let lag else { return nil }
+            guard lag > 0 else { return 0 }
+            return oldestUnread.map { max(0, now - $0) }
+        }
+    }
+
+    package let description: GroupDescription
+    /// Ordered by topic and partition.
+    package let rows: [Row]
+    /// The other partitions of the group's topics that have records. They have neither a committed offset nor a member.
+    package let unassigned: [Row]
+    /// The errors for partitions whose end is unknown.
+    package let unknownEnds: [TopicPartition: ClientError]
+    /// The time of the report, in milliseconds since 1970.
+    package let now: Int64
+
+    init(
+        _ description: GroupDescription, committed: [TopicPartition: GroupOffset],
+        starts: [TopicPartition: Int64], ends: [TopicPartition: Result<Int64, ClientError>],
+        oldestUnread: [TopicPartition: Int64], shares: [TopicPartition: ShareProgress] = [:], now: Int64
+    ) {
+        self.description = description
+        unknownEnds = ends.compactMapValues { if case .failure(let error) = $0 { error } else { nil } }
+        self.now = now
+        var readers: [TopicPartition: GroupDescription.Member] = [:]
+        for member in description.members {
+            for partition in member.assignment { readers[partition] = member }
+        }
+        func row(for partition: TopicPartition) -> Row {
+            Row(
+                partition: partition, committed: committed[partition], start: starts[partition],
+                end: try? ends[partition]?.get(), oldestUnread: oldestUnread[partition],
+                member: description.kind == .share ? nil : readers[partition], share: shares[partition])
+        }
+        let own = Set(committed.keys).union(readers.keys)
+        rows = own.sorted().map(row)
+        unassigned = Set(ends.keys).subtracting(own).sorted().map(row).filter { ($0.uncommitted ?? 0) > 0 }
+    }
+
+    /// The number of unread records in all partitions whose lag is known.
+    package var lag: Int64 {
+        rows.reduce(0) { sum, row in
+            let (sum, overflow) = sum.addingReportingOverflow(max(0, row.lag ?? 0))
+            return overflow ? .max : sum
+        }
+    }
+
+    /// The number of records in partitions without a committed offset, assigned or not, as far as known.
+    package var uncommitted: Int64 {
+        (rows + unassigned).reduce(0) { sum, row in
+            let (sum, overflow) = sum.addingReportingOverflow(row.uncommitted ?? 0)
+            return overflow ? .max : sum
+        }
+    }
+
+    /// Error messages about partitions whose end is unknown, one for each kind of error.
+    package var problems: [String] {
+        var byCode: [(code: ClientError.Code, partitions: [TopicPartition])] = []
+        for partition in unknownEnds.keys.sorted() {
+            guard let code = unknownEnds[partition]?.code else { continue }
+            if let index = byCode.firstIndex(where: { $0.code == code }) {
+                byCode[index].partitions.append(partition)
+            } else {
+                byCode.append((code, [partition]))
+            }
+        }
+        return byCode.compactMap { _, partitions in
+            guard let first = partitions.first, let error = unknownEnds[first] else { return nil }
+            let others = partitions.count > 1 ? " and \(counted(partitions.count - 1, "other partition"))" : ""
+            return "group \(description.name.printable): the end of \(first)\(others) is not known: \(error)"
+        }
+    }
+
+    /// The age of the oldest unread record in all partitions, in milliseconds; nil if unknown.
+    package var lagMilliseconds: Int64? { rows.compactMap { $0.lagMilliseconds(now: now) }.max() }
+}
+
+extension GroupAdmin {
+    /// Gathers what the report about a group is computed from.
+    package func report(on group: String, completion: @escaping AdminCompletion<GroupReport>) {
+        let described = orFail(completion) { (description: GroupDescription) in
+            guard description.protocolType != GroupLock.protocolType else {
+                return measure(description, [:]) { completion(.success($0)) }
+            }
+            guard description.kind != .share else {
+                let found = orFail(completion) { (shares: [TopicPartition: ShareProgress]) in
+                    let starts = shares.mapValues { GroupOffset(offset: $0.start) }
+                    readBlockedKeys(in: shares) { shares in
+                        measure(description, starts, shares) { completion(.success($0)) }
+                    }
+                }
+                return progress(ofShareGroup: group, completion: found)
+            }
+            client.committedOffsets(
+                of: group, completion: orFail(completion) { measure(description, $0) { completion(.success($0)) } })
+        }
+        describe(group, completion: described)
+    }
+
+    private func measure(
+        _ description: GroupDescription, _ committed: [TopicPartition: GroupOffset],
+        _ shares: [TopicPartition: ShareProgress] = [:],
+        completion: @escaping (GroupReport) -> Void
+    ) {
+        let assigned = Set(description.members.flatMap(\.assignment))
+        listEnds(inTopicsOf: assigned.union(committed.keys)) { ends in
+            let reachable = ends.compactMapValues { try? $0.get() }.keys
+            listOffsets(.earliest, Set(reachable).subtracting(committed.keys)) { starts in
+                var oldest = committed.mapValues(\.offset)
+                for (partition, progress) in shares {
+                    if let deferral = progress.details?.deferral { oldest[partition] = deferral.lagStart }
+                }
+                let unread = oldest.filter { $0.value < (try? ends[$0.key]?.get()) ?? .min }
+                recordTimes(at: unread) { times in
+                    completion(
+                        GroupReport(
+                            description, committed: committed, starts: starts.compactMapValues { try? $0.get() },
+                            ends: ends, oldestUnread: times, shares: shares, now: client.loop.wallClockMs))
+                }
+            }
+        }
+    }
+
+    /// Looks up the high watermarks of the partitions, and of all other partitions of their topics.
+    private func listEnds(
+        inTopicsOf partitions: Set<TopicPartition>,
+        completion: @escaping ([TopicPartition: Result<Int64, ClientError>]) -> Void
+    ) {
+        client.describeCluster(topics: Set(partitions.map(\.topic)).sorted()) { result in
+            switch result {
+            case .success(let cluster):
+                listOffsets(.latest, partitions.union(cluster.allPartitions), completion: completion)
+            case .failure(let error):
+                completion(Dictionary(uniqueKeysWithValues: partitions.map { ($0, .failure(error)) }))
+            }
+        }
+    }
+
+    private func listOffsets(
+        _ position: StartPosition, _ partitions: Set<TopicPartition>,
+        completion: @escaping ([TopicPartition: Result<Int64, ClientError>]) -> Void
+    ) {
+        let wanted = Dictionary(uniqueKeysWithValues: partitions.map { ($0, position) })
+        client.listOffsets(wanted, waitsForPartitions: false) { results in
+            completion(results.mapValues { $0.map(\.offset) })
+        }
+    }
+}
+
+extension GroupReport: JSONRepresentable {
+    package var json: JSON {
+        let group = description
+        func encode(_ row: Row) -> JSON {
+            JSON(members: [
+                "topic": .string(row.partition.topic), "partition": .integer(row.partition.partition),
+                "committed": .nullable(row.committed?.offset), "end": .nullable(row.end), "lag": .nullable(row.lag),
+                "uncommitted": .nullable(row.uncommitted), "lagSeconds": seconds(row.lagMilliseconds(now: now)),
+                "member": .nullable(row.member?.id), "metadata": .nullable(row.committed?.metadata),
+                "share": row.share?.json,
+            ])
+        }
+        return JSON(members: [
+            "group": .string(group.name), "state": .string(group.state), "type": .string(group.kind.rawValue),
+            "protocolType": .string(group.protocolType), "assignor": .string(group.assignor),
+            "epoch": .nullable(group.epoch), "coordinator": .integer(group.coordinator), "lag": .integer(lag),
+            "lagSeconds": seconds(lagMilliseconds), "uncommitted": .integer(uncommitted),
+            "members": .array(group.members.map(\.json)), "partitions": .array(rows.map(encode)),
+            "unassigned": unassigned.isEmpty ? nil : .array(unassigned.map(encode)),
+            "problems": unknownEnds.isEmpty ? nil : .strings(problems),
+        ])
+    }
+}
+
+/// Milliseconds as seconds with three decimals.
+private func seconds(_ milliseconds: Int64?) -> JSON {
+    guard let milliseconds else { return .null }
+    let fraction = "\(milliseconds % 1_000 + 1_000)".dropFirst()
+    return .number("\(milliseconds / 1_000).\(fraction)")
+}

@@ -1,0 +1,221 @@
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletTextFormats
+
+/// The position to which a group's offsets are moved.
+package enum OffsetTarget: Equatable {
+    case earliest
+    case latest
+    /// The group's present offset, or the end of the partition if it has none.
+    case current
+    case offset(Int64)
+    /// This many records from the group's present offset; backwards if the number is negative.
+    case shift(Int64)
+    /// The first record at or after this time, in milliseconds since 1970.
+    case time(Int64)
+    /// The offsets in a file.
+    case listed([TopicPartition: Int64])
+}
+
+/// The offsets of a partition that determine where a group's offset can be moved.
+package struct OffsetBounds: Equatable {
+    package let committed: Int64?
+    package let earliest: Int64
+    package let latest: Int64
+    /// The offset that was found for a time.
+    var atTime: Int64?
+}
+
+/// Why an offset cannot be moved.
+package enum OffsetPlanError: Error, Equatable, CustomStringConvertible {
+    /// The members would overwrite the new offsets.
+    case groupInUse(GroupDescription)
+    case nothingToShift(TopicPartition)
+    /// No partitions are named, and the group has no offsets.
+    case noOffsets(group: String)
+    /// The target is a list without offsets.
+    case emptyList(group: String)
+    case unknownPartition(TopicPartition)
+
+    package var description: String {
+        switch self {
+        case .groupInUse(let group): "group \(group.name) is in use"
+        case .nothingToShift(let partition): "the group has no offset in \(partition) that could be shifted"
+        case .noOffsets(let group): "group \(group) has no offsets"
+        case .emptyList(let group): "the file has no line for group \(group)"
+        case .unknownPartition(let partition): "topic \(partition.topic) has no partition \(partition.partition)"
+        }
+    }
+}
+
+/// The change of a group's offset in one partition.
+package struct OffsetMove: Equatable {
+    package let partition: TopicPartition
+    package let from: Int64?
+    package let to: Int64
+    /// The requested offset, if it is outside of the log. `to` is then the nearer end of the log.
+    var wanted: Int64?
+
+    /// Tells that the requested offset is outside of the log; nil if it is inside.
+    package var note: String? {
+        wanted.map { "\($0) is \($0 < to ? "before the start" : "past the end") of the log" }
+    }
+}
+
+extension OffsetMove {
+    package init(_ partition: TopicPartition, to offset: Int64) {
+        self.init(partition: partition, from: nil, to: offset)
+    }
+}
+
+extension OffsetTarget {
+    /// Returns the new offset in a partition. An offset outside of the log is replaced by its nearer end.
+    func destination(_ partition: TopicPartition, _ bounds: OffsetBounds) throws(OffsetPlanError) -> Int64 {
+        let wanted = try wanted(partition, bounds)
+        return self == .current ? wanted : bounds.clamp(wanted)
+    }
+
+    private func wanted(_ partition: TopicPartition, _ bounds: OffsetBounds) throws(OffsetPlanError) -> Int64 {
+        switch self {
+        case .earliest: return bounds.earliest
+        case .latest: return bounds.latest
+        case .current: return bounds.committed ?? bounds.latest
+        case .offset(let offset): return offset
+        case .shift(let distance):
+            guard let committed = bounds.committed else { throw .nothingToShift(partition) }
+            let (sum, overflow) = committed.addingReportingOverflow(distance)
+            return overflow ? (distance < 0 ? .min : .max) : sum
+        case .time: return bounds.atTime ?? bounds.latest
+        case .listed(let offsets): return offsets[partition] ?? bounds.committed ?? bounds.latest
+        }
+    }
+
+    /// The changes in several partitions, ordered by partition.
+    package func plan(_ bounds: [TopicPartition: OffsetBounds]) throws(OffsetPlanError) -> [OffsetMove] {
+        var moves: [OffsetMove] = []
+        for (partition, known) in bounds.sorted(by: { $0.key < $1.key }) {
+            let (wanted, to) = (try wanted(partition, known), try destination(partition, known))
+            moves.append(
+                OffsetMove(
+                    partition: partition, from: known.committed, to: to, wanted: wanted == to ? nil : wanted))
+        }
+        return moves
+    }
+}
+
+extension OffsetBounds {
+    fileprivate func clamp(_ offset: Int64) -> Int64 { min(max(offset, earliest), max(latest, earliest)) }
+}
+
+extension OffsetMove: JSONRepresentable {
+    package var json: JSON {
+        JSON(members: [
+            "topic": .string(partition.topic), "partition": .integer(partition.partition), "from": .nullable(from),
+            "to": .integer(to), "wanted": wanted.map { .integer($0) },
+        ])
+    }
+}
+
+extension GroupAdmin {
+    package typealias OffsetPlan = Result<[OffsetMove], OffsetPlanError>
+
+    /// Computes new offsets for a group, and changes nothing.
+    ///
+    /// - Parameters:
+    ///   - topics: if empty, all partitions for which the group or the target has an offset.
+    ///   - onMissingGroup: is called first if there is no such group. Setting the offsets creates it.
+    package func planReset(
+        of group: String, in topics: [PartitionSelection], to target: OffsetTarget,
+        onMissingGroup: @escaping () -> Void, completion: @escaping AdminCompletion<OffsetPlan>
+    ) {
+        describe(group) { result in
+            switch result {
+            case .failure(let error) where error.code == .broker(.groupIdNotFound): onMissingGroup()
+            case .failure(let error): return completion(.failure(error))
+            case .success(let found):
+                guard found.members.isEmpty else { return completion(.success(.failure(.groupInUse(found)))) }
+            }
+            plan(group, isShared: (try? result.get().kind) == .share, in: topics, to: target, completion: completion)
+        }
+    }
+
+    /// Sets the offsets that `planReset` has computed.
+    ///
+    /// - Parameter completion: is given the error of each partition whose offset may not be set, in the order of the moves.
+    package func reset(
+        _ group: String, by moves: [OffsetMove], completion: @escaping AdminCompletion<[ClientError]>
+    ) {
+        let offsets = Dictionary(uniqueKeysWithValues: moves.map { ($0.partition, GroupOffset(offset: $0.to)) })
+        let committed = orFail(completion) { (outcomes: [TopicPartition: Result<Void, ClientError>]) in
+            let errors = moves.compactMap { move -> ClientError? in
+                switch outcomes[move.partition] {
+                case .success?: nil
+                case .failure(let error)?: error
+                case nil: .leftOut(move.partition.description)
+                }
+            }
+            completion(.success(errors))
+        }
+        describe(group) {
+            guard (try? $0.get().kind) == .share else {
+                return setOffsets(of: group, to: offsets, completion: committed)
+            }
+            setStartOffsets(of: group, to: offsets.mapValues(\.offset), completion: committed)
+        }
+    }
+
+    private func plan(
+        _ group: String, isShared: Bool, in topics: [PartitionSelection], to target: OffsetTarget,
+        completion: @escaping AdminCompletion<OffsetPlan>
+    ) {
+        let fetched = orFail(completion) { (committed: [TopicPartition: GroupOffset]) in
+            var given = topics.isEmpty ? committed.keys.sorted() : nil
+            if case .listed(let offsets) = target {
+                guard !offsets.isEmpty else { return completion(.success(.failure(.emptyList(group: group)))) }
+                given = offsets.keys.sorted()
+            }
+            let names = Set(given?.map(\.topic) ?? topics.map(\.topic)).sorted()
+            guard !names.isEmpty else { return completion(.success(.failure(.noOffsets(group: group)))) }
+            let found = orFail(completion) { [given] (cluster: ClusterMetadata) in
+                for name in names where cluster.topics[name] == nil {
+                    let code = cluster.topicErrors[name] ?? .unknownServerError
+                    return completion(.failure(ClientError(code, doing: "finding topic \(name)")))
+                }
+                let existing = cluster.allPartitions
+                let wanted = given ?? topics.flatMap { $0.namedPartitions ?? $0.chosen(from: existing) }
+                if let missing = wanted.first(where: { !existing.contains($0) }) {
+                    return completion(.success(.failure(.unknownPartition(missing))))
+                }
+                plan(Set(wanted), from: committed, to: target, completion: completion)
+            }
+            client.describeCluster(topics: names, completion: found)
+        }
+        positions(of: group, isShared: isShared, completion: fetched)
+    }
+
+    private func plan(
+        _ partitions: Set<TopicPartition>, from committed: [TopicPartition: GroupOffset], to target: OffsetTarget,
+        completion: @escaping AdminCompletion<OffsetPlan>
+    ) {
+        typealias Offsets = [TopicPartition: Int64]
+        func look(up position: StartPosition, onSuccess: @escaping (Offsets) -> Void) {
+            client.admin.topics.offsets(of: partitions, at: position, completion: orFail(completion, onSuccess))
+        }
+        func finish(_ earliest: Offsets, _ latest: Offsets, _ atTime: Offsets) {
+            var bounds: [TopicPartition: OffsetBounds] = [:]
+            for (partition, start) in earliest {
+                bounds[partition] = OffsetBounds(
+                    committed: committed[partition]?.offset, earliest: start, latest: latest[partition] ?? start,
+                    atTime: atTime[partition])
+            }
+            completion(.success(Result { () throws(OffsetPlanError) in try target.plan(bounds) }))
+        }
+        look(up: .earliest) { earliest in
+            look(up: .latest) { latest in
+                guard case .time(let time) = target else { return finish(earliest, latest, [:]) }
+                look(up: .timestamp(time)) { finish(earliest, latest, $0) }
+            }
+        }
+    }
+}

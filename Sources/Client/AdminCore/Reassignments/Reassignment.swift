@@ -1,0 +1,196 @@
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletRuntime
+
+/// Lets the brokers carry out a plan, and follows them until all new replicas are in sync.
+package final class Reassignment {
+    package enum Event {
+        /// A step has failed for a partition, a topic or a broker. The others go on.
+        case failed(ClientError)
+        /// What keeps partitions from arriving at present; both may be empty.
+        case waiting(deadBrokers: [Int32], leaderless: [TopicPartition])
+        case progress(moved: Int, total: Int, copiedBytes: Int64, totalBytes: Int64)
+    }
+
+    package enum Outcome {
+        /// The brokers have accepted no move.
+        case refused
+        /// These partitions did not arrive: somebody has cancelled their move, or has moved them elsewhere.
+        case diverted([TopicPartition])
+        case arrived(count: Int, hadFailures: Bool)
+    }
+
+    private static let pollInterval = Interval.seconds(1)
+
+    /// Further partitions that get their preferred leaders.
+    package let elections: [TopicPartition]
+    /// The partitions that were moving already and, after `start`, those of the plan.
+    package private(set) var followed: [TopicPartition: [Int32]] = [:]
+    /// Whether there are `progress` events, for which the brokers are asked for sizes every second.
+    package var measuresProgress = false
+
+    private let client: Client
+    private let plan: ReassignmentPlan
+    /// How many bytes per second each broker replicates at most; nil for no limit.
+    private let bytesPerSecond: Int64?
+    /// Removes the limit.
+    private var unlimiting: [ReassignmentThrottle.Change] = []
+    /// Bytes that have to be replicated, by broker and partition.
+    private var transfers: [Int32: [TopicPartition: Int64]] = [:]
+    private var hasFailed = false
+    private var report: (Event) -> Void = { _ in }
+    private var completion: AdminCompletion<Outcome> = { _ in }
+
+    /// - Parameters:
+    ///   - electsAll: whether all partitions get their preferred leaders, and not only those that move.
+    ///   - follows: whether a partition that is moving already is waited for.
+    package init(
+        _ plan: ReassignmentPlan, client: Client, bytesPerSecond: Int64?, electsAll: Bool,
+        follows: (TopicPartition) -> Bool
+    ) {
+        (self.plan, self.client, self.bytesPerSecond) = (plan, client, bytesPerSecond)
+        elections = electsAll ? plan.after.partitionsWithOtherLeader : []
+        for (partition, state) in plan.after.partitions where state.isMoving && follows(partition) {
+            followed[partition] = state.replicas
+        }
+    }
+
+    /// Whether the brokers have a limit that this reassignment has set.
+    package var isThrottled: Bool { !unlimiting.isEmpty }
+
+    package func start(report: @escaping (Event) -> Void, completion: @escaping AdminCompletion<Outcome>) {
+        (self.report, self.completion) = (report, completion)
+        let moves = plan.moves
+        for move in moves { followed[move.partition] = move.to }
+        for (partition, replicas) in followed {
+            guard let state = plan.before.partitions[partition] else { continue }
+            for replica in replicas where !state.inSync.contains(replica) {
+                transfers[replica, default: [:]][partition] = state.size
+            }
+        }
+        limit { self.request(moves) }
+    }
+
+    /// Limits how fast the brokers replicate, if that is wanted.
+    private func limit(onSuccess: @escaping () -> Void) {
+        guard let bytesPerSecond, !transfers.isEmpty else { return onSuccess() }
+        let transferred = Set(transfers.values.flatMap(\.keys)).compactMap { partition in
+            plan.before.partitions[partition].map { state in
+                let targets = transfers.filter { $0.value[partition] != nil }.keys.sorted()
+                return (partition, ReassignmentThrottle.Transfer(sources: state.inSync.sorted(), targets: targets))
+            }
+        }
+        let limiting = ReassignmentThrottle.set(
+            bytesPerSecond, for: Dictionary(uniqueKeysWithValues: transferred),
+            running: Set(plan.before.active.map(\.id)))
+        unlimiting = ReassignmentThrottle.undo(limiting)
+        client.admin.settings.apply(limiting[...]) { errors in
+            guard let error = errors.first else { return onSuccess() }
+            self.unlimit { self.completion(.failure(error)) }
+        }
+    }
+
+    private func unlimit(completion: @escaping () -> Void) {
+        let changes = unlimiting
+        unlimiting = []
+        client.admin.settings.apply(changes[...]) { errors in
+            for error in errors { self.fail(error) }
+            completion()
+        }
+    }
+
+    private func request(_ moves: [ReassignmentPlan.Move]) {
+        guard !moves.isEmpty else { return poll() }
+        let targets = Dictionary(uniqueKeysWithValues: moves.map { ($0.partition, Optional($0.to)) })
+        client.admin.reassignments.alter(
+            targets,
+            completion: orFail(completion) { outcomes in
+                for (partition, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
+                    guard case .failure(let error) = outcome else { continue }
+                    self.fail(error)
+                    self.followed[partition] = nil
+                }
+                self.poll()
+            })
+    }
+
+    private func fail(_ error: ClientError) {
+        hasFailed = true
+        report(.failed(error))
+    }
+
+    // MARK: Following the brokers
+
+    private func poll() {
+        client.admin.reassignments.list { result in
+            switch result {
+            case .failure(let error) where !error.isRetriable: self.completion(.failure(error))
+            case .success(let moving) where self.followed.keys.allSatisfy({ moving[$0] == nil }):
+                self.unlimit { self.elect() }
+            case .success(let moving): self.reportObstacles(moving) { self.reportProgress(moving) }
+            case .failure: self.pollAgain()
+            }
+        }
+    }
+
+    private func pollAgain() { _ = client.loop.schedule(after: Reassignment.pollInterval) { self.poll() } }
+
+    private func reportObstacles(_ moving: [TopicPartition: OngoingReassignment], completion: @escaping () -> Void) {
+        let waiting = followed.filter { moving[$0.key] != nil }
+        client.describeCluster(topics: Set(waiting.keys.map(\.topic)).sorted()) { result in
+            guard case .success(let cluster) = result else { return completion() }
+            let dead = Set(waiting.values.joined()).filter { cluster.brokers[$0] == nil }
+            let offline = waiting.keys.filter { cluster.partition($0)?.leader == nil }
+            self.report(.waiting(deadBrokers: dead.sorted(), leaderless: offline.sorted()))
+            completion()
+        }
+    }
+
+    private func reportProgress(_ moving: [TopicPartition: OngoingReassignment]) {
+        guard measuresProgress, !transfers.isEmpty else { return pollAgain() }
+        client.admin.cluster.replicaSizes(of: transfers.keys.sorted()[...]) { sizes in
+            var (transferred, total): (Int64, Int64) = (0, 0)
+            for (broker, partitions) in self.transfers {
+                for (partition, size) in partitions {
+                    total += size
+                    transferred += moving[partition] == nil ? size : min(sizes[broker]?[partition] ?? 0, size)
+                }
+            }
+            let done = self.followed.keys.count { moving[$0] == nil }
+            self.report(.progress(moved: done, total: self.followed.count, copiedBytes: transferred, totalBytes: total))
+            self.pollAgain()
+        }
+    }
+
+    // MARK: The end
+
+    /// Lets the preferred replicas lead.
+    private func elect() {
+        let partitions = Set(followed.keys).union(elections)
+        guard !partitions.isEmpty else { return completion(.success(.refused)) }
+        client.admin.reassignments.electPreferredLeaders(
+            of: partitions.sorted(),
+            completion: orFail(completion) { outcomes in
+                for (_, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
+                    if case .failure(let error) = outcome { self.fail(error) }
+                }
+                self.check(until: self.client.loop.now + .seconds(3))
+            })
+    }
+
+    /// - Parameter deadline: until then the broker that responds may just not know of the move yet.
+    private func check(until deadline: MonotonicTime) {
+        let found = orFail(completion) { [self] (cluster: ClusterMetadata) in
+            let elsewhere = followed.filter { partition, replicas in
+                cluster.partition(partition).map { $0.replicas != replicas } ?? false
+            }
+            if elsewhere.isEmpty {
+                return completion(.success(.arrived(count: followed.count, hadFailures: hasFailed)))
+            }
+            guard client.loop.now < deadline else { return completion(.success(.diverted(elsewhere.keys.sorted()))) }
+            _ = client.loop.schedule(after: Reassignment.pollInterval) { self.check(until: deadline) }
+        }
+        client.describeCluster(topics: Set(followed.keys.map(\.topic)).sorted(), completion: found)
+    }
+}

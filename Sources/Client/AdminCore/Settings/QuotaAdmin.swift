@@ -1,0 +1,125 @@
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletTextFormats
+
+/// A part of what a quota holds for. A user and a client id may stand together; an address stands alone.
+public enum QuotaEntityKind: String, Sendable, CaseIterable {
+    case user
+    case clientId = "client-id"
+    case ip
+}
+
+/// Whom a quota holds for: names by kind, with nil for all that have no quota by their own name.
+public typealias QuotaEntity = [QuotaEntityKind: String?]
+
+/// What is set for one entity.
+public struct DescribedQuotas: Sendable, Equatable {
+    public let entity: QuotaEntity
+    /// By Kafka's keys: `producer_byte_rate`.
+    public let values: [String: Double]
+    /// By key: the clusters that a mirrored quota has come through, if they were requested.
+    package var origins: [String: String] = [:]
+}
+
+/// Reads and changes the quotas of clients.
+public struct QuotaAdmin {
+    package let client: Client
+
+    /// Describes the quotas of all entities that have the parts of `entity`, and perhaps others; of all, when it has none.
+    public func describe(
+        of entity: QuotaEntity, includesOrigins: Bool = false,
+        completion: @escaping (Result<[DescribedQuotas], ClientError>) -> Void
+    ) {
+        var request = DescribeClientQuotasRequest()
+        request.asksForOrigins = includesOrigins
+        request.components = entity.map { kind, name in
+            var component = DescribeClientQuotasRequest.ComponentData()
+            component.entityType = kind.rawValue
+            component.matchType = name == nil ? QuotaMatch.default : QuotaMatch.exact
+            component.match = name
+            return component
+        }
+        client.send(request, refusal: { $0.errorCode.retriedByAdministration }) { result in
+            completion(
+                result.flatMap { response -> Result<[DescribedQuotas], ClientError> in
+                    guard response.errorCode == .none else {
+                        let text = response.errorMessage.flatMap { $0.isEmpty ? nil : $0 }
+                        return .failure(ClientError(response.errorCode, text, doing: "describing quotas"))
+                    }
+                    return .success((response.entries ?? []).map(DescribedQuotas.init))
+                })
+        }
+    }
+
+    /// Changes quotas of one entity; a value of nil takes the quota away.
+    public func alter(
+        of entity: QuotaEntity, _ changes: [(key: String, value: Double?)],
+        completion: @escaping (Result<Void, ClientError>) -> Void
+    ) {
+        var entry = AlterClientQuotasRequest.EntryData()
+        entry.entity = entity.map { kind, name in
+            var part = AlterClientQuotasRequest.EntityData()
+            part.entityType = kind.rawValue
+            part.entityName = name
+            return part
+        }
+        entry.ops = changes.map { change in
+            var operation = AlterClientQuotasRequest.OpData()
+            operation.key = change.key
+            operation.value = change.value ?? 0
+            operation.remove = change.value == nil
+            return operation
+        }
+        var request = AlterClientQuotasRequest()
+        request.entries = [entry]
+        client.change(
+            request, subject: "the quotas", doing: "changing quotas",
+            outcome: { $0.entries.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
+    }
+}
+
+/// How DescribeClientQuotas compares names.
+private enum QuotaMatch {
+    static let exact: Int8 = 0
+    static let `default`: Int8 = 1
+}
+
+extension DescribedQuotas {
+    /// Parts of a kind that this client does not know are left out.
+    fileprivate init(_ entry: DescribeClientQuotasResponse.EntryData) {
+        var entity: QuotaEntity = [:]
+        for part in entry.entity {
+            if let kind = QuotaEntityKind(rawValue: part.entityType) {
+                entity.updateValue(part.entityName, forKey: kind)
+            }
+        }
+        self.entity = entity
+        values = Dictionary(entry.values.map { ($0.key, $0.value) }, uniquingKeysWith: { first, _ in first })
+        for row in entry.values where !row.origins.isEmpty { origins[row.key] = row.origins }
+    }
+}
+
+extension QuotaEntity {
+    package var json: JSON {
+        .object(
+            QuotaEntityKind.allCases.compactMap { kind in self[kind].map { JSON.Member(kind.rawValue, .nullable($0)) } }
+        )
+    }
+}
+
+extension DescribedQuotas: JSONRepresentable {
+    package var json: JSON {
+        let quotas = values.sorted { $0.key < $1.key }.map { key, value in
+            JSON.Member(key, value.isFinite ? .number(value.quotaText) : .null)
+        }
+        return JSON(members: [
+            "entity": entity.json, "quotas": .object(quotas),
+        ])
+    }
+}
+
+extension Double {
+    /// The number as text, without a point if it is whole.
+    package var quotaText: String { Int64(exactly: self).map { "\($0)" } ?? "\(self)" }
+}

@@ -1,0 +1,72 @@
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
+
+extension TopicAdmin {
+    /// Computes new log start offsets, and changes nothing. It fails if an offset is past the end of its log, as a mistyped
+    /// number would delete everything.
+    package func planTrim(
+        of selection: PartitionSelection, before position: @escaping (_ partition: Int32) -> StartPosition,
+        completion: @escaping AdminCompletion<[OffsetMove]>
+    ) {
+        func plan(
+            _ wanted: [TopicPartition: Result<ListedOffset, ClientError>], _ bounds: [TopicPartition: Range<Int64>]
+        )
+            throws(ClientError) -> [OffsetMove]
+        {
+            try bounds.sorted { $0.key < $1.key }.map { partition, range throws(ClientError) in
+                guard let offset = try wanted[partition]?.get().offset, offset <= range.upperBound else {
+                    throw ClientError(.broker(.offsetOutOfRange), "\(partition) ends at offset \(range.upperBound)")
+                }
+                return OffsetMove(partition: partition, from: range.lowerBound, to: max(offset, range.lowerBound))
+            }
+        }
+        let found = orFail(completion) { (partitions: [TopicPartition]) in
+            client.listOffsets(Dictionary(uniqueKeysWithValues: partitions.map { ($0, position($0.partition)) })) {
+                wanted in
+                client.bounds(of: partitions) { bounds in
+                    completion(Result { () throws(ClientError) in try plan(wanted, bounds.get()) })
+                }
+            }
+        }
+        find(selection, completion: found)
+    }
+
+    /// Deletes the records before the offsets of a plan (KIP-107). After a failure some partitions may be trimmed.
+    package func trim(by moves: [OffsetMove], completion: @escaping AdminCompletion<Void>) {
+        client.retrying(
+            round: { done in
+                let found = orFail(done) { (cluster: ClusterMetadata) in
+                    let byLeader = Dictionary(grouping: moves) { cluster.partition($0.partition)?.leader }
+                    client.changeEach(Array(byLeader.values), completion: done, deleteRecords)
+                }
+                client.describeCluster(topics: Set(moves.map(\.partition.topic)).sorted(), completion: found)
+            }, completion: completion)
+    }
+
+    /// - Parameter moves: of partitions with the same leader.
+    private func deleteRecords(_ moves: [OffsetMove], completion: @escaping AdminCompletion<Void>) {
+        var request = DeleteRecordsRequest()
+        request.timeoutMs = Int32(clamping: client.configuration.requestTimeout.milliseconds)
+        request.topics = Dictionary(grouping: moves, by: \.partition.topic).map { name, moves in
+            var topic = DeleteRecordsRequest.DeleteRecordsTopic()
+            topic.name = name
+            topic.partitions = moves.map {
+                var row = DeleteRecordsRequest.DeleteRecordsPartition()
+                (row.partitionIndex, row.offset) = ($0.partition.partition, $0.to)
+                return row
+            }
+            return topic
+        }
+        let first = moves[0].partition
+        client.change(request, to: .leader(first), subject: first.topic, doing: "trimming topic \(first.topic)") {
+            let code = $0.topics.flatMap(\.partitions).first { $0.errorCode != .none }?.errorCode ?? .none
+            let isCompacted = code == ErrorCode.policyViolation
+            return ChangeResult(code, isCompacted ? "its cleanup.policy does not include delete" : nil)
+        } completion: {
+            completion($0)
+        }
+    }
+}

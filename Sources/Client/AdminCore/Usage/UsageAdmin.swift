@@ -1,0 +1,35 @@
+import MartletKafkaClientCore
+import MartletKafkaMessages
+
+/// Sizes, rates and connections, which only Martlet's brokers report. With other brokers the calls fail with `unsupportedVersion`.
+package struct UsageAdmin {
+    package let client: Client
+
+    /// The open connections of all brokers; without permission to describe the cluster, the user's own.
+    ///
+    /// - Parameter topic: only those that write or read it.
+    package func clients(
+        of topic: String? = nil, withInternal: Bool = false,
+        completion: @escaping AdminCompletion<PartialList<ClientSummary>>
+    ) {
+        var request = DescribeUsageRequest()
+        (request.topics, request.includeClients) = ([], true)
+        let described = orFail(completion) { (usages: PartialList<BrokerUsage>) in
+            let clients = usages.items.flatMap { broker, usage in
+                usage.clients.map { ClientSummary(broker: broker, connection: $0) }
+            }.filter { (withInternal || !$0.isInternal) && topic.map($0.uses) != false }
+            completion(.success(PartialList(items: clients, problems: usages.problems)))
+        }
+        client.describeUsage(request, completion: described)
+    }
+
+    /// The brokers with their rates and disks, and the sums of all topics.
+    package func overview(completion: @escaping AdminCompletion<ClusterOverview>) {
+        var request = DescribeUsageRequest()
+        (request.topics, request.includeBroker) = (nil, true)
+        let found = orFail(completion) { (brokers: [RegisteredBroker]) in
+            client.describeUsage(request) { result in completion(result.map { ClusterOverview(brokers, $0) }) }
+        }
+        client.admin.cluster.describeBrokers(completion: found)
+    }
+}

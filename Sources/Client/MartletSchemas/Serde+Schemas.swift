@@ -1,0 +1,100 @@
+public import FoundationEssentials
+import MartletAvroSchemas
+public import MartletClient
+import MartletJSONSchemas
+import MartletRegistryProtocol
+import MartletSchemaCore
+import MartletTextFormats
+
+extension Serde where Value: Codable {
+    /// Avro in Confluent's framing, under the subject `TOPIC-key` or `TOPIC-value`. The module's overview has the table of types.
+    ///
+    /// Records are read by the schema that they name, with the defaults and aliases of `schema`.
+    ///
+    /// - Throws: `invalidArgument` if `schema` is not an Avro schema.
+    public static func avro(_: Value.Type, schema: String, registry: SchemaRegistryClient) throws -> Self {
+        let own = try parsed(schema, by: AvroSchema.init)
+        let (encoder, decoder) = (JSONEncoder.avro(), JSONDecoder.avro())
+        return Self { value, context in
+            let payload = try own.encode(codable: JSON(Array(encoder.encode(value))))
+            let id = try await registry.id(of: own.canonicalText, type: .avro, subject: context.subject)
+            return FramedPayload.prefix(id: id, messageIndexes: []) + payload
+        } decode: { bytes, context in
+            let (identifier, payload) = try context.unframe(bytes, as: .avro)
+            let writer = try await registry.avroSchema(identifier, subject: context.subject)
+            return try decoder.decode(
+                Value.self, from: Data(payload.withUnsafeBytes { try own.codable($0, writer: writer) }.serialized))
+        }
+    }
+
+    /// JSON in Confluent's framing, under the subject `TOPIC-key` or `TOPIC-value`. What is written is validated against `schema`.
+    ///
+    /// - Throws: `invalidArgument` if `schema` is not a JSON Schema.
+    public static func jsonSchema(
+        _: Value.Type, schema: String, registry: SchemaRegistryClient, encoder: JSONEncoder? = nil,
+        decoder: JSONDecoder? = nil
+    ) throws -> Self {
+        let own = try parsed(schema, by: JSONSchema.init)
+        let json = json(Value.self, encoder: encoder, decoder: decoder)
+        return Self { value, context in
+            let payload = try await json.encode(value, context: context) ?? []
+            try payload.withUnsafeBytes { try own.validate($0, messageIndexes: []) }
+            let id = try await registry.id(of: own.canonicalText, type: .json, subject: context.subject)
+            return FramedPayload.prefix(id: id, messageIndexes: []) + payload
+        } decode: { bytes, context in
+            try await json.decode(context.unframe(bytes, as: .json).payload, context: context)
+        }
+    }
+}
+
+extension Serde {
+    /// Protocol Buffers in Confluent's framing, under the subject `TOPIC-key` or `TOPIC-value`.
+    ///
+    /// The two closures connect it to your library of Protocol Buffers. The registry checks the schema at the first record.
+    /// Nothing checks the messages against it, unless the topic validates its records.
+    ///
+    /// - Parameters:
+    ///   - schema: the text of the `.proto` file. It may import only Google's and Confluent's well-known files.
+    ///   - messageIndexes: which message of the file it is. `[1, 0]` is the first one that is nested in the second.
+    ///   - registry: where the schema is registered.
+    ///   - encode: returns the wire format of a message.
+    ///   - decode: reads the wire format.
+    /// - Throws: `invalidArgument` if `messageIndexes` is empty, or has a negative number.
+    public static func protobuf(
+        schema: String, messageIndexes: [Int] = [0], registry: SchemaRegistryClient,
+        encode: @escaping @Sendable (Value) throws -> [UInt8], decode: @escaping @Sendable ([UInt8]) throws -> Value
+    ) throws -> Self {
+        try require(messageIndexes.min() ?? -1 >= 0, "messageIndexes needs at least one number, and no negative one")
+        return Self { value, context in
+            let payload = try encode(value)
+            let id = try await registry.id(of: schema, type: .protobuf, subject: context.subject)
+            return FramedPayload.prefix(id: id, messageIndexes: messageIndexes) + payload
+        } decode: { bytes, context in
+            try decode(context.unframe(bytes, as: .protobuf).payload)
+        }
+    }
+}
+
+private func parsed<Schema>(_ text: String, by parse: (String, [SchemaDependency]) throws -> Schema) throws(KafkaError)
+    -> Schema
+{
+    do { return try parse(text, []) } catch { throw KafkaError(.invalidArgument, "the schema is invalid: \(error)") }
+}
+
+extension SerdeContext {
+    private var part: RecordPart { isKey ? .key : .value }
+
+    fileprivate var subject: String { part.subject(ofTopic: topic) }
+
+    fileprivate func unframe(_ bytes: [UInt8], as type: SchemaType) throws -> (
+        identifier: SchemaIdentifier, payload: [UInt8]
+    ) {
+        let header = headers.last { $0.key == part.header }?.value
+        return try bytes.withUnsafeBytes { bytes in
+            try (header ?? []).withUnsafeBytes {
+                let framed = try FramedPayload(bytes, part, header: header == nil ? nil : $0)
+                return (framed.identifier, Array(try framed.contents(as: type).payload))
+            }
+        }
+    }
+}

@@ -1,0 +1,184 @@
+import MartletClient
+
+extension RecordStream {
+    /// Combines each pair of records that have the same key and are close in time. A result has the later of their times.
+    ///
+    /// The topics of both streams must have equally many partitions, and the same partitioner.
+    public func join<Other, Output>(
+        _ other: RecordStream<Key, Other>, in store: JoinStore<Key, Value, Other>,
+        _ combine: @escaping (Value, Other) async throws -> Output
+    ) -> RecordStream<Key, Output> {
+        join(other, in: store, combine: combine, leftAlone: nil, rightAlone: nil)
+    }
+
+    /// As the inner join of two streams. A record of this stream that finds no match is combined with nil, once the
+    /// stream time has passed its window and the grace period.
+    public func leftJoin<Other, Output>(
+        _ other: RecordStream<Key, Other>, in store: JoinStore<Key, Value, Other>,
+        _ combine: @escaping (Value, Other?) async throws -> Output
+    ) -> RecordStream<Key, Output> {
+        join(
+            other, in: store, combine: { try await combine($0, $1) }, leftAlone: { try await combine($0, nil) },
+            rightAlone: nil)
+    }
+
+    /// As the left join of two streams, for the records of both that find no match.
+    public func outerJoin<Other, Output>(
+        _ other: RecordStream<Key, Other>, in store: JoinStore<Key, Value, Other>,
+        _ combine: @escaping (Value?, Other?) async throws -> Output
+    ) -> RecordStream<Key, Output> {
+        join(
+            other, in: store, combine: { try await combine($0, $1) }, leftAlone: { try await combine($0, nil) },
+            rightAlone: { try await combine(nil, $0) })
+    }
+
+    private func join<Other, Output>(
+        _ other: RecordStream<Key, Other>, in store: JoinStore<Key, Value, Other>,
+        combine: @escaping (Value, Other) async throws -> Output,
+        leftAlone: ((Value) async throws -> Output)?, rightAlone: ((Other) async throws -> Output)?
+    ) -> RecordStream<Key, Output> {
+        plan.connect(source, other.source)
+        let output: RecordStream<Key, Output> = makeStream()
+        let window = JoinWindow(
+            within: plan.milliseconds(store.within, of: "the window of \(store.name)"),
+            grace: plan.milliseconds(store.grace, of: "the grace of \(store.name)"))
+        plan.require(window.retention > 0, "the window or the grace of \(store.name) must be at least 1 ms")
+        let left = JoinSide(
+            of: self, store: Store("\(store.name)-left", key: store.key, value: store.left), window: window,
+            output: output.node, alone: leftAlone)
+        let right = JoinSide(
+            of: other, store: Store("\(store.name)-right", key: store.key, value: store.right), window: window,
+            output: output.node, alone: rightAlone)
+        node.handlers.append { key, value, timestamp, task in
+            try await left.process(key, value, at: timestamp, in: task, other: right, combine: combine)
+        }
+        other.node.handlers.append { key, value, timestamp, task in
+            try await right.process(key, value, at: timestamp, in: task, other: left) { try await combine($1, $0) }
+        }
+        return output
+    }
+}
+
+/// The times of a join, in milliseconds. They follow Kafka Streams 4.3, also for late records.
+private struct JoinWindow {
+    let within: Int64
+    let grace: Int64
+
+    /// A record is kept until its own stream has moved on by this much.
+    var retention: Int64 { 2 * within + grace }
+    /// A stream's records are stored by key and by periods of this length, so a window touches at most three of them.
+    var period: Int64 { max(within, 1) }
+
+    func periodStarts(around timestamp: Int64) -> StrideThrough<Int64> {
+        stride(from: periodStart(of: max(0, timestamp - within)), through: timestamp + within, by: Int(period))
+    }
+
+    func periodStart(of timestamp: Int64) -> Int64 { timestamp / period * period }
+}
+
+/// One stream of a join.
+///
+/// Its store has an entry for each record, and one with their count for each key and period. Keeping a period's records in
+/// one entry would write all of them to the changelog for each new one. If records without a match have a result, they
+/// also wait in a second store, whose stream time follows both streams.
+private struct JoinSide<Key: Sendable, Value: Sendable, Output> {
+    private let window: JoinWindow
+    private let codec: StoreCodec<Key, Value>
+    private let output: Node<Key, Output>
+    private let records: Int
+    private let unmatched: (store: Int, combine: (Value) async throws -> Output)?
+
+    init(
+        of stream: RecordStream<Key, Value>, store: Store<Key, Value>, window: JoinWindow, output: Node<Key, Output>,
+        alone: ((Value) async throws -> Output)?
+    ) {
+        self.window = window
+        self.output = output
+        codec = StoreCodec(store, applicationID: stream.plan.applicationID)
+        records = stream.addStore(named: store.name)
+        unmatched = alone.map { (store: stream.addStore(named: "\(store.name)-unmatched"), combine: $0) }
+        stream.plan.onDueEntry(in: records, removeExpired)
+        if let unmatched { stream.plan.onDueEntry(in: unmatched.store, forwardUnmatched) }
+    }
+
+    func process<Other>(
+        _ key: Key, _ value: Value, at timestamp: Int64, in task: StreamTask, other: JoinSide<Key, Other, Output>,
+        combine: (Value, Other) async throws -> Output
+    ) async throws {
+        advanceUnmatched(to: timestamp, in: task)
+        other.advanceUnmatched(to: timestamp, in: task)
+        var stored: [UInt8] = []
+        stored.append(integer: timestamp)
+        stored += try await codec.encode(value: value)
+        let storeKey = try add(stored, key: await codec.encode(key: key), at: timestamp, in: task)
+
+        let matches = try other.takeMatches(of: await other.codec.encode(key: key), at: timestamp, in: task)
+        for match in matches {
+            let result = try await combine(value, other.codec.decode(value: match.value))
+            try await output.forward(key, result, at: max(timestamp, match.timestamp), in: task)
+        }
+        guard matches.isEmpty, let unmatched else { return }
+        let waiting = task.store(unmatched.store)
+        if timestamp + window.within < waiting.streamTime {
+            try await output.forward(key, unmatched.combine(value), at: timestamp, in: task)
+        } else {
+            let dueTime = timestamp + window.within + window.grace + 1
+            try waiting.write(Entry(value: stored, dueTime: dueTime), to: waiting.slot(for: storeKey))
+        }
+    }
+
+    private func advanceUnmatched(to timestamp: Int64, in task: StreamTask) {
+        if let unmatched { task.store(unmatched.store).advanceStreamTime(to: timestamp) }
+    }
+
+    /// Stores a record, and returns its key in the store.
+    private func add(_ stored: [UInt8], key: [UInt8], at timestamp: Int64, in task: StreamTask) throws -> [UInt8] {
+        let state = task.store(records)
+        state.advanceStreamTime(to: timestamp)
+        let start = window.periodStart(of: timestamp)
+        let counter = try state.slot(for: StoreKey.window(start: start, key: key))
+        let number = try counter.current?.integer() ?? 0
+        // The count outlasts the period's records, including those that wait for a match, so no number is used twice.
+        try state.write(Entry(integer: number + 1, dueTime: start + window.period + window.retention + 1), to: counter)
+        let storeKey = StoreKey.windowRecord(start: start, number: number, key: key)
+        try state.write(Entry(value: stored, dueTime: timestamp + window.retention), to: state.slot(for: storeKey))
+        return storeKey
+    }
+
+    /// Returns this side's records that match one of the other side, in the order of their times. They stop waiting.
+    private func takeMatches(of key: [UInt8], at timestamp: Int64, in task: StreamTask) throws
+        -> [(timestamp: Int64, value: [UInt8])]
+    {
+        let state = task.store(records)
+        var matches: [(timestamp: Int64, value: [UInt8])] = []
+        for start in window.periodStarts(around: timestamp) {
+            let count = try state.slot(for: StoreKey.window(start: start, key: key)).current?.integer() ?? 0
+            for number in 0..<count {
+                let storeKey = StoreKey.windowRecord(start: start, number: number, key: key)
+                guard let entry = try state.slot(for: storeKey).current else { continue }
+                var reader = StoreReader(entry.value)
+                let time = try reader.integer()
+                guard abs(time - timestamp) <= window.within else { continue }
+                matches.append((timestamp: time, value: reader.rest))
+                guard let waiting = unmatched.map({ task.store($0.store) }) else { continue }
+                try waiting.write(nil, to: waiting.slot(for: storeKey))
+            }
+        }
+        return matches.sorted { $0.timestamp < $1.timestamp }
+    }
+
+    private func removeExpired(_ slot: PartitionStore.Slot, in task: StreamTask) async throws {
+        try task.store(records).write(nil, to: slot)
+    }
+
+    private func forwardUnmatched(_ slot: PartitionStore.Slot, in task: StreamTask) async throws {
+        guard let unmatched, let entry = slot.current else { return }
+        try task.store(unmatched.store).write(nil, to: slot)
+        task.keepChangesSoFar()
+        var reader = StoreReader(entry.value)
+        let timestamp = try reader.integer()
+        let key = try await codec.decode(key: StoreKey.parse(slot.key).key)
+        let result = try await unmatched.combine(codec.decode(value: reader.rest))
+        try await output.forward(key, result, at: timestamp, in: task)
+    }
+}

@@ -1,0 +1,90 @@
+/// The latest value of each key. It comes from a topic, or from an aggregation.
+public struct Table<Key: Sendable, Value: Sendable> {
+    /// Every update of the table. Nil is a deletion.
+    public let changes: RecordStream<Key, Value?>
+
+    fileprivate let storeName: String
+    fileprivate let storeIndex: Int
+    fileprivate let codec: StoreCodec<Key, Value>
+
+    fileprivate func value(for key: Key, in task: StreamTask) async throws -> Value? {
+        let storeKey = StoreKey.plain(try await codec.encode(key: key))
+        guard let entry = try task.store(storeIndex).slot(for: storeKey).current else { return nil }
+        return try await codec.decode(value: entry.value)
+    }
+}
+
+extension RecordStream {
+    /// Keeps the latest value of each key. Nil deletes the key.
+    @discardableResult
+    public func table<Wrapped>(in store: Store<Key, Wrapped>) -> Table<Key, Wrapped> where Value == Wrapped? {
+        makeTable(in: store) { value, _, _ in value }
+    }
+
+    /// Folds the values of each key into one.
+    ///
+    /// - Parameters:
+    ///   - store: keeps the results.
+    ///   - initial: the result of a key before its first record.
+    ///   - update: adds a value to its key's result.
+    @discardableResult
+    public func aggregate<Result>(
+        in store: Store<Key, Result>, initial: Result, update: @escaping (inout Result, Value) async throws -> Void
+    ) -> Table<Key, Result> {
+        makeTable(in: store) { value, stored, codec in
+            var result = try await codec.decode(value: stored, or: initial)
+            try await update(&result, value)
+            return result
+        }
+    }
+
+    /// Counts the records of each key.
+    @discardableResult
+    public func count(in store: Store<Key, Int64>) -> Table<Key, Int64> {
+        aggregate(in: store, initial: 0) { count, _ in count += 1 }
+    }
+
+    private func makeTable<Result>(
+        in store: Store<Key, Result>,
+        compute: @escaping (Value, _ stored: [UInt8]?, StoreCodec<Key, Result>) async throws -> Result?
+    ) -> Table<Key, Result> {
+        let index = addStore(named: store.name)
+        let codec = StoreCodec(store, applicationID: plan.applicationID)
+        let changes: RecordStream<Key, Result?> = chain { key, value, timestamp, task, next in
+            let state = task.store(index)
+            let slot = try state.slot(for: StoreKey.plain(await codec.encode(key: key)))
+            let result = try await compute(value, slot.current?.value, codec)
+            if let result {
+                try state.write(Entry(value: await codec.encode(value: result)), to: slot)
+            } else {
+                try state.write(nil, to: slot)
+            }
+            try await next.forward(key, result, at: timestamp, in: task)
+        }
+        return Table(changes: changes, storeName: store.name, storeIndex: index, codec: codec)
+    }
+
+    /// Joins each record with the table's present value of its key. A record without one is dropped.
+    ///
+    /// A change of the table has no result. The topics of both must have equally many partitions, and the same partitioner.
+    public func join<Other, Output>(
+        _ table: Table<Key, Other>, _ combine: @escaping (Value, Other) async throws -> Output
+    ) -> RecordStream<Key, Output> {
+        leftJoin(table) { ($0, $1) }.flatMapValues { _, pair in
+            guard let other = pair.1 else { return [] }
+            return [try await combine(pair.0, other)]
+        }
+    }
+
+    /// As the inner join with a table, but a record whose key the table lacks is combined with nil.
+    public func leftJoin<Other, Output>(
+        _ table: Table<Key, Other>, _ combine: @escaping (Value, Other?) async throws -> Output
+    ) -> RecordStream<Key, Output> {
+        requirePartitioning(for: table.storeName)
+        plan.connect(source, table.changes.source)
+        return chain { key, value, timestamp, task, next in
+            let output = try await combine(value, table.value(for: key, in: task))
+            try await next.forward(key, output, at: timestamp, in: task)
+        }
+    }
+}

@@ -1,0 +1,275 @@
+import MartletClient
+
+/// One partition of a store: a cache in memory over the worker's database.
+///
+/// | a change is | where                                  | who sees it   | after a crash                |
+/// |-------------|----------------------------------------|---------------|------------------------------|
+/// | uncommitted | `Slot.current`                         | the operators | it is computed again         |
+/// | committed   | `Slot.committed`, and in the changelog | queries too   | it is read from the changelog |
+/// | saved       | also in the database                   | queries too   | it is there                  |
+///
+/// A key that changes often is therefore written to the changelog once for each commit, and to the database once for each save.
+final class PartitionStore {
+    /// The cached state of a key. It is valid until the next `save`.
+    final class Slot {
+        let key: [UInt8]
+        /// Nil if the key has no entry.
+        fileprivate(set) var current: Entry?
+        fileprivate var committed: Entry?
+        fileprivate var isUncommitted = false
+        fileprivate var isUnsaved = false
+        /// False only if the database is known to have no row for the key.
+        fileprivate var mayBeInDatabase: Bool
+
+        fileprivate init(key: [UInt8], saved: Entry?, mayBeInDatabase: Bool) {
+            self.key = key
+            current = saved
+            committed = saved
+            self.mayBeInDatabase = mayBeInDatabase
+        }
+
+        /// With the overhead of its allocations, roughly.
+        fileprivate var size: Int { 200 + key.count + (committed?.value.count ?? 0) }
+    }
+
+    /// An array of bytes would be hashed byte by byte.
+    private struct CacheKey: Hashable {
+        let bytes: [UInt8]
+
+        func hash(into hasher: inout Hasher) { bytes.withUnsafeBytes { hasher.combine(bytes: $0) } }
+    }
+
+    private static let dueKeysInPage = 1_000
+    private static let beforeAllDueKeys = DueQueue.Item(time: .min, key: [])
+
+    let changelog: Changelog
+    let partition: TopicPartition
+    let id: Int64
+    /// The highest event time that the store's operator has seen, in milliseconds since 1970; -1 before its first record.
+    private(set) var streamTime: Int64 = -1
+    private(set) var committedStreamTime: Int64 = -1
+    /// What the committed entries reflect.
+    private(set) var checkpoint: Checkpoint
+    /// How much memory was taken since the last commit, in bytes and roughly.
+    private(set) var uncommittedBytes = 0
+
+    private let database: StateDatabase
+    private var slots: [CacheKey: Slot] = [:]
+    private var slotBytes = 0
+    private var uncommitted: [Slot] = []
+    /// What the present step has replaced, and the stream time before it.
+    private var undoLog: [(slot: Slot, entry: Entry?)] = []
+    private var streamTimeBeforeStep: Int64 = -1
+    /// Has the due keys that were written since the cache was empty, and those of the database up to `lastLoadedDueKey`.
+    /// An item is not removed when its entry changes, so each is checked when it comes first.
+    private var dueQueue = DueQueue()
+    /// Nil when the database has no more.
+    private var lastLoadedDueKey: DueQueue.Item? = beforeAllDueKeys
+
+    /// Opens what the database has of the partition. That may be out of date, or even useless: see `reasonToReset`.
+    init(changelog: Changelog, partition: Int, database: StateDatabase) throws {
+        self.changelog = changelog
+        self.partition = TopicPartition(changelog.topic, partition)
+        self.database = database
+        (id, checkpoint) = try database.openStore(of: self.partition)
+    }
+
+    /// In bytes, roughly.
+    var cacheSize: Int { slotBytes + 48 * dueQueue.count }
+
+    // MARK: For operators
+
+    func slot(for key: [UInt8]) throws -> Slot {
+        if let cached = slots[CacheKey(bytes: key)] { return cached }
+        let saved = try database.entry(for: key, in: id)
+        let slot = add(Slot(key: key, saved: saved, mayBeInDatabase: saved != nil))
+        uncommittedBytes += slot.size
+        return slot
+    }
+
+    /// - Parameter entry: nil deletes the key.
+    /// - Throws: if the entry does not fit into a record of the changelog.
+    func write(_ entry: Entry?, to slot: Slot) throws {
+        database.checkIsolation()
+        let size = slot.key.count + (entry?.value.count ?? 0)
+        guard size <= changelog.maximumRecordBytes else {
+            throw KafkaError(.recordTooLarge, "an entry of \(size) bytes is too large for \(changelog.topic)")
+        }
+        undoLog.append((slot: slot, entry: slot.current))
+        setCurrent(entry, of: slot)
+        guard !slot.isUncommitted else { return }
+        slot.isUncommitted = true
+        uncommitted.append(slot)
+        uncommittedBytes += size + 64
+    }
+
+    func advanceStreamTime(to time: Int64) { streamTime = max(streamTime, time) }
+
+    /// Returns the slot with the earliest due time, if that is not after `time`. The caller has to change that due time.
+    func takeSlot(dueBy time: Int64) throws -> Slot? {
+        while true {
+            try loadDueKeys()
+            guard dueQueue.firstTime ?? .max <= time, let item = dueQueue.popFirst() else { return nil }
+            let slot = try slot(for: item.key)
+            if slot.current?.dueTime == item.time { return slot }
+        }
+    }
+
+    private func loadDueKeys() throws {
+        guard let last = lastLoadedDueKey, dueQueue.firstTime ?? .max > last.time else { return }
+        let page = try database.dueKeys(in: id, after: last, limit: Self.dueKeysInPage)
+        for item in page { dueQueue.insert(item) }
+        lastLoadedDueKey = page.count == Self.dueKeysInPage ? page.last : nil
+    }
+
+    private func setCurrent(_ entry: Entry?, of slot: Slot) {
+        if let time = entry?.dueTime, time != slot.current?.dueTime {
+            dueQueue.insert(.init(time: time, key: slot.key))
+        }
+        slot.current = entry
+    }
+
+    private func add(_ slot: Slot) -> Slot {
+        slots[CacheKey(bytes: slot.key)] = slot
+        slotBytes += slot.size
+        return slot
+    }
+
+    // MARK: Steps
+
+    /// A step is the work for one record or one due entry.
+    func beginStep() {
+        undoLog.removeAll(keepingCapacity: true)
+        streamTimeBeforeStep = streamTime
+    }
+
+    func undoStep() {
+        while let (slot, entry) = undoLog.popLast() { setCurrent(entry, of: slot) }
+        streamTime = streamTimeBeforeStep
+    }
+
+    // MARK: Transactions
+
+    /// The records that put the uncommitted changes into the changelog.
+    func changelogRecords() throws -> [ProducerRecord] {
+        if streamTime != committedStreamTime {
+            try write(Entry(integer: streamTime), to: slot(for: StoreKey.streamTime))
+        }
+        return uncommitted.compactMap { slot in
+            if slot.current == nil, slot.committed == nil { return nil }
+            return ProducerRecord(
+                topic: partition.topic, key: slot.key, value: slot.current?.changelogValue,
+                partition: partition.partition)
+        }
+    }
+
+    /// - Parameters:
+    ///   - lastRecord: the last of `changelogRecords`; nil if there were none.
+    ///   - time: when the commit began. Its success proves that nobody else had written to the changelog by then.
+    func didCommit(lastRecord: ChangelogPosition?, startedAt time: Int64) {
+        for slot in uncommitted { commit(slot) }
+        clearUncommitted()
+        committedStreamTime = streamTime
+        checkpoint.lastRecord = lastRecord ?? checkpoint.lastRecord
+        checkpoint.validUntil = time + changelog.validityMs
+    }
+
+    /// Forgets the uncommitted changes.
+    func rollBack() {
+        for slot in uncommitted {
+            setCurrent(slot.committed, of: slot)
+            slot.isUncommitted = false
+        }
+        clearUncommitted()
+        streamTime = committedStreamTime
+    }
+
+    private func commit(_ slot: Slot) {
+        slotBytes -= slot.size
+        slot.committed = slot.current
+        slot.isUncommitted = false
+        slot.isUnsaved = true
+        if slot.committed == nil, !slot.mayBeInDatabase {
+            slots[CacheKey(bytes: slot.key)] = nil
+        } else {
+            slotBytes += slot.size
+        }
+    }
+
+    private func clearUncommitted() {
+        uncommitted.removeAll(keepingCapacity: true)
+        undoLog.removeAll(keepingCapacity: true)
+        uncommittedBytes = 0
+    }
+
+    /// For queries. It does not change the cache.
+    func committedEntry(for key: [UInt8]) throws -> Entry? {
+        guard let cached = slots[CacheKey(bytes: key)] else { return try database.entry(for: key, in: id) }
+        return cached.committed
+    }
+
+    // MARK: The database
+
+    /// Writes the committed changes to the database. There must be no uncommitted ones.
+    func save(emptyingCache: Bool) throws {
+        precondition(uncommitted.isEmpty, "the cache holds the only copy of an uncommitted change")
+        // SQLite writes neighbouring keys several times faster than scattered ones.
+        let unsaved = slots.values.filter(\.isUnsaved).sorted { $0.key.lexicographicallyPrecedes($1.key) }
+        try database.save(unsaved.lazy.map { (key: $0.key, entry: $0.committed) }, in: id, checkpoint: checkpoint)
+        for slot in unsaved {
+            slot.isUnsaved = false
+            slot.mayBeInDatabase = slot.committed != nil
+        }
+        if emptyingCache { emptyCache() }
+    }
+
+    private func emptyCache() {
+        slots = [:]
+        slotBytes = 0
+        dueQueue = DueQueue()
+        lastLoadedDueKey = Self.beforeAllDueKeys
+    }
+
+    // MARK: Restoring
+
+    /// Why the rest of the changelog cannot bring this copy up to date; nil if the checkpoint shows no such reason.
+    func reasonToReset(now: Int64) -> String? {
+        if checkpoint.topicID != changelog.topicID { return "the changelog was deleted and created again" }
+        return checkpoint.validUntil < now ? "it may have missed deletions" : nil
+    }
+
+    /// Forgets everything, so that the whole changelog is read.
+    func reset(now: Int64) throws {
+        checkpoint = Checkpoint(topicID: changelog.topicID, lastRecord: nil, validUntil: now + changelog.validityMs)
+        emptyCache()
+        try database.reset(id, to: checkpoint)
+    }
+
+    /// Applies a committed record of the changelog.
+    func restore(_ record: ConsumerRecord) throws {
+        database.checkIsolation()
+        guard let key = record.key else { throw StoreReader.malformed }
+        let entry = try record.value.map(Entry.init(changelogValue:))
+        let slot = slots[CacheKey(bytes: key)] ?? add(Slot(key: key, saved: nil, mayBeInDatabase: true))
+        setCurrent(entry, of: slot)
+        commit(slot)
+        checkpoint.lastRecord = ChangelogPosition(offset: record.offset, timestamp: record.timestampMs)
+    }
+
+    /// - Parameter time: when the changelog had the end that was reached.
+    func finishRestoring(startedAt time: Int64) throws {
+        streamTime = try committedEntry(for: StoreKey.streamTime)?.integer() ?? -1
+        didCommit(lastRecord: nil, startedAt: time)
+    }
+}
+
+/// The compacted topic that backs a store.
+struct Changelog: Sendable {
+    let topic: String
+    let topicID: String
+    /// For how long a copy that was up to date can still be brought up to date. It is half of the topic's
+    /// `delete.retention.ms`, which leaves time for the reading and for clocks that differ.
+    let validityMs: Int64
+    /// Of a key and its value together.
+    let maximumRecordBytes: Int
+}

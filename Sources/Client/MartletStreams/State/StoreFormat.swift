@@ -1,0 +1,105 @@
+/// The keys of a store, which are also those of its changelog. The first byte is the kind.
+enum StoreKey {
+    private enum Kind: UInt8 {
+        /// An application's key follows.
+        case plain = 0
+        /// The store's stream time. Nothing follows.
+        case streamTime = 1
+        /// The start of a window in 8 bytes, and an application's key.
+        case window = 2
+        /// The start of a window and a record's number in it, in 8 bytes each, and an application's key.
+        case windowRecord = 3
+    }
+
+    static let streamTime = [Kind.streamTime.rawValue]
+
+    static func plain(_ key: [UInt8]) -> [UInt8] { make(.plain, key: key) }
+
+    static func window(start: Int64, key: [UInt8]) -> [UInt8] { make(.window, first: start, key: key) }
+
+    static func windowRecord(start: Int64, number: Int64, key: [UInt8]) -> [UInt8] {
+        make(.windowRecord, first: start, second: number, key: key)
+    }
+
+    /// Splits a key into its window's start, which is 0 if it has none, and the application's key.
+    static func parse(_ bytes: [UInt8]) throws(StreamsError) -> (start: Int64, key: [UInt8]) {
+        var reader = StoreReader(bytes)
+        let kind = Kind(rawValue: try reader.bytes(count: 1)[0])
+        let start = kind == .plain ? 0 : try reader.integer()
+        if kind == .windowRecord { _ = try reader.integer() }
+        return (start: start, key: reader.rest)
+    }
+
+    private static func make(_ kind: Kind, first: Int64? = nil, second: Int64? = nil, key: [UInt8]) -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(key.count + (second == nil ? 9 : 17))
+        bytes.append(kind.rawValue)
+        if let first { bytes.append(integer: first) }
+        if let second { bytes.append(integer: second) }
+        bytes.append(contentsOf: key)
+        return bytes
+    }
+}
+
+/// In a changelog, an entry is the byte 0 and its value, or the byte 1, its due time in 8 bytes, and its value.
+extension Entry {
+    var changelogValue: [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(value.count + 9)
+        bytes.append(dueTime == nil ? 0 : 1)
+        if let dueTime { bytes.append(integer: dueTime) }
+        bytes.append(contentsOf: value)
+        return bytes
+    }
+
+    init(changelogValue: [UInt8]) throws(StreamsError) {
+        var reader = StoreReader(changelogValue)
+        let kind = try reader.bytes(count: 1)[0]
+        guard kind <= 1 else { throw StoreReader.malformed }
+        let dueTime = kind == 1 ? try reader.integer() : nil
+        self.init(value: reader.rest, dueTime: dueTime)
+    }
+
+    /// An entry whose value is one number.
+    init(integer: Int64, dueTime: Int64? = nil) {
+        self.init(value: [], dueTime: dueTime)
+        value.append(integer: integer)
+    }
+
+    func integer() throws(StreamsError) -> Int64 {
+        var reader = StoreReader(value)
+        return try reader.integer()
+    }
+}
+
+extension [UInt8] {
+    /// Appends 8 bytes, the most significant first.
+    mutating func append(integer: Int64) { Swift.withUnsafeBytes(of: integer.bigEndian) { append(contentsOf: $0) } }
+}
+
+/// Reads what the operators have stored.
+struct StoreReader {
+    static let malformed = StreamsError(.incompatibleTopic, "a store has an entry that its operator has not written")
+
+    private var remaining: ArraySlice<UInt8>
+
+    init(_ bytes: [UInt8]) { remaining = bytes[...] }
+
+    var isAtEnd: Bool { remaining.isEmpty }
+    var rest: [UInt8] { Array(remaining) }
+
+    /// Reads a time, a count or a length. The limit keeps sums of them from overflowing.
+    mutating func integer() throws(StreamsError) -> Int64 {
+        guard remaining.count >= 8 else { throw Self.malformed }
+        let number = Int64(bigEndian: remaining.withUnsafeBytes { $0.loadUnaligned(as: Int64.self) })
+        guard (0..<1 << 60).contains(number) else { throw Self.malformed }
+        remaining.removeFirst(8)
+        return number
+    }
+
+    mutating func bytes(count: Int) throws(StreamsError) -> [UInt8] {
+        guard remaining.count >= count else { throw Self.malformed }
+        defer { remaining.removeFirst(count) }
+        return Array(remaining.prefix(count))
+    }
+}

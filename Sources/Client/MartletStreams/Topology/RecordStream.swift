@@ -1,0 +1,149 @@
+public import FoundationEssentials
+public import MartletClient
+
+/// Records at some point of a ``Topology``. Each method adds an operator behind that point, and a stream may have several.
+///
+/// The closures run one at a time. One that throws is handled by the application's ``ErrorPolicy``. After a crash or a
+/// rebalance they may see a record again, so only their results count exactly once, and not their side effects.
+public struct RecordStream<Key: Sendable, Value: Sendable> {
+    let plan: TopologyPlan
+    let node: Node<Key, Value>
+    /// One of the sources from which its records come.
+    let source: Int
+    /// False after the key may have changed. The records of one key can then be in different tasks.
+    let isPartitionedByKey: Bool
+
+    /// Changes each value.
+    public func mapValues<Output>(_ transform: @escaping (Key, Value) async throws -> Output) -> RecordStream<
+        Key, Output
+    > {
+        chain { key, value, timestamp, task, next in
+            try await next.forward(key, transform(key, value), at: timestamp, in: task)
+        }
+    }
+
+    /// Changes each key and value. Call ``repartition(_:key:value:)`` before an aggregation or a join of the result.
+    public func map<NewKey, Output>(_ transform: @escaping (Key, Value) async throws -> (NewKey, Output))
+        -> RecordStream<NewKey, Output>
+    {
+        chain(keepsKey: false) { key, value, timestamp, task, next in
+            let (newKey, output) = try await transform(key, value)
+            try await next.forward(newKey, output, at: timestamp, in: task)
+        }
+    }
+
+    /// Makes any number of values of each value.
+    public func flatMapValues<Output>(_ transform: @escaping (Key, Value) async throws -> [Output])
+        -> RecordStream<Key, Output>
+    {
+        chain { key, value, timestamp, task, next in
+            for output in try await transform(key, value) {
+                try await next.forward(key, output, at: timestamp, in: task)
+            }
+        }
+    }
+
+    /// Keeps the records for which `isIncluded` returns true.
+    public func filter(_ isIncluded: @escaping (Key, Value) async throws -> Bool) -> Self {
+        branch(isIncluded).matching
+    }
+
+    /// Sends each record to one of two streams.
+    public func branch(_ matches: @escaping (Key, Value) async throws -> Bool) -> (matching: Self, others: Self) {
+        let others: Self = makeStream()
+        let rest = others.node
+        let matching: Self = chain { key, value, timestamp, task, next in
+            let target = try await matches(key, value) ? next : rest
+            try await target.forward(key, value, at: timestamp, in: task)
+        }
+        return (matching: matching, others: others)
+    }
+
+    /// The records of both streams. Their topics must have equally many partitions.
+    public func merge(with other: Self) -> Self {
+        plan.connect(source, other.source)
+        let merged: Self = makeStream(keepsKey: other.isPartitionedByKey)
+        for input in [node, other.node] { input.handlers.append(merged.node.forward) }
+        return merged
+    }
+
+    /// Takes each record's event time from its content, for the windows, joins and timers behind this point.
+    ///
+    /// The order in which a task takes records from several topics still follows their timestamps.
+    public func withEventTime(_ time: @escaping (Key, Value) throws -> Date) -> Self {
+        chain { key, value, _, task, next in
+            try await next.forward(key, value, at: time(key, value).eventTime(), in: task)
+        }
+    }
+
+    /// Sends the records through a topic, so that those with the same key meet in one task.
+    ///
+    /// The application creates the topic `APPLICATION-NAME-repartition`, and deletes the records that it has processed.
+    /// The topic gets as many partitions as the inputs that it is joined with, or else as those that it comes from.
+    public func repartition(_ name: String, key: Serde<Key>, value: Serde<Value>) -> Self {
+        plan.check(name: name)
+        let topic = Topic("\(plan.applicationID)-\(name)-repartition", key: key, value: value)
+        write(to: topic)
+        return TopologyBuilder(plan: plan).source(topic, upstream: source)
+    }
+
+    /// Writes each record with its event time, and with the headers of the input record that has caused it.
+    public func write(to topic: Topic<Key, Value>) {
+        node.handlers.append { key, value, timestamp, task in
+            let time = Date(milliseconds: timestamp)
+            try await task.send(topic.record(key: key, value: value, headers: task.headers, timestamp: time))
+        }
+    }
+
+    /// Writes each record, and a tombstone for each nil.
+    @_disfavoredOverload
+    public func write<Wrapped>(to topic: Topic<Key, Wrapped>) where Value == Wrapped? {
+        write(to: Topic(topic.name, key: topic.keySerde, value: Serde<Value>.optional(topic.valueSerde)))
+    }
+
+    /// Calls `body` for each record, at least once.
+    public func forEach(_ body: @escaping (Key, Value) async throws -> Void) {
+        node.handlers.append { key, value, _, _ in try await body(key, value) }
+    }
+}
+
+extension RecordStream {
+    /// A stream in the same subtopology, to which nothing forwards yet.
+    func makeStream<NewKey, Output>(keepsKey: Bool = true) -> RecordStream<NewKey, Output> {
+        RecordStream<NewKey, Output>(
+            plan: plan, node: Node(), source: source, isPartitionedByKey: isPartitionedByKey && keepsKey)
+    }
+
+    /// Adds an operator, and returns the stream of what it forwards to its last argument.
+    func chain<NewKey, Output>(
+        keepsKey: Bool = true,
+        _ process: @escaping (Key, Value, Int64, StreamTask, Node<NewKey, Output>) async throws -> Void
+    ) -> RecordStream<NewKey, Output> {
+        let output: RecordStream<NewKey, Output> = makeStream(keepsKey: keepsKey)
+        let next = output.node
+        node.handlers.append { key, value, timestamp, task in
+            try await process(key, value, timestamp, task, next)
+        }
+        return output
+    }
+
+    /// Adds the store of an operator on this stream, and returns its index.
+    func addStore(named name: String) -> Int {
+        requirePartitioning(for: name)
+        return plan.addStore(named: name, source: source)
+    }
+
+    func requirePartitioning(for store: String) {
+        plan.require(isPartitionedByKey, "the key has changed before store \(store): call repartition in between")
+    }
+}
+
+extension Date {
+    /// Milliseconds since 1970.
+    func eventTime() throws(KafkaError) -> Int64 {
+        guard let milliseconds, TopologyPlan.validTimestamps.contains(milliseconds) else {
+            throw KafkaError(.serialization, "a time must lie in the years 1970 to 9999")
+        }
+        return milliseconds
+    }
+}

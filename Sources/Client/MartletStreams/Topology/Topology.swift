@@ -1,0 +1,45 @@
+public import MartletClient
+
+/// What a stream application computes: the topics that it reads, its operators, and the topics that it writes.
+///
+/// A ``StreamsApplication`` runs it against a cluster, and a ``TestDriver`` without one.
+public struct Topology: Sendable {
+    let build: @Sendable (TopologyBuilder) -> Void
+
+    /// - Parameter build: connects the operators. It may be called several times, and has to build the same each time.
+    public init(_ build: @escaping @Sendable (TopologyBuilder) -> Void) { self.build = build }
+}
+
+/// The start of all streams and tables of a ``Topology``.
+public struct TopologyBuilder {
+    let plan: TopologyPlan
+
+    /// The records of a topic. Their timestamps are their event times.
+    public func stream<Key, Value>(from topic: Topic<Key, Value>) -> RecordStream<Key, Value> {
+        source(topic, upstream: nil)
+    }
+
+    /// The latest value of each key of a topic, kept in `store`. A tombstone deletes its key.
+    @discardableResult
+    public func table<Key, Value>(from topic: Topic<Key, Value>, in store: Store<Key, Value>) -> Table<Key, Value> {
+        stream(from: Topic(topic.name, key: topic.keySerde, value: .optional(topic.valueSerde))).table(in: store)
+    }
+
+    func source<Key, Value>(_ topic: Topic<Key, Value>, upstream: Int?) -> RecordStream<Key, Value> {
+        let node = Node<Key, Value>()
+        let source = TopologyPlan.Source(topic: topic.name, upstream: upstream) { record, task in
+            let (key, value) = try await topic.decode(record)
+            try await node.forward(key, value, at: record.timestampMs, in: task)
+        }
+        return RecordStream(plan: plan, node: node, source: plan.add(source), isPartitionedByKey: true)
+    }
+}
+
+/// A point of a topology, with the operators that get its records.
+final class Node<Key, Value> {
+    var handlers: [RecordHandler<Key, Value>] = []
+
+    func forward(_ key: Key, _ value: Value, at timestamp: Int64, in task: StreamTask) async throws {
+        for handler in handlers { try await handler(key, value, timestamp, task) }
+    }
+}

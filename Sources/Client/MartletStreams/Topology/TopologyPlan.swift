@@ -1,0 +1,125 @@
+import MartletClient
+
+/// Handles a record at some point of a topology. The timestamp is in milliseconds since 1970.
+///
+/// A handler must not have a capture list. Swift 6.3.1 compiles such a closure as `@concurrent`, so it would use its
+/// stores outside the `Worker`, beside a query or a restoration. `StateDatabase.checkIsolation` traps then.
+typealias RecordHandler<Key, Value> = (_ key: Key, _ value: Value, _ timestamp: Int64, _ task: StreamTask) async throws
+    -> Void
+
+/// A topology in the form that tasks run. Its closures are shared by all tasks, and find their state in the task.
+///
+/// Sources that meet in a join or a merge form a *subtopology*. Each partition of a subtopology is one task.
+final class TopologyPlan {
+    struct Source {
+        let topic: String
+        /// For a repartition topic, the source from which its records come.
+        let upstream: Int?
+        let process: (ConsumerRecord, StreamTask) async throws -> Void
+    }
+
+    struct StoreDefinition {
+        let name: String
+        let source: Int
+        var clock = TimerClock.eventTime
+        /// Handles an entry whose due time has come.
+        var onDue: ((PartitionStore.Slot, StreamTask) async throws -> Void)?
+    }
+
+    /// The indices of its sources and stores.
+    struct Subtopology {
+        var sources: [Int] = []
+        var stores: [Int] = []
+    }
+
+    /// Times after the year 9999 are refused, so that no sum of a time and a duration overflows.
+    static let validTimestamps: Range<Int64> = 0..<253_402_300_800_000
+    private static let longestDuration = Duration.seconds(100 * 365 * 86_400)
+
+    let applicationID: String
+    private(set) var sources: [Source] = []
+    private(set) var stores: [StoreDefinition] = []
+    /// For queries, by the index of the store.
+    var timeWindows: [Int: TimeWindows] = [:]
+    /// For each source, the lowest source of its subtopology.
+    private var subtopologyOfSource: [Int] = []
+    private var firstProblem: String?
+
+    init(_ topology: Topology, applicationID: String) throws(StreamsError) {
+        self.applicationID = applicationID
+        check(name: applicationID)
+        topology.build(TopologyBuilder(plan: self))
+        require(!sources.isEmpty, "the topology reads no topic")
+        if let firstProblem { throw StreamsError(.invalidTopology, firstProblem) }
+    }
+
+    static func changelogName(of store: String, applicationID: String) -> String {
+        "\(applicationID)-\(store)-changelog"
+    }
+
+    func changelogName(ofStore index: Int) -> String {
+        Self.changelogName(of: stores[index].name, applicationID: applicationID)
+    }
+
+    var subtopologies: [Subtopology] {
+        var byFirstSource: [Int: Subtopology] = [:]
+        for index in sources.indices {
+            byFirstSource[subtopologyOfSource[index], default: Subtopology()].sources.append(index)
+        }
+        for (index, store) in stores.enumerated() {
+            byFirstSource[subtopologyOfSource[store.source]]?.stores.append(index)
+        }
+        return byFirstSource.sorted { $0.key < $1.key }.map(\.value)
+    }
+
+    // MARK: Building
+
+    /// Returns the source's index.
+    func add(_ source: Source) -> Int {
+        require(
+            !sources.contains { $0.topic == source.topic },
+            "topic \(source.topic) is read twice: use the same stream in both places")
+        subtopologyOfSource.append(sources.count)
+        sources.append(source)
+        return sources.count - 1
+    }
+
+    /// Returns the store's index.
+    func addStore(named name: String, source: Int) -> Int {
+        check(name: name)
+        require(!stores.contains { $0.name == name }, "two operators use the store \(name)")
+        stores.append(StoreDefinition(name: name, source: source))
+        return stores.count - 1
+    }
+
+    func onDueEntry(
+        in store: Int, by clock: TimerClock = .eventTime,
+        _ handler: @escaping (PartitionStore.Slot, StreamTask) async throws -> Void
+    ) {
+        stores[store].clock = clock
+        stores[store].onDue = handler
+    }
+
+    /// Puts two sources into one subtopology.
+    func connect(_ first: Int, _ second: Int) {
+        let connected = [subtopologyOfSource[first], subtopologyOfSource[second]]
+        subtopologyOfSource = subtopologyOfSource.map { connected.contains($0) ? min(connected[0], connected[1]) : $0 }
+    }
+
+    /// Checks a duration, and returns it in milliseconds. After a problem it returns a harmless value.
+    func milliseconds(_ duration: Duration, of what: String, minimum: Duration = .zero) -> Int64 {
+        let isValid = (minimum...Self.longestDuration).contains(duration)
+        require(isValid, "\(what) must be between \(minimum) and 100 years")
+        return isValid ? Int64(duration.attoseconds / 1_000_000_000_000_000) : 1
+    }
+
+    func check(name: String) {
+        let isValid = name.utf8.count <= 100 && name.wholeMatch(of: /[a-zA-Z0-9._-]+/) != nil
+        require(isValid, "the name \"\(name)\" must have 1 to 100 letters, digits, dots, underscores or hyphens")
+    }
+
+    /// Building does not throw, so that a topology reads as one expression. The first problem is thrown at its end.
+    func require(_ condition: Bool, _ problem: @autoclosure () -> String) {
+        if !condition, firstProblem == nil { firstProblem = problem() }
+    }
+}

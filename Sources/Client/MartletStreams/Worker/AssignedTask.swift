@@ -1,0 +1,119 @@
+import FoundationEssentials
+import MartletClient
+
+/// A task whose input partitions all belong to this worker.
+final class AssignedTask {
+    enum State {
+        /// Other tasks are being restored first.
+        case waiting
+        /// Its stores read their changelogs, beside the work of the running tasks.
+        case restoring(Task<Void, Never>)
+        case failed(any Error)
+        case running
+    }
+
+    let task: StreamTask
+    private(set) var state = State.waiting
+    /// Where each input has to be read again if a transaction is aborted. An input is missing before its first fetch.
+    var committedOffsets: [TopicPartition: Int64] = [:]
+    /// Whether it waits for its turn in the session.
+    var isPending = false
+    /// The inputs that are not fetched for now. The client's thread reads this.
+    private let throttled = Shared<Set<TopicPartition>>([])
+
+    init(_ task: StreamTask) { self.task = task }
+
+    var isRunning: Bool { if case .running = state { true } else { false } }
+    var isRestoring: Bool { if case .restoring = state { true } else { false } }
+
+    /// Stops the fetching of the inputs that have more than `limit` bytes waiting, or of all until the task runs.
+    func updateThrottles(of consumer: KafkaConsumer, limit: Int) {
+        for input in task.inputs {
+            let partition = input.partition
+            let isFull = !isRunning || input.size > limit
+            let hasChanged = throttled.withLock { isFull ? $0.insert(partition).inserted : $0.remove(partition) != nil }
+            if hasChanged {
+                consumer.throttle(partition) { [throttled] in throttled.withLock { $0.contains(partition) } }
+            }
+        }
+    }
+
+    // MARK: Restoring
+
+    /// - Parameter cacheBytes: how much of a store is gathered in memory before it is saved.
+    func startRestoring(on worker: isolated Worker, cacheBytes: Int) {
+        state = .restoring(
+            Task {
+                do {
+                    for store in task.stores { try await restore(store, client: worker.client, cacheBytes: cacheBytes) }
+                    state = .running
+                } catch {
+                    state = .failed(error)
+                }
+            })
+    }
+
+    func stopRestoring() async {
+        guard case .restoring(let restoration) = state else { return }
+        restoration.cancel()
+        await restoration.value
+    }
+
+    /// Reads a store's changelog up to its present end.
+    ///
+    /// That includes all that the previous owner has committed. It had written its records before it sent its offsets, and
+    /// the group has waited for the outcome of those before it assigned the inputs. A transaction that is still open
+    /// cannot commit any more, and the reading waits for its abort.
+    private func restore(_ store: PartitionStore, client: KafkaClient, cacheBytes: Int) async throws {
+        let start = currentTimeMs()
+        func reset(because reason: String) throws {
+            if store.checkpoint.lastRecord != nil {
+                let metadata = ["changelog": "\(store.partition)", "reason": reason]
+                client.reporter.log(.warning, "the local copy of a store is discarded", metadata)
+            }
+            try store.reset(now: start)
+        }
+        if let reason = store.reasonToReset(now: start) { try reset(because: reason) }
+        var count = try await readChangelog(of: store, client: client, cacheBytes: cacheBytes)
+        if count == nil {
+            try reset(because: "the changelog lacks its last record, after a compaction or a loss of records")
+            count = try await readChangelog(of: store, client: client, cacheBytes: cacheBytes)
+        }
+        try store.finishRestoring(startedAt: start)
+        client.reporter.log(
+            .info, "a store is restored", ["changelog": "\(store.partition)", "records": "\(count ?? 0)"])
+    }
+
+    /// Applies the records behind the checkpoint, and returns their number.
+    ///
+    /// It returns nil if the changelog does not have the checkpoint's own record. Comparing offsets would not be enough:
+    ///
+    /// 1. This worker saves its store at offset 100, and stops.
+    /// 2. The cluster is restored from a backup that ends at offset 80.
+    /// 3. Another worker writes the changelog up to offset 120.
+    private func readChangelog(of store: PartitionStore, client: KafkaClient, cacheBytes: Int) async throws -> Int? {
+        var reading = client.configuration.consumer
+        reading.isolation = .readCommitted
+        reading.offsetReset = .earliest
+        let last = store.checkpoint.lastRecord
+        reading.start = last.map { .offset($0.offset) } ?? .earliest
+        return try await client.withConsumer(.partitions([store.partition], untilEnd: true), configuration: reading) {
+            consumer in
+            if let last {
+                let first = try await consumer.records.next()
+                guard first?.offset == last.offset, first?.timestampMs == last.timestamp else { return nil }
+            }
+            var count = 0
+            for try await batch in consumer.batches {
+                for record in batch { try store.restore(record) }
+                count += batch.count
+                if store.cacheSize > cacheBytes { try store.save(emptyingCache: true) }
+                await Task.yield()
+            }
+            return count
+        }
+    }
+}
+
+/// Milliseconds since 1970.
+func currentTimeMs() -> Int64 { Date().milliseconds ?? 0 }

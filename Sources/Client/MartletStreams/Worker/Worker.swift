@@ -1,0 +1,117 @@
+import MartletClient
+
+/// Runs a topology, and answers queries between its steps.
+///
+/// It does so in *sessions*, each with a new producer and a new member of the group. An error that leaves the outcome of a
+/// commit open ends the session. The next one learns the truth from the committed offsets and the changelogs.
+actor Worker: StateSource {
+    private static let pauseBetweenSessions = Duration.seconds(1)
+
+    let client: KafkaClient
+    let configuration: StreamsApplication.Configuration
+    private let plan: TopologyPlan
+    private let isFinished = Shared(false)
+    private var isRunning = false
+    private var database: StateDatabase?
+    private var session: WorkerSession?
+
+    init(topology: Topology, client: KafkaClient, configuration: StreamsApplication.Configuration) throws {
+        self.client = client
+        self.configuration = configuration
+        plan = try TopologyPlan(topology, applicationID: configuration.id)
+        guard plan.stores.isEmpty || configuration.guarantee == .exactlyOnce else {
+            throw StreamsError(.invalidTopology, "a topology with a store needs the guarantee exactlyOnce")
+        }
+    }
+
+    nonisolated var applicationID: String { configuration.id }
+
+    nonisolated func finish() { isFinished.withLock { $0 = true } }
+
+    func run() async throws {
+        guard !isRunning else { throw KafkaError(.invalidState, "the application runs already") }
+        isRunning = true
+        defer { isRunning = false }
+        while !isFinished.withLock({ $0 }) {
+            do {
+                return try await runSession()
+            } catch let error as StreamsError where error.code == .damagedState {
+                client.reporter.log(.warning, "the local state is deleted, and will be restored", ["error": "\(error)"])
+                try StateDatabase.remove(from: configuration.stateDirectory)
+            } catch let error as StreamsError where error.code == .changelogTruncated {
+                client.reporter.log(.error, "a stream application has lost state", ["error": "\(error)"])
+            } catch let error as KafkaError where Self.isPassing(error) {
+                client.reporter.log(.warning, "a stream application starts again", ["error": "\(error)"])
+            }
+            try await Task.sleep(for: Self.pauseBetweenSessions)
+        }
+    }
+
+    private static func isPassing(_ error: KafkaError) -> Bool {
+        switch error.code {
+        case .unavailable, .transactionAborted, .partitionsLost: true
+        // Two instances with one instance id would take turns in throwing each other out.
+        case .fenced: error.brokerError?.hasSuffix("INSTANCE_ID") != true
+        default: false
+        }
+    }
+
+    private func runSession() async throws {
+        database = try StateDatabase(directory: configuration.stateDirectory, owner: self)
+        defer { database.take()?.close() }
+        let layout = try await TopicLayout(of: plan, client: client, configuration: configuration)
+        let subscription = KafkaConsumer.Subscription.group(configuration.id, topics: plan.sources.map(\.topic))
+        let reading = consumerConfiguration
+        try await withCommitter(workerID: database?.workerID ?? "") { committer in
+            try await client.withConsumer(subscription, configuration: reading) { consumer in
+                try await runSession(layout: layout, consumer: consumer, committer: committer)
+            }
+        }
+    }
+
+    private func runSession(layout: TopicLayout, consumer: KafkaConsumer, committer: Committer) async throws {
+        guard let database else { preconditionFailure("a session opens its database first") }
+        let session = WorkerSession(
+            plan: plan, layout: layout, database: database, client: client, consumer: consumer, committer: committer,
+            configuration: configuration)
+        self.session = session
+        defer { self.session = nil }
+        try await session.run(on: self) { isFinished.withLock { $0 } }
+    }
+
+    private var consumerConfiguration: KafkaConsumer.Configuration {
+        var reading = client.configuration.consumer
+        // Only this assignor gives the partitions with the same number to the same member.
+        reading.assignor = .range
+        reading.start = .earliest
+        reading.isolation = .readCommitted
+        reading.commitsAutomatically = false
+        return reading
+    }
+
+    private nonisolated func withCommitter(workerID: String, _ body: (Committer) async throws -> Void) async throws {
+        var writing = client.configuration.producer
+        writing.transactionTimeout = configuration.transactionTimeout
+        switch configuration.guarantee {
+        case .exactlyOnce:
+            // With the id of the process before it, an instance aborts that one's open transaction at once.
+            let id = "\(configuration.id)-\(workerID)"
+            try await client.withTransactionalProducer(id: id, configuration: writing) {
+                try await body(.transactional($0))
+            }
+        case .atLeastOnce:
+            try await client.withProducer(configuration: writing) { try await body(.plain($0)) }
+        }
+    }
+
+    func read<Result: Sendable>(store: String, key: [UInt8], with read: StateReader<Result>) throws -> [Result] {
+        let index = try plan.indexOfStore(named: store)
+        // All partitions are searched, since a store's serde may encode a key differently from its topic's.
+        let results = try (session?.runningStores(index) ?? []).flatMap { try read($0, plan.timeWindows[index]) }
+        guard !results.isEmpty || session?.runsPartition(ofKey: key, inStore: index) == true else {
+            throw StreamsError(
+                .keyNotAvailable, "this instance does not have the key's partition of store \(store) now")
+        }
+        return results
+    }
+}

@@ -1,0 +1,330 @@
+import MartletAdmin
+import MartletClient
+import MartletCollections
+
+/// The work of one member of the group: it follows the assignment, feeds the tasks, and commits for all of them together.
+///
+/// Results wait in memory until the commit, so a transaction is open only while they are written.
+final class WorkerSession {
+    private struct TaskID: Hashable {
+        let subtopology: Int
+        let partition: Int
+    }
+
+    /// A task with something to commit.
+    private struct Change {
+        let assigned: AssignedTask
+        let offsets: [TopicPartition: Int64]
+    }
+
+    private static let maximumRestorations = 4
+    /// The longest wait for records. The end of a restoration and a call of `finish` are noticed after it.
+    private static let longestWait = Duration.milliseconds(100)
+    /// After a crash, the changelogs are read again from the last save.
+    private static let saveInterval = Duration.seconds(30)
+
+    private let plan: TopologyPlan
+    private let subtopologies: [TopologyPlan.Subtopology]
+    private let layout: TopicLayout
+    private let database: StateDatabase
+    private let client: KafkaClient
+    private let consumer: KafkaConsumer
+    private let committer: Committer
+    private let configuration: StreamsApplication.Configuration
+    private let subtopologyOfTopic: [String: Int]
+    private var tasks: [TaskID: AssignedTask] = [:]
+    /// The tasks that may have work, in the order of their turns.
+    private var pending = Deque<AssignedTask>()
+    private var nextCommit = ContinuousClock.now
+    /// Those that were committed since the last warning.
+    private var lateRecordCount = 0
+    private var nextWarning = ContinuousClock.now
+    private var nextSave = ContinuousClock.now + saveInterval
+
+    init(
+        plan: TopologyPlan, layout: TopicLayout, database: StateDatabase, client: KafkaClient, consumer: KafkaConsumer,
+        committer: Committer, configuration: StreamsApplication.Configuration
+    ) {
+        self.plan = plan
+        self.layout = layout
+        self.database = database
+        self.client = client
+        self.consumer = consumer
+        self.committer = committer
+        self.configuration = configuration
+        subtopologies = plan.subtopologies
+        subtopologyOfTopic = Dictionary(
+            uniqueKeysWithValues: subtopologies.enumerated().flatMap { index, subtopology in
+                subtopology.sources.map { (plan.sources[$0].topic, index) }
+            })
+    }
+
+    private var runningTasks: [AssignedTask] { tasks.values.filter(\.isRunning) }
+    private var inputLimit: Int { client.configuration.consumer.partitionFetchBytes }
+
+    func run(on worker: isolated Worker, until isFinished: () -> Bool) async throws {
+        do {
+            // Each round reads an event. So a rebalance is noticed after one commit interval, however slow the records are.
+            while !isFinished() {
+                try startRestorations(on: worker)
+                let deadline = pending.isEmpty ? min(nextCommit, .now + Self.longestWait) : .now
+                if let event = try await consumer.nextEvent(until: deadline) { try await handle(event) }
+                let isDone = try await processPendingTasks()
+                guard !isDone || .now >= nextCommit else { continue }
+                try await commit()
+                // Timers of the wall clock, and inputs that have caught up, cause no event.
+                for assigned in runningTasks { schedule(assigned) }
+            }
+            try await commit()
+        } catch {
+            try? await close(Array(tasks.keys))
+            throw error
+        }
+        try await close(Array(tasks.keys))
+    }
+
+    /// The partitions of a store whose tasks run here.
+    func runningStores(_ index: Int) -> [PartitionStore] { runningTasks.compactMap { $0.task.findStore(index) } }
+
+    func runsPartition(ofKey key: [UInt8], inStore index: Int) -> Bool {
+        guard let subtopology = subtopologies.firstIndex(where: { $0.stores.contains(index) }) else { return false }
+        let partition = client.configuration.producer.partitioner.partition(
+            ofKey: key, partitionCount: layout.partitionCounts[subtopology])
+        return tasks[TaskID(subtopology: subtopology, partition: partition)]?.isRunning == true
+    }
+
+    // MARK: The assignment
+
+    private func handle(_ event: ConsumerEvent) async throws {
+        switch event {
+        case .records(let batch):
+            guard let assigned = taskID(of: batch.topicPartition).flatMap({ tasks[$0] }) else { return }
+            add(batch, to: assigned)
+            schedule(assigned)
+        case .assigned(let partitions):
+            try await openTasks(of: partitions)
+        case .revoked(let partitions):
+            try await commit()
+            try await giveUp(partitions)
+        case .lost(let partitions):
+            try await giveUp(partitions)
+        case .offsetReset:
+            break
+        }
+    }
+
+    private func taskID(of partition: TopicPartition) -> TaskID? {
+        subtopologyOfTopic[partition.topic].map { TaskID(subtopology: $0, partition: partition.partition) }
+    }
+
+    /// With the consumer protocol, the inputs of a task may come and go one by one. An input is paused while it is alone.
+    private func openTasks(of partitions: [TopicPartition]) async throws {
+        try await consumer.pause(partitions)
+        let assignment = Set(consumer.assignment)
+        for id in Set(partitions.compactMap(taskID)) {
+            guard id.partition < layout.partitionCounts[id.subtopology] else {
+                throw StreamsError(.incompatibleTopic, "an input topic has got more partitions, so its keys have moved")
+            }
+            let subtopology = subtopologies[id.subtopology]
+            let inputs = subtopology.sources.map { TopicPartition(plan.sources[$0].topic, id.partition) }
+            guard assignment.isSuperset(of: inputs) else { continue }
+            let stores = try subtopology.stores.compactMap { layout.changelogs[$0] }.map {
+                try PartitionStore(changelog: $0, partition: id.partition, database: database)
+            }
+            let settings = StreamTask.Settings(
+                errorPolicy: configuration.errorPolicy,
+                maximumRecordBytes: client.configuration.producer.maximumPayloadBytes,
+                maximumTimeAhead: configuration.maximumTimeAhead)
+            let assigned = AssignedTask(
+                StreamTask(of: subtopology, partition: id.partition, plan: plan, stores: stores, settings: settings))
+            tasks[id] = assigned
+            assigned.updateThrottles(of: consumer, limit: inputLimit)
+            try await consumer.resume(inputs)
+        }
+    }
+
+    private func giveUp(_ partitions: [TopicPartition]) async throws {
+        let ids = Set(partitions.compactMap(taskID))
+        let kept = Set(consumer.assignment)
+        for assigned in ids.compactMap({ tasks[$0] }) {
+            let remaining = assigned.task.inputs.map(\.partition).filter(kept.contains)
+            try await consumer.pause(remaining)
+            try await rewind(remaining, of: assigned)
+        }
+        try await close(Array(ids))
+    }
+
+    /// Saves what is committed, so that a task that comes back has little to restore.
+    private func close(_ ids: [TaskID]) async throws {
+        let closing = ids.compactMap { tasks.removeValue(forKey: $0) }
+        for assigned in exchange(&pending, with: []) where !closing.contains(where: { $0 === assigned }) {
+            pending.append(assigned)
+        }
+        for assigned in closing { await assigned.stopRestoring() }
+        for assigned in closing {
+            assigned.task.rollBack()
+            for store in assigned.task.stores { try store.save(emptyingCache: true) }
+        }
+    }
+
+    private func startRestorations(on worker: isolated Worker) throws {
+        var count = tasks.values.count(where: \.isRestoring)
+        for assigned in tasks.values {
+            switch assigned.state {
+            case .waiting where count < Self.maximumRestorations:
+                assigned.startRestoring(on: worker, cacheBytes: configuration.cacheBytes / Self.maximumRestorations)
+                count += 1
+            case .failed(let error): throw error
+            case .waiting, .restoring, .running: break
+            }
+        }
+    }
+
+    // MARK: Processing
+
+    private func add(_ batch: ConsumerBatch, to assigned: AssignedTask) {
+        let partition = batch.topicPartition
+        guard let index = assigned.task.inputs.firstIndex(where: { $0.partition == partition }) else { return }
+        let size = batch.size / batch.count + 1
+        for record in batch { assigned.task.inputs[index].append(record, size: size) }
+    }
+
+    /// The offset of each input's first unprocessed record. An input is missing before its first fetch.
+    private func positions(of task: StreamTask) -> [TopicPartition: Int64] {
+        var offsets: [TopicPartition: Int64] = [:]
+        for input in task.inputs {
+            offsets[input.partition] = input.first?.offset ?? consumer.position(of: input.partition)
+        }
+        return offsets
+    }
+
+    private func schedule(_ assigned: AssignedTask) {
+        guard !assigned.isPending else { return }
+        assigned.isPending = true
+        pending.append(assigned)
+    }
+
+    /// Returns false if a task has stopped for a commit. Its next turn comes after those of the others.
+    private func processPendingTasks() async throws -> Bool {
+        var freeBytes = configuration.cacheBytes / 4 - tasks.values.reduce(0) { $0 + $1.task.uncommittedBytes }
+        while let assigned = pending.popFirst() {
+            assigned.isPending = false
+            let limit = freeBytes + assigned.task.uncommittedBytes
+            let isDone = try await process(assigned, limit: limit)
+            assigned.updateThrottles(of: consumer, limit: inputLimit)
+            freeBytes = limit - assigned.task.uncommittedBytes
+            guard isDone else {
+                schedule(assigned)
+                return false
+            }
+        }
+        return true
+    }
+
+    private func process(_ assigned: AssignedTask, limit: Int) async throws -> Bool {
+        let task = assigned.task
+        if assigned.committedOffsets.count < task.inputs.count {
+            assigned.committedOffsets.merge(positions(of: task)) { known, _ in known }
+        }
+        // Only offsets in a transaction fence a former owner. So not even a timer may fire before all are known.
+        guard assigned.isRunning, assigned.committedOffsets.count == task.inputs.count else { return true }
+        for index in task.inputs.indices {
+            task.inputs[index].isCaughtUp = consumer.lag(of: task.inputs[index].partition) == 0
+        }
+        return try await task.process(wallClockMs: currentTimeMs(), limit: limit) { [nextCommit] in .now >= nextCommit }
+    }
+
+    // MARK: Committing
+
+    private func commit() async throws {
+        var changed: [Change] = []
+        for assigned in runningTasks {
+            // An input has no position while its offset is being reset.
+            let offsets = assigned.committedOffsets.merging(positions(of: assigned.task)) { _, position in position }
+            if assigned.task.uncommittedBytes > 0 || offsets != assigned.committedOffsets {
+                changed.append(Change(assigned: assigned, offsets: offsets))
+            }
+        }
+        if !changed.isEmpty { try await commit(changed) }
+        warnOfLateRecords()
+        try await saveIfDue()
+        nextCommit = .now + configuration.commitInterval
+    }
+
+    /// If the transaction is aborted, the tasks go on from their last commit.
+    private func commit(_ changes: [Change]) async throws {
+        let start = currentTimeMs()
+        let offsets = Dictionary(uniqueKeysWithValues: changes.flatMap(\.offsets))
+        let lastRecords: [TopicPartition: ChangelogPosition]
+        do {
+            lastRecords = try await committer.commit(changes.map(\.assigned.task), offsets: offsets, of: consumer)
+        } catch let error as KafkaError where error.isRetriable {
+            client.reporter.log(.warning, "a commit has failed, so its records are read again", ["error": "\(error)"])
+            for change in changes {
+                try await rewind(change.assigned.task.inputs.map(\.partition), of: change.assigned)
+            }
+            return
+        }
+        for change in changes {
+            let task = change.assigned.task
+            change.assigned.committedOffsets = change.offsets
+            report(task)
+            task.clearOutputs()
+            for store in task.stores { store.didCommit(lastRecord: lastRecords[store.partition], startedAt: start) }
+        }
+    }
+
+    /// Forgets a task's uncommitted work, and has these of its inputs read again.
+    private func rewind(_ partitions: [TopicPartition], of assigned: AssignedTask) async throws {
+        let offsets = assigned.committedOffsets.merging(positions(of: assigned.task)) { committed, _ in committed }
+        assigned.task.rollBack()
+        for partition in partitions {
+            if let offset = offsets[partition] { try await consumer.seek(partition, to: .offset(offset)) }
+        }
+    }
+
+    private func report(_ task: StreamTask) {
+        lateRecordCount += task.lateRecordCount
+        let counts = [
+            "kafka_streams_records_total": task.recordCount, "kafka_streams_late_records_total": task.lateRecordCount,
+            "kafka_streams_dead_letters_total": task.deadLetterCount,
+        ]
+        for (label, count) in counts where count > 0 {
+            client.reporter.count(label, ["application": configuration.id], by: count)
+        }
+    }
+
+    private func warnOfLateRecords() {
+        guard lateRecordCount > 0, .now >= nextWarning else { return }
+        let metadata = ["application": configuration.id, "count": "\(lateRecordCount)"]
+        client.reporter.log(.warning, "late records were left out of closed windows", metadata)
+        lateRecordCount = 0
+        nextWarning = .now + .seconds(30)
+    }
+
+    private func saveIfDue() async throws {
+        let stores = runningTasks.flatMap(\.task.stores)
+        let isCacheFull = stores.reduce(0) { $0 + $1.cacheSize } > configuration.cacheBytes
+        let isTimeToSave = .now >= nextSave
+        guard isCacheFull || isTimeToSave else { return }
+        for store in stores { try store.save(emptyingCache: isCacheFull) }
+        guard isTimeToSave else { return }
+        nextSave = .now + Self.saveInterval
+        try database.removeStores(
+            expiredAt: currentTimeMs(), except: Set(tasks.values.flatMap(\.task.stores).map(\.id)))
+        await deleteRepartitionedRecords()
+    }
+
+    /// Deletes the committed records of the repartition topics. After a failure the next save does it.
+    private func deleteRepartitionedRecords() async {
+        let topics = Set(plan.sources.filter { $0.upstream != nil }.map(\.topic))
+        let offsets = tasks.values.flatMap(\.committedOffsets).filter { topics.contains($0.key.topic) }
+        guard !offsets.isEmpty else { return }
+        do {
+            try await client.admin.deleteRecords(before: Dictionary(uniqueKeysWithValues: offsets))
+        } catch {
+            client.reporter.log(
+                .warning, "processed records of repartition topics were not deleted", ["error": "\(error)"])
+        }
+    }
+}

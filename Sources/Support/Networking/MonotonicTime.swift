@@ -1,0 +1,74 @@
+/// A length of time in nanoseconds; about 292 years at most. Sums saturate.
+public struct Interval: Hashable, Sendable {
+    public var nanoseconds: Int64
+
+    @inlinable
+    public init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
+
+    public static let zero = Interval(nanoseconds: 0)
+    /// Longer than any timeout.
+    public static let forever = Interval(nanoseconds: .max)
+
+    @inlinable public static func nanoseconds(_ count: Int64) -> Interval { Interval(nanoseconds: count) }
+    @inlinable public static func microseconds(_ count: Int64) -> Interval { Interval(count, times: 1_000) }
+    @inlinable public static func milliseconds(_ count: Int64) -> Interval { Interval(count, times: 1_000_000) }
+    @inlinable public static func seconds(_ count: Int64) -> Interval { Interval(count, times: 1_000_000_000) }
+
+    @inlinable
+    init(_ count: Int64, times unit: Int64) {
+        let (product, overflow) = count.multipliedReportingOverflow(by: unit)
+        nanoseconds = overflow ? (count < 0 ? .min : .max) : product
+    }
+
+    /// Whole milliseconds, rounded down.
+    @inlinable public var milliseconds: Int64 { nanoseconds / 1_000_000 }
+}
+
+extension Interval: Comparable {
+    @inlinable public static func < (left: Interval, right: Interval) -> Bool { left.nanoseconds < right.nanoseconds }
+
+    @inlinable
+    public static func + (left: Interval, right: Interval) -> Interval {
+        Interval(nanoseconds: left.nanoseconds.saturatingAdd(right.nanoseconds))
+    }
+
+    @inlinable
+    public static func - (left: Interval, right: Interval) -> Interval {
+        left + Interval(right.nanoseconds, times: -1)
+    }
+}
+
+/// A moment on the clock that never goes back, in nanoseconds since the machine started.
+public struct MonotonicTime: Hashable, Sendable {
+    public var nanoseconds: Int64
+
+    @inlinable
+    public init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
+
+    /// Later than any deadline.
+    public static let distantFuture = MonotonicTime(nanoseconds: .max)
+}
+
+extension MonotonicTime: Comparable {
+    @inlinable
+    public static func < (left: MonotonicTime, right: MonotonicTime) -> Bool { left.nanoseconds < right.nanoseconds }
+
+    @inlinable
+    public static func + (left: MonotonicTime, right: Interval) -> MonotonicTime {
+        MonotonicTime(nanoseconds: left.nanoseconds.saturatingAdd(right.nanoseconds))
+    }
+
+    @inlinable
+    public static func - (left: MonotonicTime, right: MonotonicTime) -> Interval {
+        let (difference, overflow) = left.nanoseconds.subtractingReportingOverflow(right.nanoseconds)
+        return overflow ? .forever : Interval(nanoseconds: difference)
+    }
+}
+
+extension Int64 {
+    @inlinable
+    func saturatingAdd(_ other: Int64) -> Int64 {
+        let (sum, overflow) = addingReportingOverflow(other)
+        return overflow ? (other < 0 ? .min : .max) : sum
+    }
+}

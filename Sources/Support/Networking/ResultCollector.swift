@@ -1,0 +1,19 @@
+/// Collects results that arrive one by one, in the order in which they were requested.
+public final class ResultCollector<Value> {
+    private var values: [Value?]
+    private var outstanding: Int
+    private let completion: ([Value]) -> Void
+
+    public init(count: Int, completion: @escaping ([Value]) -> Void) {
+        values = Array(repeating: nil, count: count)
+        outstanding = count
+        self.completion = completion
+        if count == 0 { completion([]) }
+    }
+
+    public func put(_ value: Value, at place: Int) {
+        values[place] = value
+        outstanding -= 1
+        if outstanding == 0 { completion(values.compactMap { $0 }) }
+    }
+}

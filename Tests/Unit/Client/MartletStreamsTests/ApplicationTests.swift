@@ -1,0 +1,360 @@
+import Foundation
+import MartletAdmin
+import MartletClient
+import MartletStreams
+import MartletTesting
+import Synchronization
+import Testing
+
+private let input = Topic("input", key: .string, value: .int64)
+private let output = Topic("output", key: .string, value: .int64)
+private let sums = Store("sums", key: .string, value: .int64)
+private let summing = Topology {
+    $0.stream(from: input).aggregate(in: sums, initial: 0) { $0 += $1 }.changes.write(to: output)
+}
+
+/// A broker with the topics `input` and `output`, and a folder for state directories.
+private struct Site {
+    /// Keeps how many records each restoration has read.
+    final class Restorations: KafkaLogHandler {
+        let counts = Mutex<[Int]>([])
+
+        func log(level: KafkaLogLevel, message: String, metadata: [String: String]) {
+            if let count = metadata["records"].flatMap({ Int($0) }) { counts.withLock { $0.append(count) } }
+        }
+
+        func takeSum() -> Int { counts.withLock { exchange(&$0, with: []).reduce(0, +) } }
+    }
+
+    let broker: TestBroker
+    let client: KafkaClient
+    let restorations: Restorations
+
+    static func run(
+        partitions: Int = 2, configure: (inout KafkaClient.Configuration) -> Void = { _ in },
+        _ body: (Site) async throws -> Void
+    ) async throws {
+        let broker = try TestBroker(settings: [
+            "offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
+            "group.consumer.heartbeat.interval.ms": "100", "group.consumer.min.heartbeat.interval.ms": "100",
+        ])
+        defer {
+            broker.stop()
+            try? FileManager.default.removeItem(atPath: broker.directory + "-state")
+        }
+        var configuration = broker.clientConfiguration
+        let restorations = Restorations()
+        configuration.logHandler = restorations
+        configuration.consumer.fetchWait = .milliseconds(50)
+        configure(&configuration)
+        try await KafkaClient.withClient(configuration) { client in
+            for topic in [input, output] { try await client.admin.createTopic(topic.name, partitions: partitions) }
+            try await body(Site(broker: broker, client: client, restorations: restorations))
+        }
+    }
+
+    func directory(_ name: String = "a") -> String { "\(broker.directory)-state/\(name)" }
+
+    func application(
+        _ topology: Topology = summing, in name: String = "a",
+        configure: (inout StreamsApplication.Configuration) -> Void = { _ in }
+    ) throws -> StreamsApplication {
+        var configuration = StreamsApplication.Configuration(id: "app", stateDirectory: directory(name))
+        configuration.commitInterval = .milliseconds(10)
+        configure(&configuration)
+        return try StreamsApplication(topology, client: client, configuration: configuration)
+    }
+
+    /// Writes the value 1 for each of so many keys.
+    func write(keys: Int, to topic: Topic<String, Int64> = input, at milliseconds: Int64? = nil) async throws {
+        for key in 0..<keys {
+            try await client.producer.enqueue(topic.record(key: "\(key)", value: 1, timestamp: milliseconds.map(time)))
+        }
+        try await client.producer.flush()
+    }
+
+    /// Waits for so many outputs, and returns the values of each key.
+    @discardableResult
+    func outputs(_ count: Int) async throws -> [String: [Int64]] {
+        try await client.withConsumer(.topics([output.name])) { consumer in
+            var values: [String: [Int64]] = [:]
+            for try await record in consumer.records.prefix(count) {
+                let (key, value) = try await output.decode(record)
+                values[key, default: []].append(value)
+            }
+            return values
+        }
+    }
+
+    /// Writes a round of ten keys, and checks that all sums so far have counted up one by one.
+    func checkRound(_ round: Int64, sourceLocation: SourceLocation = #_sourceLocation) async throws {
+        try await write(keys: 10)
+        let values = try await outputs(10 * Int(round))
+        #expect(Set(values.values) == [Array(1...round)], sourceLocation: sourceLocation)
+    }
+}
+
+extension StreamsApplication {
+    /// Runs the application during `body`. An error of either ends both.
+    fileprivate func during(_ body: @escaping @Sendable () async throws -> Void) async throws {
+        try await withThrowingDiscardingTaskGroup { group in
+            group.addTask { try await run() }
+            group.addTask {
+                try await body()
+                finish()
+            }
+        }
+    }
+
+    /// Nil if the key is not this instance's.
+    fileprivate func sum(of key: String) async throws -> Int64? {
+        do {
+            return try await value(for: key, in: sums) ?? 0
+        } catch let error as StreamsError where error.code == .keyNotAvailable {
+            return nil
+        }
+    }
+}
+
+private func eventually(_ condition: () async throws -> Bool) async throws {
+    while try await !condition() { try await Task.sleep(for: .milliseconds(10)) }
+}
+
+@Suite(.serialized, .timeLimit(.minutes(3)))
+struct ApplicationTests {
+    @Test func theStateIsKeptAndOtherwiseRestored() async throws {
+        try await Site.run { site in
+            let files = FileManager.default
+            func round(_ number: Int64, restoring expected: Int) async throws {
+                try await site.application().during { try await site.checkRound(number) }
+                #expect(site.restorations.takeSum() == expected, "round \(number)")
+            }
+            try await round(1, restoring: 0)
+            try files.copyItem(atPath: site.directory(), toPath: site.directory("stale"))
+            try await round(2, restoring: 0)
+            try files.removeItem(atPath: site.directory())
+            try files.moveItem(atPath: site.directory("stale"), toPath: site.directory())
+            try await round(3, restoring: 10)
+            try files.removeItem(atPath: site.directory())
+            try await round(4, restoring: 30)
+            try Data(repeating: 7, count: 10_000).write(to: URL(filePath: site.directory() + "/state.sqlite"))
+            try await round(5, restoring: 40)
+        }
+    }
+
+    @Test(arguments: KafkaConsumer.GroupProtocol.allCases)
+    func twoInstancesShareTheKeysOverAKillOfTheBroker(groupProtocol: KafkaConsumer.GroupProtocol) async throws {
+        try await Site.run(configure: { $0.consumer.groupProtocol = groupProtocol }) { site in
+            let first = try site.application()
+            let second = try site.application(in: "b")
+            try await first.during {
+                try await site.checkRound(1)
+                try await second.during {
+                    for key in ["0", "1", "2", "3"] {
+                        try await eventually {
+                            try await [first.sum(of: key), second.sum(of: key)].compactMap { $0 } == [1]
+                        }
+                    }
+                    try await eventually { try await (second.sum(of: "0") == nil) != (second.sum(of: "1") == nil) }
+                    try await site.checkRound(2)
+                    site.broker.kill()
+                    try site.broker.start()
+                    try await site.checkRound(3)
+                }
+                try await site.checkRound(4)
+            }
+        }
+    }
+
+    /// The first instance hangs with uncommitted work until the second has taken over and done the same work.
+    @Test func aFencedInstanceLeavesNoTraceAndQueriesSeeNoUncommittedWork() async throws {
+        try await Site.run(partitions: 1, configure: { $0.consumer.rebalanceTimeout = .seconds(1) }) { site in
+            let (gate, opener) = AsyncStream<Void>.makeStream()
+            let (hangs, reporter) = AsyncStream<Void>.makeStream()
+            let hanging = Topology { builder in
+                let changes = builder.stream(from: input).aggregate(in: sums, initial: 0) { $0 += $1 }.changes
+                changes.write(to: output)
+                changes.filter { $1 == 2 }.forEach { _, _ in
+                    reporter.finish()
+                    for await _ in gate {}
+                }
+            }
+            let first = try site.application(hanging)
+            try await first.during {
+                try await site.checkRound(1)
+                try await site.write(keys: 10)
+                for await _ in hangs {}
+                #expect(try await first.sum(of: "0") == 1)
+                try await site.application(in: "b").during { try await site.outputs(20) }
+                opener.finish()
+                try await site.checkRound(3)
+            }
+        }
+    }
+
+    @Test func aStateLargerThanTheCacheClosesAllItsWindows() async throws {
+        let store = WindowStore("counts", size: .seconds(1), grace: .zero, key: .string, value: .int64)
+        let topology = Topology {
+            $0.stream(from: input).count(in: store).finalResults.map { ($0.key, $1) }.write(to: output)
+        }
+        try await Site.run { site in
+            for time in [1, 2, 1_000] as [Int64] { try await site.write(keys: 3_000, at: time) }
+            try await site.application(topology) { $0.cacheBytes = 200_000 }.during {
+                let values = try await site.outputs(3_000)
+                #expect(values.count == 3_000 && Set(values.values) == [[2]])
+            }
+        }
+    }
+
+    @Test func aStreamWaitsForTheOlderRecordsOfItsTable() async throws {
+        let other = Topic("other", key: .string, value: .int64)
+        let topology = Topology {
+            $0.stream(from: input).leftJoin($0.table(from: other, in: sums)) { $1 ?? 0 }.write(to: output)
+        }
+        let slowly = { (configuration: inout KafkaClient.Configuration) in
+            configuration.producer.batchBytes = 500
+            configuration.consumer.partitionFetchBytes = 500
+        }
+        try await Site.run(configure: slowly) { site in
+            try await site.client.admin.createTopic(other.name, partitions: 2)
+            try await site.write(keys: 500, to: other, at: 1)
+            try await site.client.producer.send(input.record(key: "499", value: 1, timestamp: time(2)))
+            try await site.application(topology).during {
+                let values = try await site.outputs(1)
+                #expect(values == ["499": [1]])
+            }
+        }
+    }
+
+    @Test func inputsOfDifferentSizesNeedARepartitioning() async throws {
+        let other = Topic("other", key: .string, value: .int64)
+        func topology(repartitions: Bool) -> Topology {
+            Topology { builder in
+                let stream = builder.stream(from: other)
+                let fitting = repartitions ? stream.repartition("fitting", key: .string, value: .int64) : stream
+                fitting.merge(with: builder.stream(from: input)).count(in: sums).changes.write(to: output)
+            }
+        }
+        try await Site.run { site in
+            for words in ["other does not exist", "other has 3, input has 2"] {
+                let error = await #expect(throws: StreamsError.self) {
+                    try await site.application(topology(repartitions: false)).run()
+                }
+                #expect(error?.code == .incompatibleTopic && error?.description.contains(words) == true)
+                try? await site.client.admin.createTopic(other.name, partitions: 3)
+            }
+            try await site.write(keys: 10, to: other)
+            try await site.application(topology(repartitions: true)).during { try await site.checkRound(2) }
+        }
+    }
+
+    @Test func addedPartitionsStopTheApplication() async throws {
+        try await Site.run { site in
+            for isRunning in [true, false] {
+                let error = await #expect(throws: StreamsError.self) {
+                    try await site.application().during {
+                        if isRunning {
+                            try await site.checkRound(1)
+                            try await site.client.admin.increasePartitions(of: input.name, to: 3)
+                        }
+                        try await Task.sleep(for: .seconds(600))
+                    }
+                }
+                #expect(error?.code == .incompatibleTopic)
+            }
+        }
+    }
+
+    @Test func aStateDirectoryHasOneInstance() async throws {
+        try await Site.run { site in
+            try await site.application().during {
+                try await site.checkRound(1)
+                let error = await #expect(throws: StreamsError.self) { try await site.application().run() }
+                #expect(error?.code == .stateDirectory)
+            }
+        }
+    }
+
+    @Test func aBadRecordStopsTheApplicationUntilItHasADeadLetterTopic() async throws {
+        try await Site.run(partitions: 1) { site in
+            try await site.write(keys: 10)
+            try await site.client.producer.send(ProducerRecord(topic: input.name, key: "0", value: "no number"))
+            let error = await #expect(throws: StreamsError.self) { try await site.application().run() }
+            #expect(error?.record?.offset == 10)
+            try await site.application { $0.errorPolicy = .deadLetter(topic: "dead") }.during {
+                try await site.checkRound(2)
+            }
+            let letter = try await site.client.withConsumer(.topics(["dead"])) { try await $0.records.next() }
+            #expect(letter?.value == Array("no number".utf8))
+        }
+    }
+
+    @Test func withoutTransactionsThereIsNoStoreAndAFutureTimeIsADeadLetter() async throws {
+        let topology = Topology { $0.stream(from: input).withEventTime { Date() + Double($1) }.write(to: output) }
+        let configure = { (configuration: inout StreamsApplication.Configuration) in
+            configuration.guarantee = .atLeastOnce
+            configuration.errorPolicy = .deadLetter(topic: "dead")
+        }
+        try await Site.run(partitions: 1) { site in
+            #expect(throws: StreamsError.self) { try site.application(configure: configure) }
+            try await site.client.producer.send(input.record(key: "future", value: 7_200))
+            try await site.application(topology, configure: configure).during { try await site.checkRound(1) }
+        }
+    }
+
+    /// The second instance writes the restored changelog beyond the offset that the first one has saved.
+    @Test func aCopyOfAChangelogThatHasLostRecordsIsDiscarded() async throws {
+        try await Site.run(partitions: 1) { site in
+            let files = FileManager.default
+            try await site.application().during { try await site.checkRound(1) }
+            site.broker.stop(keepingData: true)
+            try files.copyItem(atPath: site.broker.directory, toPath: site.directory("backup"))
+            try site.broker.start()
+            let application = try site.application()
+            try await application.during {
+                try await site.client.withProducer { try await $0.send(input.record(key: "lost", value: 1)) }
+                try await eventually { try await application.sum(of: "lost") == 1 }
+            }
+            site.broker.stop(keepingData: true)
+            try files.removeItem(atPath: site.broker.directory)
+            try files.moveItem(atPath: site.directory("backup"), toPath: site.broker.directory)
+            try site.broker.start()
+            try await site.application(in: "b").during { try await site.checkRound(2) }
+            let returned = try site.application()
+            try await returned.during {
+                try await site.checkRound(3)
+                let sum = try await returned.sum(of: "lost")
+                #expect(sum == 0)
+            }
+        }
+    }
+
+    /// The second record is not finished before the result of the first is committed.
+    @Test func slowRecordsAreCommittedOneByOne() async throws {
+        try await Site.run(partitions: 1) { site in
+            try await site.write(keys: 2)
+            let topology = Topology { builder in
+                let stream = builder.stream(from: input)
+                stream.write(to: output)
+                stream.forEach { key, _ in
+                    if key == "0" { try await Task.sleep(for: .milliseconds(20)) } else { try await site.outputs(1) }
+                }
+            }
+            try await site.application(topology).during { try await site.outputs(2) }
+        }
+    }
+
+    @Test func aQueryFindsAKeyThatTheStoreEncodesDifferently() async throws {
+        let store = Store("quoted", key: .json(String.self), value: .int64)
+        try await Site.run(partitions: 5) { site in
+            let application = try site.application(
+                Topology { $0.stream(from: input).count(in: store).changes.write(to: output) })
+            try await application.during {
+                try await site.checkRound(1)
+                for key in 0..<10 {
+                    try await eventually { (try? await application.value(for: "\(key)", in: store)) == 1 }
+                }
+            }
+        }
+    }
+}
