@@ -393,8 +393,9 @@ def test_no_target_collides_with_one_of_another_package(tmp_path):
             (tmp_path / f"other/Sources/{name}/Empty.swift").touch()
         declared = ", ".join(f'.target(name: "{name}")' for name in targets)
         header = "// swift-tools-version: 6.2\nimport PackageDescription\nlet package = "
+        product = f'.library(name: "Other", targets: {json.dumps(sorted(targets))})'
         (tmp_path / "other/Package.swift").write_text(
-            f'{header}Package(name: "other", products: [.library(name: "Other", targets: {json.dumps(sorted(targets))})], targets: [{declared}])'
+            f'{header}Package(name: "other", products: [{product}], targets: [{declared}])'
         )
         (tmp_path / "shop/Sources/shop").mkdir(parents=True, exist_ok=True)
         (tmp_path / "shop/Sources/shop/main.swift").touch()
