@@ -44,6 +44,7 @@ with Example(__file__) as example:
     example.martlet("user", "add", "bank", *admin, input=password.encode())
     example.martlet("acl", "grant", "bank", "reader", "payments*", "--group=payments", *admin)
     example.martlet("acl", "grant", "bank", "writer", "payments*", "--transactional-id=payments-*", *admin)
+    example.martlet("acl", "grant", "bank", "describe-configs", "payments-accounts-changelog", *admin)
 
     properties = example.data / "bank.properties"
     properties.touch(0o600)
