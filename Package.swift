@@ -71,6 +71,10 @@ func optimization(of target: String) -> [String] {
         return ["-Onone"]
     case nil where optimizedForSize.contains(target):
         return ["-Osize"]
+    case nil where target == "MartletStreams":
+        // The second option lets an application specialize the generic operators for its types. That saves a quarter of
+        // the time for a record.
+        return [uncheckedExclusivity, "-cross-module-optimization"]
     case nil where (libraryProducts + ["KafkaClientCore", "POSIXEventLoop"]).contains(target):
         // `make build` sets this for all modules, but another package does not. Its client would then make dozens of
         // these checks for each record.
@@ -482,7 +486,7 @@ let clientTargets: [Target] = [
         ]),
     tests(
         "Client/MartletClient",
-        ["Bytes", "KafkaProtocol", "MartletAdmin", "MartletSchemas", "MartletStreams", "MartletTesting", "Networking"]),
+        ["Bytes", "KafkaProtocol", "MartletAdmin", "MartletSchemas", "MartletTesting", "Networking"]),
     library("Client/MartletAdmin", ["AdminCore", "Bytes", "KafkaClientCore", "KafkaProtocol", "MartletClient"]),
     library(
         "Client/MartletSchemas",

@@ -47,7 +47,7 @@ public struct KafkaAdmin: Sendable {
     ///   partitions may be trimmed then.
     public func deleteRecords(before offsets: [TopicPartition: Int64]) async throws {
         for partition in offsets.keys { try require(topic: partition.topic) }
-        try require(offsets.values.allSatisfy { $0 >= 0 }, "an offset must not be negative")
+        try require(offsets: offsets.values)
         try await driver.call(isChange: true) { client, reply in
             client.admin.topics.trim(by: offsets.map { OffsetMove($0.key.core, to: $0.value) }) { reply($0) }
         }
@@ -128,7 +128,7 @@ public struct KafkaAdmin: Sendable {
     ///
     /// - Throws: `rejected` if it has members; `notFound` for a partition, while the others are set.
     public func setOffsets(ofGroup group: String, to offsets: [TopicPartition: Int64]) async throws {
-        try require(offsets.values.allSatisfy { $0 >= 0 }, "an offset must not be negative")
+        try require(offsets: offsets.values)
         let wanted = offsets.mapKeys { $0.core }.mapValues { GroupOffset(offset: $0) }
         let outcomes = try await driver.call(isChange: true) { client, reply in
             client.admin.groups.setOffsets(of: group, to: wanted) { reply($0) }

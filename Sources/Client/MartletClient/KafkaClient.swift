@@ -29,7 +29,7 @@ public struct KafkaClient: Sendable {
         let writing = try configuration.producer.checked()
         let thread = try ClientThread.start(settings)
         driver = DriverHandle(on: thread) { $0.makeClient() }
-        producer = KafkaProducer(on: thread, core: writing, injectHeaders: configuration.producer.injectHeaders)
+        producer = KafkaProducer(on: thread, core: writing, validator: RecordValidator(configuration.producer))
     }
 
     /// Waits until ``finish()`` is called or the task is cancelled. Then it writes the last records of ``producer``, and
@@ -96,7 +96,7 @@ public struct KafkaClient: Sendable {
         let configuration = configuration ?? self.configuration.producer
         let producer = KafkaProducer(
             on: thread, core: try configuration.checked(transactionalID: transactionalID),
-            injectHeaders: configuration.injectHeaders)
+            validator: RecordValidator(configuration))
         try await producer.driver.checkIsOpen()
         return producer
     }
@@ -159,15 +159,13 @@ public struct KafkaClient: Sendable {
             configuration.start = start ?? .earliest
         default: configuration.start = start ?? configuration.start
         }
-        let consumer = try await KafkaConsumer.open(subscription, configuration, client: self)
+        let source = try await source(for: subscription, configuration: configuration)
+        let consumer = KafkaConsumer(on: driver.thread, source: source, configuration: configuration)
+        try await consumer.driver.checkIsOpen()
         return try await withCleanUp {
             try await body(consumer)
         } cleanUp: {
-            do {
-                try await consumer.leave()
-            } catch {
-                reporter.log(.warning, "a consumer has not left its group", ["error": "\(error)"])
-            }
+            if consumer.isMember { await consumer.driver.leaveGroup(reporter: reporter) }
             await consumer.driver.close()
         }
     }

@@ -64,7 +64,8 @@ extension Serde {
         schema: String, messageIndexes: [Int] = [0], registry: SchemaRegistryClient,
         encode: @escaping @Sendable (Value) throws -> [UInt8], decode: @escaping @Sendable ([UInt8]) throws -> Value
     ) throws -> Self {
-        try require(messageIndexes.min() ?? -1 >= 0, "messageIndexes needs at least one number, and no negative one")
+        try require(!messageIndexes.isEmpty, "messageIndexes must not be empty")
+        try require(messageIndexes.allSatisfy { $0 >= 0 }, "messageIndexes must not be negative")
         return Self { value, context in
             let payload = try encode(value)
             let id = try await registry.id(of: schema, type: .protobuf, subject: context.subject)

@@ -16,16 +16,16 @@ public final class TestDriver {
 
     /// - Throws: `invalidTopology`.
     public init(_ topology: Topology, errorPolicy: ErrorPolicy = .stop) throws {
-        plan = try TopologyPlan(topology, applicationID: "test")
+        plan = try topology.makePlan(applicationID: "test")
         let database = try StateDatabase(directory: nil)
-        let maximumRecordBytes = KafkaProducer.Configuration().maximumPayloadBytes
+        let producer = KafkaProducer.Configuration()
         let settings = StreamTask.Settings(
-            errorPolicy: errorPolicy, maximumRecordBytes: maximumRecordBytes, maximumTimeAhead: nil)
+            errorPolicy: errorPolicy, producer: producer, maximumTimeAhead: nil)
         for subtopology in plan.subtopologies {
             let stores = try subtopology.stores.map { index in
                 let changelog = Changelog(
                     topic: plan.changelogName(ofStore: index), topicID: "", validityMs: 0,
-                    maximumRecordBytes: maximumRecordBytes)
+                    maximumRecordBytes: producer.maximumPayloadBytes)
                 return try PartitionStore(changelog: changelog, partition: 0, database: database)
             }
             tasks.append(StreamTask(of: subtopology, partition: 0, plan: plan, stores: stores, settings: settings))
@@ -136,7 +136,7 @@ public final class TestDriver {
             _ = try store.changelogRecords()
             store.didCommit(lastRecord: nil, startedAt: 0)
         }
-        for record in task.outputs { unread[record.topic, default: []].append(deliver(record)) }
+        for record in task.outputs.records { unread[record.topic, default: []].append(deliver(record)) }
         task.clearOutputs()
     }
 }
@@ -148,9 +148,4 @@ extension TestDriver: StateSource {
         let index = try plan.indexOfStore(named: store)
         return try tasks.compactMap { $0.findStore(index) }.flatMap { try read($0, plan.timeWindows[index]) }
     }
-}
-
-extension KafkaProducer.Configuration {
-    /// Of a record's key, value and headers together. The rest is left for the fields of the record and its batch.
-    var maximumPayloadBytes: Int { maximumRequestBytes - 256 }
 }

@@ -6,7 +6,7 @@ import MartletKafkaProtocol
 import MartletNetworking
 
 /// Fills a `RecordQueue` from the core's consumer.
-final class ConsumerDriver: Driver {
+final class ConsumerDriver: MemberDriver {
     /// What is read.
     enum Source {
         case group(GroupConsumerConfiguration, pattern: TopicPattern?, commitsAutomatically: Bool)
@@ -24,7 +24,7 @@ final class ConsumerDriver: Driver {
         var fetched: Int64?
         /// Where `untilEnd` stops.
         var end: Int64?
-        /// The end of the log that the queue knows.
+        /// The end of the log that the queue has got. An idle partition then needs no lock for each response.
         var logEnd: Int64?
 
         var isFinished: Bool { if let fetched, let end { fetched >= end } else { false } }
@@ -34,6 +34,7 @@ final class ConsumerDriver: Driver {
     private static let overflowBytes = 64 << 20
     /// How long fetches wait while a partition is throttled. That partition can go on only with the next fetch.
     private static let throttledFetchWait = Interval.milliseconds(50)
+    private static let endCheckInterval = Interval.seconds(2)
 
     let client: Client
     let group: GroupConsumer?
@@ -73,6 +74,7 @@ final class ConsumerDriver: Driver {
             queue.withLock { $0.assignment = Set(starts.keys.map(TopicPartition.init)) }
             move(to: starts)
             if readsAddedPartitions { consumer.assignAddedPartitions() }
+            if ends != nil { scheduleCheckOfEnds() }
         }
         client.observeMetadata(for: self) { [weak self] in self?.checkTopics() }
     }
@@ -85,6 +87,8 @@ final class ConsumerDriver: Driver {
         consumer.close()
         client.close()
     }
+
+    func leave(completion: @escaping () -> Void) { group?.leave(completion: completion) }
 
     func resumeFetching() { if !queue.withLock({ $0.isFull }) { consumer.demand = .more } }
 
@@ -155,6 +159,34 @@ final class ConsumerDriver: Driver {
                 if let topics = try? pattern.topics(in: result.get()) { self?.group?.subscribe(to: topics) }
                 self?.scheduleDiscovery(of: pattern)
             }
+        }
+    }
+
+    /// A log that loses its last records, as in an unclean election, may never reach the end that it had.
+    ///
+    /// A fetch does not show that, since a new leader's high watermark also lags for a moment when nothing is lost. A leader
+    /// answers ListOffsets only after that moment (KIP-207).
+    private func scheduleCheckOfEnds() {
+        _ = client.loop.schedule(after: Self.endCheckInterval) { [weak self] in
+            guard let self else { return }
+            let unfinished = partitions.filter { !$0.value.isFinished }.keys
+            client.offsets(of: unfinished, at: .latest, isolationLevel: .readUncommitted) { [weak self] result in
+                if case .success(let ends) = result { self?.checkEnds(against: ends) }
+                self?.scheduleCheckOfEnds()
+            }
+        }
+    }
+
+    private func checkEnds(against logEnds: RecordQueue.Offsets) {
+        for (partition, logEnd) in logEnds {
+            guard let reading = partitions[partition], !reading.isFinished, let end = reading.end, logEnd < end else {
+                continue
+            }
+            var error = KafkaError(
+                .offsetOutOfRange, "\(partition) has lost records: it ends at \(logEnd), not at \(end)")
+            error.partition = TopicPartition(partition)
+            error.offset = end
+            queue.withLock { [error] in $0.fail(error) }
         }
     }
 
@@ -261,12 +293,10 @@ extension ConsumerDriver: GroupConsumerDelegate {
 
     func consumer(_ consumer: Consumer, reached position: Int64, end: Int64, of partition: CorePartition) {
         finishChunk(of: partition, at: position, end: end)
-        guard reporter.metrics != nil, let handedOut = queue.withLock({ $0.progress[partition]?.position }) else {
-            return
-        }
+        guard reporter.metrics != nil, let lag = queue.withLock({ $0.progress[partition]?.lag }) else { return }
         reporter.gauge(
             "kafka_consumer_lag", ["topic": partition.topic, "partition": "\(partition.partition)"],
-            value: end > handedOut ? end &- handedOut : 0)
+            value: lag)
     }
 
     func consumer(_ consumer: Consumer, lost position: LostPosition) {
@@ -328,16 +358,14 @@ extension ConsumerDriver: GroupConsumerDelegate {
     }
 
     func processedOffsets(of consumer: GroupConsumer) -> [CorePartition: Int64] {
-        let (isTransactional, progress, offsets) = queue.withLock {
-            ($0.isTransactional, $0.progress.all, $0.offsetsToCommit)
-        }
+        let (isTransactional, progress) = queue.withLock { ($0.isTransactional, $0.progress) }
         guard commitsAutomatically, !isTransactional else { return [:] }
-        for stalled in stalledCommits.update(with: progress, now: client.loop.now) {
+        for stalled in stalledCommits.update(with: progress.all, now: client.loop.now) {
             reporter.log(
                 .warning, "commits wait for a record that is not marked as processed",
                 ["partition": "\(stalled.partition)", "offset": "\(stalled.offsetToCommit)"])
         }
-        return offsets
+        return progress.offsetsToCommit
     }
 
     func groupConsumer(_ consumer: GroupConsumer, couldNotCommit error: ClientError) {

@@ -28,6 +28,10 @@ struct ConsumerProgress {
 
     var all: [PartitionProgress] { slots.compactMap { $0 } }
 
+    var offsetsToCommit: Offsets {
+        Offsets(uniqueKeysWithValues: all.map { ($0.partition, $0.offsetToCommit) })
+    }
+
     subscript(partition: CorePartition) -> PartitionProgress? {
         get { slotsByPartition[partition].flatMap { slots[$0] } }
         set { if let slot = slotsByPartition[partition] { slots[slot] = newValue } }
@@ -68,6 +72,8 @@ struct ConsumerProgress {
     }
 
     /// Does nothing for a record that is not current.
+    ///
+    /// - Parameter precedingCount: how many of the records that were handed out before it are marked too.
     mutating func markProcessed(_ record: ConsumerRecord, precedingCount: Int = 0) {
         guard isCurrent(record) else { return }
         let number = record.ticket.number

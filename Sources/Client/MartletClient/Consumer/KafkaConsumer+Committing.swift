@@ -23,7 +23,7 @@ extension KafkaConsumer {
     ///
     /// - Throws: `partitionsLost` if another member has taken over; `invalidState` without a group.
     public func commit() async throws {
-        let (failure, offsets) = queue.withLock { ($0.failure, $0.offsetsToCommit) }
+        let (failure, offsets) = queue.withLock { ($0.failure, $0.progress.offsetsToCommit) }
         if let failure { throw failure }
         try await store(offsets)
     }
@@ -61,7 +61,7 @@ extension KafkaConsumer {
             throw KafkaError(
                 .invalidState, "automatic commits would replace these offsets: set commitsAutomatically to false")
         }
-        try require(offsets.values.allSatisfy { $0 >= 0 }, "an offset must not be negative")
+        try require(offsets: offsets.values)
         return offsets.mapKeys { $0.core }
     }
 

@@ -14,7 +14,7 @@ extension KafkaConsumer {
         /// All partitions of the topics, without a group. Without `untilEnd`, those that are added later are read from their start.
         ///
         /// With `untilEnd` the sequences end after what was written before the consumer started. They wait for the transactions that
-        /// were open then.
+        /// were open then. If a log loses its last records meanwhile, they throw `offsetOutOfRange`.
         case topics([String], untilEnd: Bool = false)
         /// These partitions, without a group. `untilEnd` is as for ``topics(_:untilEnd:)``.
         case partitions([TopicPartition], untilEnd: Bool = false)
@@ -102,7 +102,7 @@ extension KafkaConsumer {
                 partitionFetchBytes > 0 && fetchMinimumBytes >= 0,
                 "partitionFetchBytes must be positive, and fetchMinimumBytes not negative")
             if case .offset? = offsetReset { throw KafkaError(.invalidArgument, "offsetReset cannot be an offset") }
-            if case .offset(..<0)? = start { throw KafkaError(.invalidArgument, "an offset must not be negative") }
+            if case .offset(let offset)? = start { try require(offsets: [offset]) }
             var core = ConsumerConfiguration()
             core.isolationLevel = isolation.core
             core.offsetReset = offsetReset?.core

@@ -9,7 +9,7 @@ extension KafkaConsumer {
     /// of its sequence, the consumer is finished as by ``finish()``. An error also cancels the other tasks.
     ///
     /// Each sequence holds up to twice ``Configuration/partitionFetchBytes``, and what one more fetch brings. ``pause(_:)``
-    /// does not hold back those records, and ``position(of:)`` is behind them.
+    /// does not hold back those records, and ``position(of:)`` counts them as handed out.
     ///
     /// - Throws: the first error of a `body`, or as ``Events/next(isolation:)``. After any error the consumer can still
     ///   commit, but no longer read, since the records that waited for the tasks are gone.

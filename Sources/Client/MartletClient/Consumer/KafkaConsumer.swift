@@ -16,59 +16,15 @@ public struct KafkaConsumer: Sendable {
     let partitionFetchBytes: Int
     private let isolation: Isolation
 
-    static func open(_ subscription: Subscription, _ configuration: Configuration, client: KafkaClient) async throws
-        -> KafkaConsumer
-    {
-        let source = try await source(for: subscription, configuration, client: client)
+    init(on thread: ClientThread, source: ConsumerDriver.Source, configuration: Configuration) {
         let queue = Shared(RecordQueue(limit: configuration.fetchBytes))
-        let driver = DriverHandle(on: client.driver.thread) { ConsumerDriver($0, source: source, queue: queue) }
-        try await driver.checkIsOpen()
-        let isMember = if case .group = source { true } else { false }
-        return KafkaConsumer(
-            driver: driver, queue: queue, isMember: isMember, commitsAutomatically: configuration.commitsAutomatically,
-            maximumBatchRecords: configuration.maximumBatchRecords,
-            partitionFetchBytes: configuration.partitionFetchBytes, isolation: configuration.isolation)
-    }
-
-    private static func source(for subscription: Subscription, _ configuration: Configuration, client: KafkaClient)
-        async throws -> ConsumerDriver.Source
-    {
-        func source(reading partitions: [TopicPartition], untilEnd: Bool, readsAddedPartitions: Bool) async throws
-            -> ConsumerDriver.Source
-        {
-            let fetching = try configuration.checked()
-            guard let start = configuration.start else {
-                throw KafkaError(.invalidArgument, "a consumer without a group needs a start")
-            }
-            let ends = try await client.offsets(of: partitions, at: .latest, isolation: .readUncommitted)
-            let starts = try await client.offsets(of: partitions, at: start, isolation: fetching.isolationLevel)
-            return .partitions(
-                fetching, starts: starts, ends: untilEnd ? ends : nil, readsAddedPartitions: readsAddedPartitions)
-        }
-        switch subscription {
-        case .group(let group, let topics):
-            try require(!topics.isEmpty, "a member of a group needs a topic")
-            return .group(
-                try configuration.checked(group: group, topics: topics), pattern: nil,
-                commitsAutomatically: configuration.commitsAutomatically)
-        case .groupMatching(let group, let text):
-            let interval = try configuration.topicDiscoveryInterval.interval("topicDiscoveryInterval")
-            let pattern = TopicPattern(text: text, discoveryInterval: interval)
-            let topics = try await pattern.topics(in: client.metadata(of: nil))
-            return .group(
-                try configuration.checked(group: group, topics: Array(topics)), pattern: pattern,
-                commitsAutomatically: configuration.commitsAutomatically)
-        case .topics(let topics, let untilEnd):
-            var partitions: [TopicPartition] = []
-            for topic in topics {
-                partitions += try await client.describePartitions(of: topic).map {
-                    TopicPartition(topic, Int($0.index))
-                }
-            }
-            return try await source(reading: partitions, untilEnd: untilEnd, readsAddedPartitions: !untilEnd)
-        case .partitions(let partitions, let untilEnd):
-            return try await source(reading: partitions, untilEnd: untilEnd, readsAddedPartitions: false)
-        }
+        self.queue = queue
+        driver = DriverHandle(on: thread) { ConsumerDriver($0, source: source, queue: queue) }
+        isMember = if case .group = source { true } else { false }
+        commitsAutomatically = configuration.commitsAutomatically
+        maximumBatchRecords = configuration.maximumBatchRecords
+        partitionFetchBytes = configuration.partitionFetchBytes
+        isolation = configuration.isolation
     }
 
     // MARK: Ending
@@ -81,11 +37,6 @@ public struct KafkaConsumer: Sendable {
 
     /// Whether no more records follow, because of ``finish()`` or of `untilEnd`.
     public var hasEnded: Bool { queue.withLock { $0.hasEnded } }
-
-    func leave() async throws {
-        guard isMember else { return }
-        try await driver.finish(isUrgent: true) { driver, reply in driver.group?.leave { reply(.success(())) } }
-    }
 
     // MARK: Positions
 
@@ -103,10 +54,7 @@ public struct KafkaConsumer: Sendable {
     /// It sends no request. It is nil before the first fetch, and after a seek until the next one. The markers of
     /// transactions count too. For a reader of committed records, the end is the first open transaction.
     public func lag(of partition: TopicPartition) -> Int64? {
-        queue.withLock { queue in
-            guard let progress = queue.progress[partition.core], let end = progress.end else { return nil }
-            return end > progress.position ? end &- progress.position : 0
-        }
+        queue.withLock { $0.progress[partition.core]?.lag }
     }
 
     /// Reads a partition from another position. After it returns, no record from the old position is handed out.

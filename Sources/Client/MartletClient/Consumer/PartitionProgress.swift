@@ -41,6 +41,9 @@ struct PartitionProgress {
 
     var hasUnprocessedRecords: Bool { processedCount < handedOutCount }
 
+    /// How many offsets lie between `position` and `end`.
+    var lag: Int64? { end.map { $0 > position ? $0 &- position : 0 } }
+
     /// Where the group has to go on if this member stops now.
     var offsetToCommit: Int64 {
         guard hasUnprocessedRecords else { return position }

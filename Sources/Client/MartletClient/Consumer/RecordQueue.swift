@@ -55,11 +55,10 @@ struct RecordQueue {
 
     init(limit: Int) { self.limit = limit }
 
-    var hasEnded: Bool { isFinished || isComplete && items.isEmpty && events.isEmpty && cursor?.rest.isEmpty != false }
+    var hasEnded: Bool { isFinished || (isComplete && isEmpty) }
 
-    var offsetsToCommit: Offsets {
-        Offsets(uniqueKeysWithValues: progress.all.map { ($0.partition, $0.offsetToCommit) })
-    }
+    private var isEmpty: Bool { items.isEmpty && events.isEmpty && !isWithinChunk }
+    private var isWithinChunk: Bool { cursor?.rest.isEmpty == false }
 
     // MARK: For the task
 
@@ -91,7 +90,7 @@ struct RecordQueue {
         if isFinished { return errorAfterFinish.map(Step.fail) ?? .end }
         if exchange(&isReleasing, with: false) { return .release }
         if let event = takeEvent() { return .deliver(event) }
-        if cursor?.rest.isEmpty == false { return .tryAgain }
+        if isWithinChunk { return .tryAgain }
         if takeRoom() { return .resumeFetching }
         if openNextChunk() { return .tryAgain }
         if case .failure(let error)? = items.popFirst() { return .fail(error) }

@@ -80,6 +80,22 @@ package struct DriverHandle<Target: Driver>: Sendable {
     }
 }
 
+/// The driver of a consumer that can be in a group.
+protocol MemberDriver: Driver {
+    func leave(completion: @escaping () -> Void)
+}
+
+extension DriverHandle where Target: MemberDriver {
+    /// A failure is only logged, since the group removes the member when its session ends.
+    func leaveGroup(reporter: Reporter) async {
+        do {
+            try await finish(isUrgent: true) { driver, reply in driver.leave { reply(.success(())) } }
+        } catch {
+            reporter.log(.warning, "a consumer has not left its group", ["error": "\(error)"])
+        }
+    }
+}
+
 /// Runs `cleanUp` after `body`, however that ends.
 func withCleanUp<Value>(_ body: () async throws -> Value, cleanUp: () async -> Void) async throws -> Value {
     do {

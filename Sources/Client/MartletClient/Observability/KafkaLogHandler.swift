@@ -9,9 +9,15 @@ public enum KafkaLogLevel: String, CaseIterable, Comparable, Sendable {
     /// Records were not written, or may not be.
     case error
 
-    public static func < (left: Self, right: Self) -> Bool {
-        allCases.prefix { $0 != right }.contains(left)
+    private var severity: Int {
+        switch self {
+        case .info: 0
+        case .warning: 1
+        case .error: 2
+        }
     }
+
+    public static func < (left: Self, right: Self) -> Bool { left.severity < right.severity }
 }
 
 /// Gets the events that no call can return or throw. See <doc:Services>.

@@ -9,15 +9,13 @@ public struct KafkaProducer: Sendable {
     let buffer: Shared<SendBuffer>
     /// The number of its transaction; nil without one.
     var transactionNumber: Int?
-    private let maximumRequestBytes: Int
-    private let injectHeaders: (@Sendable (inout [Header]) -> Void)?
+    let validator: RecordValidator
 
-    init(on thread: ClientThread, core: ProducerConfiguration, injectHeaders: (@Sendable (inout [Header]) -> Void)?) {
+    init(on thread: ClientThread, core: ProducerConfiguration, validator: RecordValidator) {
         let buffer = Shared(SendBuffer(limit: core.bufferMemory))
         self.buffer = buffer
-        self.injectHeaders = injectHeaders
+        self.validator = validator
         driver = DriverHandle(on: thread) { ProducerDriver($0, configuration: core, buffer: buffer) }
-        maximumRequestBytes = core.maximumRequestSize
     }
 
     /// Writes a record, and waits until it is acknowledged. Concurrent calls share batches.
@@ -75,6 +73,13 @@ public struct KafkaProducer: Sendable {
         if let wait { try await awaitMemory(wait) }
     }
 
+    /// Enqueues all records of a list, or none. The whole list is accepted as soon as the buffer has any room.
+    package func enqueue(contentsOf list: RecordList) async throws {
+        try Task.checkCancellation()
+        let wait = try stage(isAwaited: false) { $0.append(contentsOf: list.staged) }
+        if let wait { try await awaitMemory(wait) }
+    }
+
     /// Waits until all records that were accepted so far have their results.
     ///
     /// A failure is thrown to one caller, who need not be the task that has enqueued the record. So tasks that share a
@@ -106,24 +111,20 @@ public struct KafkaProducer: Sendable {
         -> SendBuffer.Wait?
     {
         try Task.checkCancellation()
-        guard let injectHeaders else { return try stage(record, isAwaited: isAwaited, delivery: delivery) }
-        var record = record
-        injectHeaders(&record.headers)
-        return try stage(record, isAwaited: isAwaited, delivery: delivery)
-    }
-
-    private func stage(_ record: ProducerRecord, isAwaited: Bool, delivery: StagedRecords.Delivery?) throws(KafkaError)
-        -> SendBuffer.Wait?
-    {
-        let entry = StagedRecords.Entry(record, delivery: delivery)
+        let envelope: StagedRecords.Envelope
         do throws(KafkaError) {
-            try SendBuffer.validate(record, entry: entry, maximumRequestBytes: maximumRequestBytes)
+            envelope = try validator.envelope(for: record, delivery: delivery)
         } catch {
             if let transactionNumber { buffer.withLock { $0.fail(transaction: transactionNumber, with: error) } }
             throw error
         }
+        return try stage(isAwaited: isAwaited) { $0.append(record, in: envelope) }
+    }
+
+    @inline(__always)
+    private func stage(isAwaited: Bool, append: (inout StagedRecords) -> Void) throws(KafkaError) -> SendBuffer.Wait? {
         let admission = buffer.withLock {
-            $0.admit(record, entry: entry, transaction: transactionNumber, isAwaited: isAwaited)
+            $0.admit(transaction: transactionNumber, isAwaited: isAwaited, append: append)
         }
         switch admission {
         case .staged(let wakesLoop):

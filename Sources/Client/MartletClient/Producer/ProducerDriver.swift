@@ -39,7 +39,8 @@ final class ProducerDriver: Driver {
         let update = buffer.withLock { $0.collect(into: &records, mayPoll: mayPoll) }
         isFull = update.isFull
         let isUrgent = records.isUrgent
-        records.drain(into: producer, at: client.loop.wallClockMs, handler: makeHandler)
+        send(records)
+        records.removeAll()
         spare = records
         if isUrgent { producer.flush {} }
         guard update.mustCollect, !isTimerSet else { return }
@@ -47,6 +48,16 @@ final class ProducerDriver: Driver {
         _ = client.loop.schedule(after: Self.pollInterval) { [weak self] in
             self?.isTimerSet = false
             self?.collect()
+        }
+    }
+
+    private func send(_ records: StagedRecords) {
+        let now = client.loop.wallClockMs
+        records.forEach { envelope, timestamp, key, value in
+            let record = BorrowedRecord(
+                partition: envelope.partition, timestamp: timestamp ?? now, key: key, value: value,
+                headers: envelope.headers)
+            producer.sendAdmitted(record, to: envelope.topic, delivery: envelope.delivery.map(makeHandler))
         }
     }
 

@@ -18,8 +18,14 @@ public struct ProducerRecord: Sendable {
         get { seconds.map(Date.init(timeIntervalSinceReferenceDate:)) }
         set { seconds = newValue?.timeIntervalSinceReferenceDate }
     }
-    /// The size of a `Date` is only known at run time, which would slow down each copy of a record.
+    /// Since the reference date. The size of a `Date` is only known at run time, which would slow down each copy of a record.
     private(set) var seconds: Double?
+
+    /// Milliseconds since 1970. It is nil also for a time that a record cannot have.
+    package var timestampMs: Int64? {
+        get { seconds.flatMap { recordTimestamp(seconds: $0 + Date.timeIntervalBetween1970AndReferenceDate) } }
+        set { seconds = newValue.map { Double($0) / 1_000 - Date.timeIntervalBetween1970AndReferenceDate } }
+    }
 
     /// The time before which a share group does not get the record, as the header `martlet-deliver-at`. See <doc:Queues>.
     ///

@@ -1,9 +1,7 @@
-import MartletKafkaClientCore
-
 /// Admits the records of a `KafkaProducer`. Its tasks and its driver share this value under a lock.
 ///
 /// A send has two stages, so that records cross to the client's thread in bulk. This first stage alone decides whether
-/// a record is accepted: it checks it, counts its memory, and knows whether the producer has failed or is closed. The
+/// a valid record is accepted: it counts its memory, and knows whether the producer has failed or is closed. The
 /// second, the core's `Producer`, makes batches of what was accepted, sends them, and reports each record once.
 ///
 /// | a record is | until                                  | if its task is cancelled | if the process crashes |
@@ -26,7 +24,7 @@ struct SendBuffer {
     private enum State {
         case open
         /// A record of the transaction has failed for good (`firstLoss`). Later records get this error.
-        case failed(refusal: KafkaError)
+        case failed(KafkaError)
         /// The body of the producer's scope, or of its transaction, has ended. What was accepted still gets its result.
         case draining
         /// The driver is gone.
@@ -55,8 +53,7 @@ struct SendBuffer {
     }
 
     private struct Waiter {
-        let entry: StagedRecords.Entry
-        let record: ProducerRecord
+        let records: StagedRecords
         let promise: Promise<Void>
     }
 
@@ -74,10 +71,8 @@ struct SendBuffer {
     /// The error of the first lost record that had no handler, until a flush has thrown it. In a transaction it is that of
     /// the first of any, and stays.
     private var firstLoss: KafkaError?
-    /// `buffer.memory` in bytes. The last record that is accepted may exceed it.
+    /// `buffer.memory` in bytes. The last record or list that is accepted may exceed it.
     private let limit: Int
-    /// Bytes of the staged and the collected records.
-    private var usedBytes = 0
     private var collectedBytes = 0
     private var staged = StagedRecords()
     private var collection = Collection.whenWoken
@@ -88,29 +83,18 @@ struct SendBuffer {
 
     init(limit: Int) { self.limit = limit }
 
+    private var usedBytes: Int { staged.size + collectedBytes }
+
     // MARK: Admitting
 
-    /// Throws if a record can never be written. It needs no state, and so no lock.
-    ///
-    /// This and `admit` are inlined, since they run for each record.
-    @inline(__always)
-    static func validate(_ record: ProducerRecord, entry: StagedRecords.Entry, maximumRequestBytes: Int)
-        throws(KafkaError)
-    {
-        try require(topic: record.topic)
-        try require(record.seconds == nil || entry.timestamp != nil, "a timestamp must be finite, and not before 1970")
-        if let error = Producer.refusal(ofSize: entry.size, limit: maximumRequestBytes) { throw KafkaError(error) }
-    }
-
-    /// Stages a valid record, makes it wait for memory, or refuses it.
+    /// Stages valid records, makes them wait for memory, or refuses them. It is inlined, since it runs for each record.
     ///
     /// - Parameters:
     ///   - transaction: the one that the caller's producer was made for.
     ///   - isAwaited: whether the caller waits for the result. On an idle producer such a record does not linger.
+    ///   - append: adds the records to its argument.
     @inline(__always)
-    mutating func admit(_ record: ProducerRecord, entry: StagedRecords.Entry, transaction: Int?, isAwaited: Bool)
-        -> Admission
-    {
+    mutating func admit(transaction: Int?, isAwaited: Bool, append: (inout StagedRecords) -> Void) -> Admission {
         guard transaction == self.transaction else { return .refused(.closed) }
         switch state {
         case .open: break
@@ -119,13 +103,14 @@ struct SendBuffer {
         }
         guard usedBytes < limit else {
             let wait = Wait(promise: Promise(), ticket: tickets.upperBound)
-            waiters[wait.ticket] = Waiter(entry: entry, record: record, promise: wait.promise)
+            var records = StagedRecords()
+            append(&records)
+            waiters[wait.ticket] = Waiter(records: records, promise: wait.promise)
             tickets = tickets.lowerBound..<wait.ticket + 1
             return .waiting(wait)
         }
         if isAwaited, usedBytes == 0 { staged.isUrgent = true }
-        staged.append(record, entry: entry)
-        usedBytes += entry.size
+        append(&staged)
         let wakesLoop =
             switch collection {
             case .whenWoken: true
@@ -145,8 +130,8 @@ struct SendBuffer {
     ///
     /// - Parameter mayPoll: whether the next records can wait for the driver's timer.
     mutating func collect(into records: inout StagedRecords, mayPoll: Bool) -> DriverUpdate {
+        collectedBytes += staged.size
         swap(&staged, &records)
-        collectedBytes = usedBytes
         let polls = mayPoll && !records.isEmpty && !records.isUrgent
         collection = polls ? .byTimer : .whenWoken
         return DriverUpdate(mustCollect: polls, isFull: collectedBytes >= limit)
@@ -154,7 +139,6 @@ struct SendBuffer {
 
     /// Frees the memory of reported records, and stages waiting ones in their order.
     mutating func release(bytes: Int) -> DriverUpdate {
-        usedBytes -= bytes
         collectedBytes -= bytes
         precondition(collectedBytes >= 0, "a record is reported once")
         let bytesBefore = usedBytes
@@ -163,8 +147,7 @@ struct SendBuffer {
             // A cancellation may have come first. Its task was told that the record is not written.
             let isStillWanted = waiter.promise.resolve(.success(()))
             guard isStillWanted else { continue }
-            staged.append(waiter.record, entry: waiter.entry)
-            usedBytes += waiter.entry.size
+            staged.append(contentsOf: waiter.records)
         }
         if usedBytes == 0 { staged.shrink() }
         return DriverUpdate(mustCollect: usedBytes > bytesBefore, isFull: collectedBytes >= limit)
@@ -179,7 +162,7 @@ struct SendBuffer {
         if let firstLoss { return firstLoss }
         firstLoss = error
         guard case .open = state, transaction != nil else { return error }
-        state = .failed(refusal: error)
+        state = .failed(error)
         refuseWaiters(with: error)
         return error
     }

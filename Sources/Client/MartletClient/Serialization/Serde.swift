@@ -2,21 +2,40 @@ public import FoundationEssentials
 
 /// Turns keys or values into bytes and back. See <doc:Serialization>.
 public struct Serde<Value: Sendable>: Sendable {
-    private let serialize: @Sendable (Value, SerdeContext) async throws -> [UInt8]?
-    private let deserialize: @Sendable ([UInt8]?, SerdeContext) async throws -> Value
+    /// Most formats never wait. Calling them as async functions would take longer than their work does.
+    @usableFromInline
+    enum Format: Sendable {
+        case synchronous(
+            encode: @Sendable (Value, SerdeContext) throws -> [UInt8]?,
+            decode: @Sendable ([UInt8]?, SerdeContext) throws -> Value)
+        case asynchronous(
+            encode: @Sendable (Value, SerdeContext) async throws -> [UInt8]?,
+            decode: @Sendable ([UInt8]?, SerdeContext) async throws -> Value)
+    }
+
+    @usableFromInline
+    let format: Format
 
     /// Returns the bytes of a key or a value, or nil for null. ``Topic`` calls this for both parts of a record.
     ///
     /// - Throws: what the format throws.
+    @inlinable @inline(__always)
     public func encode(_ value: Value, context: SerdeContext) async throws -> [UInt8]? {
-        try await serialize(value, context)
+        switch format {
+        case .synchronous(let encode, _): try encode(value, context)
+        case .asynchronous(let encode, _): try await encode(value, context)
+        }
     }
 
     /// Reads a key or a value. Nil stands for null.
     ///
     /// - Throws: what the format throws.
+    @inlinable @inline(__always)
     public func decode(_ bytes: [UInt8]?, context: SerdeContext) async throws -> Value {
-        try await deserialize(bytes, context)
+        switch format {
+        case .synchronous(_, let decode): try decode(bytes, context)
+        case .asynchronous(_, let decode): try await decode(bytes, context)
+        }
     }
 }
 
@@ -26,8 +45,6 @@ public struct SerdeContext: Sendable {
     /// Whether it is about the key, and not the value.
     public let isKey: Bool
     public let headers: [Header]
-
-    var part: String { isKey ? "key" : "value" }
 
     public init(topic: String, isKey: Bool, headers: [Header] = []) {
         self.topic = topic
@@ -39,21 +56,40 @@ public struct SerdeContext: Sendable {
 extension Serde {
     /// A format of your own. ``Topic`` turns what the closures throw into a ``KafkaError`` with the code `serialization`.
     public init(
+        encode: @escaping @Sendable (Value, SerdeContext) throws -> [UInt8],
+        decode: @escaping @Sendable ([UInt8], SerdeContext) throws -> Value
+    ) {
+        format = .synchronous(encode: { try encode($0, $1) }, decode: { try decode(Self.notNull($0), $1) })
+    }
+
+    /// A format of your own that has to wait, for example for a schema registry.
+    public init(
         encode: @escaping @Sendable (Value, SerdeContext) async throws -> [UInt8],
         decode: @escaping @Sendable ([UInt8], SerdeContext) async throws -> Value
     ) {
-        serialize = { try await encode($0, $1) }
-        deserialize = { bytes, context in
-            guard let bytes else { throw KafkaError(.serialization, "it is null, which only Serde.optional allows") }
-            return try await decode(bytes, context)
-        }
+        format = .asynchronous(
+            encode: { try await encode($0, $1) }, decode: { try await decode(Self.notNull($0), $1) })
     }
 
     /// Also allows null: for records without a key, and for tombstones.
     public static func optional<Wrapped>(_ wrapped: Serde<Wrapped>) -> Self where Value == Wrapped? {
-        Self(
-            serialize: { value, context in if let value { try await wrapped.serialize(value, context) } else { nil } },
-            deserialize: { bytes, context in bytes == nil ? nil : try await wrapped.deserialize(bytes, context) })
+        switch wrapped.format {
+        case .synchronous(let encode, let decode):
+            Self(
+                format: .synchronous(
+                    encode: { value, context in if let value { try encode(value, context) } else { nil } },
+                    decode: { bytes, context in bytes == nil ? nil : try decode(bytes, context) }))
+        case .asynchronous(let encode, let decode):
+            Self(
+                format: .asynchronous(
+                    encode: { value, context in if let value { try await encode(value, context) } else { nil } },
+                    decode: { bytes, context in bytes == nil ? nil : try await decode(bytes, context) }))
+        }
+    }
+
+    private static func notNull(_ bytes: [UInt8]?) throws(KafkaError) -> [UInt8] {
+        guard let bytes else { throw KafkaError(.serialization, "it is null, which only Serde.optional allows") }
+        return bytes
     }
 }
 
@@ -66,10 +102,11 @@ extension Serde<String> {
     /// UTF-8. Other bytes are an error.
     public static var string: Self {
         Self(encode: { text, _ in Array(text.utf8) }) { bytes, _ in
-            guard let text = String(validating: bytes, as: UTF8.self) else {
+            do {
+                return String(copying: try UTF8Span(validating: bytes.span))
+            } catch {
                 throw KafkaError(.serialization, "it is not UTF-8")
             }
-            return text
         }
     }
 }

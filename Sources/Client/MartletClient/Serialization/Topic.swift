@@ -15,6 +15,7 @@ public struct Topic<Key: Sendable, Value: Sendable>: Sendable {
     /// Makes a record for this topic.
     ///
     /// - Throws: `serialization`, or the error of a schema registry.
+    @inlinable
     public func record(key: Key, value: Value, headers: [Header] = [], partition: Int? = nil, timestamp: Date? = nil)
         async throws
         -> ProducerRecord
@@ -26,8 +27,8 @@ public struct Topic<Key: Sendable, Value: Sendable>: Sendable {
             return ProducerRecord(
                 topic: name, key: key, value: try await valueSerde.encode(value, context: context), headers: headers,
                 partition: partition, timestamp: timestamp)
-        } catch  where !(error is CancellationError) {
-            throw KafkaError(error, doing: "encoding a \(context.part) for \(name)")
+        } catch {
+            throw context.explain(encodingError: error)
         }
     }
 
@@ -35,17 +36,35 @@ public struct Topic<Key: Sendable, Value: Sendable>: Sendable {
     ///
     /// - Throws: `serialization` if the record is at fault, or the error of a schema registry. It has the record's
     ///   ``KafkaError/partition`` and ``KafkaError/offset``.
+    @inlinable
     public func decode(_ record: ConsumerRecord) async throws -> (key: Key, value: Value) {
         var context = SerdeContext(topic: record.topic, isKey: true, headers: record.headers)
         do {
             let key = try await keySerde.decode(record.key, context: context)
             context = SerdeContext(topic: record.topic, isKey: false, headers: context.headers)
             return (key, try await valueSerde.decode(record.value, context: context))
-        } catch  where !(error is CancellationError) {
-            throw KafkaError(error, doing: "decoding the \(context.part) of \(record)").with {
-                ($0.partition, $0.offset) = (record.topicPartition, record.offset)
-            }
+        } catch {
+            throw context.explain(decodingError: error, of: record)
         }
+    }
+}
+
+extension SerdeContext {
+    private var part: String { isKey ? "key" : "value" }
+
+    @usableFromInline
+    func explain(encodingError error: any Error) -> any Error {
+        if error is CancellationError { return error }
+        return KafkaError(error, doing: "encoding a \(part) for \(topic)")
+    }
+
+    @usableFromInline
+    func explain(decodingError error: any Error, of record: ConsumerRecord) -> any Error {
+        if error is CancellationError { return error }
+        var explained = KafkaError(error, doing: "decoding the \(part) of \(record)")
+        explained.partition = record.topicPartition
+        explained.offset = record.offset
+        return explained
     }
 }
 

@@ -96,11 +96,7 @@ extension KafkaClient {
         return try await withCleanUp {
             try await body(KafkaShareConsumer(driver: driver, queue: queue))
         } cleanUp: {
-            do {
-                try await driver.finish(isUrgent: true) { driver, reply in driver.leave { reply(.success(())) } }
-            } catch {
-                reporter.log(.warning, "a consumer has not left its group", ["error": "\(error)"])
-            }
+            await driver.leaveGroup(reporter: reporter)
             await driver.close()
         }
     }

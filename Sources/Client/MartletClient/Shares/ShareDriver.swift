@@ -3,7 +3,7 @@ import MartletCollections
 import MartletKafkaClientCore
 
 /// Fetches with the core's share consumer while a task waits.
-final class ShareDriver: Driver, ShareConsumerDelegate {
+final class ShareDriver: MemberDriver, ShareConsumerDelegate {
     typealias Queue = Shared<Deque<(ConsumerRecord, ShareReceipt)>>
 
     let consumer: ShareConsumer

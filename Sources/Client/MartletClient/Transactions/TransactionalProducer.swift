@@ -119,7 +119,7 @@ public struct TransactionalProducer: Sendable {
     }
 
     /// Repeats a transaction while it is aborted for a passing reason.
-    package func retrying(unless isOver: () -> Bool, _ transaction: () async throws -> Void) async throws {
+    private func retrying(unless isOver: () -> Bool, _ transaction: () async throws -> Void) async throws {
         while true {
             do {
                 return try await transaction()
@@ -204,7 +204,7 @@ public struct TransactionalProducer: Sendable {
         }
         guard var error = cause as? KafkaError else { return cause }
         // The abort has succeeded, so no other producer has the transactional id.
-        if error.code == .fenced, error.brokerError != "FENCED_INSTANCE_ID" { error.code = .transactionAborted }
+        if error.code == .fenced, !error.isAboutInstanceID { error.code = .transactionAborted }
         error.isRetriable = error.isRetriable || [.partitionsLost, .transactionAborted].contains(error.code)
         error.isInDoubt = false
         return error

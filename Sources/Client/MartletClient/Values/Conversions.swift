@@ -5,10 +5,11 @@ extension Date {
     package init(milliseconds: Int64) { self.init(timeIntervalSince1970: Double(milliseconds) / 1_000) }
 
     /// Nil for a time that a record cannot have.
-    package var milliseconds: Int64? {
-        timeIntervalSince1970 < 0 ? nil : Int64(exactly: (timeIntervalSince1970 * 1_000).rounded())
-    }
+    package var milliseconds: Int64? { recordTimestamp(seconds: timeIntervalSince1970) }
 }
+
+/// Converts seconds since 1970 to milliseconds. Returns nil for a time that a record cannot have.
+func recordTimestamp(seconds: Double) -> Int64? { seconds < 0 ? nil : Int64(exactly: (seconds * 1_000).rounded()) }
 
 extension Duration {
     /// - Throws: unless it lies between `minimum` and the 24 days that Kafka's protocol can express.
@@ -36,4 +37,8 @@ package func require(topic: String) throws(KafkaError) {
 
 package func require(id: String, _ name: String) throws(KafkaError) {
     try require((1...Int(Int16.max)).contains(id.utf8.count), "\(name) must have 1 to 32,767 bytes")
+}
+
+package func require(offsets: some Sequence<Int64>) throws(KafkaError) {
+    try require(offsets.allSatisfy { $0 >= 0 }, "an offset must not be negative")
 }

@@ -60,6 +60,11 @@ public struct KafkaError: LocalizedError, Equatable, Sendable, CustomStringConve
     public var description: String { isInDoubt ? "\(message) (it may have taken effect)" : message }
     public var errorDescription: String? { description }
 
+    /// Whether another member has this consumer's instance id. Otherwise the code `fenced` is about a producer.
+    package var isAboutInstanceID: Bool {
+        [ErrorCode.fencedInstanceId, .unreleasedInstanceId].contains { "\($0)" == brokerError }
+    }
+
     static let closed = KafkaError(.closed, "it was used after the end of the with… call that it came from")
 
     /// For a ``Serde`` of your own, and for tests of error handling.

@@ -49,10 +49,10 @@ extension RecordStream {
         let right = JoinSide(
             of: other, store: Store("\(store.name)-right", key: store.key, value: store.right), window: window,
             output: output.node, alone: rightAlone)
-        node.handlers.append { key, value, timestamp, task in
+        node.addOperator { key, value, timestamp, task in
             try await left.process(key, value, at: timestamp, in: task, other: right, combine: combine)
         }
-        other.node.handlers.append { key, value, timestamp, task in
+        other.node.addOperator { key, value, timestamp, task in
             try await right.process(key, value, at: timestamp, in: task, other: left) { try await combine($1, $0) }
         }
         return output
@@ -112,6 +112,7 @@ private struct JoinSide<Key: Sendable, Value: Sendable, Output> {
         stored += try await codec.encode(value: value)
         let storeKey = try add(stored, key: await codec.encode(key: key), at: timestamp, in: task)
 
+        // A serde's bytes may depend on its topic, as a schema's id does. So each store encodes the key for itself.
         let matches = try other.takeMatches(of: await other.codec.encode(key: key), at: timestamp, in: task)
         for match in matches {
             let result = try await combine(value, other.codec.decode(value: match.value))
@@ -174,7 +175,7 @@ private struct JoinSide<Key: Sendable, Value: Sendable, Output> {
     private func forwardUnmatched(_ slot: PartitionStore.Slot, in task: StreamTask) async throws {
         guard let unmatched, let entry = slot.current else { return }
         try task.store(unmatched.store).write(nil, to: slot)
-        task.keepChangesSoFar()
+        task.setSavepoint()
         var reader = StoreReader(entry.value)
         let timestamp = try reader.integer()
         let key = try await codec.decode(key: StoreKey.parse(slot.key).key)

@@ -1,3 +1,5 @@
+public import MartletClient
+
 /// The latest value of each key. It comes from a topic, or from an aggregation.
 public struct Table<Key: Sendable, Value: Sendable> {
     /// Every update of the table. Nil is a deletion.
@@ -11,6 +13,14 @@ public struct Table<Key: Sendable, Value: Sendable> {
         let storeKey = StoreKey.plain(try await codec.encode(key: key))
         guard let entry = try task.store(storeIndex).slot(for: storeKey).current else { return nil }
         return try await codec.decode(value: entry.value)
+    }
+}
+
+extension TopologyBuilder {
+    /// The latest value of each key of a topic, kept in `store`. A tombstone deletes its key.
+    @discardableResult
+    public func table<Key, Value>(from topic: Topic<Key, Value>, in store: Store<Key, Value>) -> Table<Key, Value> {
+        stream(from: Topic(topic.name, key: topic.keySerde, value: .optional(topic.valueSerde))).table(in: store)
     }
 }
 

@@ -1,14 +1,6 @@
 public import FoundationEssentials
 import MartletClient
 
-/// Which time makes timers fire.
-public enum TimerClock: Sendable {
-    /// The highest event time that the operator has seen in the task, of any key. It stands still without records.
-    case eventTime
-    /// The machine's clock. Timers are checked once in each commit interval.
-    case wallClock
-}
-
 /// The state and the timer of one key, while one of its records or its timer is handled.
 public struct KeyContext<Key: Sendable, State: Sendable, Output: Sendable> {
     public let key: Key
@@ -67,7 +59,7 @@ extension RecordStream {
             for result in context.outputs { try await next.forward(key, result, at: time, in: task) }
         }
 
-        node.handlers.append { key, value, timestamp, task in
+        node.addOperator { key, value, timestamp, task in
             let state = task.store(index)
             state.advanceStreamTime(to: timestamp)
             let slot = try state.slot(for: StoreKey.plain(await codec.encode(key: key)))
@@ -76,12 +68,13 @@ extension RecordStream {
         plan.onDueEntry(in: index, by: clock) { slot, task in
             guard let entry = slot.current, let dueTime = entry.dueTime else { return }
             try task.store(index).write(Entry(value: entry.value), to: slot)
-            task.keepChangesSoFar()
+            task.setSavepoint()
             let key = try await codec.decode(key: StoreKey.parse(slot.key).key)
             try await run(key: key, slot: slot, time: dueTime, task: task) { context in
                 try await onTimer(&context)
-                guard try context.timer?.eventTime() ?? .max <= dueTime else { return }
-                throw KafkaError(.invalidArgument, "a timer that fires can only be set to a later time")
+                if let timer = try context.timer?.eventTime(), timer <= dueTime {
+                    throw KafkaError(.invalidArgument, "a timer that fires can only be set to a later time")
+                }
             }
         }
         return output

@@ -9,7 +9,8 @@ struct DueQueue {
     private var items: [Item] = []
 
     var count: Int { items.count }
-    var firstTime: Int64? { items.first?.time }
+
+    func hasItem(dueBy time: Int64) -> Bool { !items.isEmpty && items[0].time <= time }
 
     mutating func insert(_ item: Item) {
         var index = items.count
@@ -20,8 +21,8 @@ struct DueQueue {
         }
     }
 
-    mutating func popFirst() -> Item? {
-        guard !items.isEmpty else { return nil }
+    mutating func popFirst(dueBy time: Int64) -> Item? {
+        guard hasItem(dueBy: time) else { return nil }
         items.swapAt(0, items.count - 1)
         let first = items.removeLast()
         var index = 0

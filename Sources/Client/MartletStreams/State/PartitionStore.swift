@@ -32,11 +32,21 @@ final class PartitionStore {
         fileprivate var size: Int { 200 + key.count + (committed?.value.count ?? 0) }
     }
 
-    /// An array of bytes would be hashed byte by byte.
+    /// With its hash at hand, a lookup reads the bytes of no other key. Those are rarely in the processor's cache.
     private struct CacheKey: Hashable {
-        let bytes: [UInt8]
+        private let hash: Int
+        private let bytes: [UInt8]
 
-        func hash(into hasher: inout Hasher) { bytes.withUnsafeBytes { hasher.combine(bytes: $0) } }
+        init(bytes: [UInt8]) {
+            var hasher = Hasher()
+            bytes.withUnsafeBytes { hasher.combine(bytes: $0) }
+            hash = hasher.finalize()
+            self.bytes = bytes
+        }
+
+        static func == (left: Self, right: Self) -> Bool { left.hash == right.hash && left.bytes == right.bytes }
+
+        func hash(into hasher: inout Hasher) { hasher.combine(hash) }
     }
 
     private static let dueKeysInPage = 1_000
@@ -57,9 +67,9 @@ final class PartitionStore {
     private var slots: [CacheKey: Slot] = [:]
     private var slotBytes = 0
     private var uncommitted: [Slot] = []
-    /// What the present step has replaced, and the stream time before it.
+    /// What was replaced since the savepoint.
     private var undoLog: [(slot: Slot, entry: Entry?)] = []
-    private var streamTimeBeforeStep: Int64 = -1
+    private var streamTimeAtSavepoint: Int64 = -1
     /// Has the due keys that were written since the cache was empty, and those of the database up to `lastLoadedDueKey`.
     /// An item is not removed when its entry changes, so each is checked when it comes first.
     private var dueQueue = DueQueue()
@@ -109,14 +119,14 @@ final class PartitionStore {
     func takeSlot(dueBy time: Int64) throws -> Slot? {
         while true {
             try loadDueKeys()
-            guard dueQueue.firstTime ?? .max <= time, let item = dueQueue.popFirst() else { return nil }
+            guard let item = dueQueue.popFirst(dueBy: time) else { return nil }
             let slot = try slot(for: item.key)
             if slot.current?.dueTime == item.time { return slot }
         }
     }
 
     private func loadDueKeys() throws {
-        guard let last = lastLoadedDueKey, dueQueue.firstTime ?? .max > last.time else { return }
+        guard let last = lastLoadedDueKey, !dueQueue.hasItem(dueBy: last.time) else { return }
         let page = try database.dueKeys(in: id, after: last, limit: Self.dueKeysInPage)
         for item in page { dueQueue.insert(item) }
         lastLoadedDueKey = page.count == Self.dueKeysInPage ? page.last : nil
@@ -135,29 +145,29 @@ final class PartitionStore {
         return slot
     }
 
-    // MARK: Steps
+    // MARK: Savepoints
 
-    /// A step is the work for one record or one due entry.
-    func beginStep() {
+    /// A task sets one before each record or due entry, so that an error can undo what only that one has changed.
+    func setSavepoint() {
         undoLog.removeAll(keepingCapacity: true)
-        streamTimeBeforeStep = streamTime
+        streamTimeAtSavepoint = streamTime
     }
 
-    func undoStep() {
+    func rollBackToSavepoint() {
         while let (slot, entry) = undoLog.popLast() { setCurrent(entry, of: slot) }
-        streamTime = streamTimeBeforeStep
+        streamTime = streamTimeAtSavepoint
     }
 
     // MARK: Transactions
 
     /// The records that put the uncommitted changes into the changelog.
-    func changelogRecords() throws -> [ProducerRecord] {
+    func changelogRecords() throws -> some Sequence<ProducerRecord> {
         if streamTime != committedStreamTime {
             try write(Entry(integer: streamTime), to: slot(for: StoreKey.streamTime))
         }
-        return uncommitted.compactMap { slot in
-            if slot.current == nil, slot.committed == nil { return nil }
-            return ProducerRecord(
+        let changed = uncommitted.lazy.filter { $0.current != nil || $0.committed != nil }
+        return changed.map { [partition] slot in
+            ProducerRecord(
                 topic: partition.topic, key: slot.key, value: slot.current?.changelogValue,
                 partition: partition.partition)
         }
@@ -272,4 +282,9 @@ struct Changelog: Sendable {
     let validityMs: Int64
     /// Of a key and its value together.
     let maximumRecordBytes: Int
+}
+
+extension KafkaProducer.Configuration {
+    /// Of a record's key, value and headers together. The rest is left for the fields of the record and its batch.
+    var maximumPayloadBytes: Int { maximumRequestBytes - 256 }
 }

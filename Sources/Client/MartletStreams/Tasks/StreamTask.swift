@@ -33,8 +33,8 @@ final class StreamTask {
 
     struct Settings {
         let errorPolicy: ErrorPolicy
-        /// Of a record's key, value and headers together.
-        let maximumRecordBytes: Int
+        /// That of the producer which writes the outputs.
+        let producer: KafkaProducer.Configuration
         /// How far an output's time may be ahead of the wall clock. Nil is no limit.
         let maximumTimeAhead: Duration?
     }
@@ -43,7 +43,7 @@ final class StreamTask {
     var inputs: [Input]
     let stores: [PartitionStore]
     /// What the next transaction has to write.
-    private(set) var outputs: [ProducerRecord] = []
+    private(set) var outputs: RecordList
     /// Of the input record that is being processed.
     private(set) var headers: [Header] = []
     /// These count from the last commit on.
@@ -57,8 +57,7 @@ final class StreamTask {
     private var storesByIndex: [PartitionStore?]
     private let storesWithDueEntries: [Int]
     private var wallClockMs: Int64 = 0
-    private var outputBytes = 0
-    private var outputCountBeforeStep = 0
+    private var outputCountAtSavepoint = 0
 
     /// - Parameter stores: in the order of the subtopology's.
     init(
@@ -69,6 +68,7 @@ final class StreamTask {
         self.plan = plan
         self.stores = stores
         self.settings = settings
+        outputs = RecordList(for: settings.producer)
         inputs = subtopology.sources.map {
             Input(partition: TopicPartition(plan.sources[$0].topic, partition), source: $0)
         }
@@ -78,7 +78,7 @@ final class StreamTask {
     }
 
     /// The memory that a commit would free, in bytes and roughly.
-    var uncommittedBytes: Int { stores.reduce(outputBytes) { $0 + $1.uncommittedBytes } }
+    var uncommittedBytes: Int { stores.reduce(outputs.size) { $0 + $1.uncommittedBytes } }
 
     func findStore(_ index: Int) -> PartitionStore? { storesByIndex[index] }
 
@@ -97,23 +97,19 @@ final class StreamTask {
 
     /// A record that a broker would refuse fails here, where the error policy applies. In the transaction it would stop everything.
     func send(_ record: ProducerRecord) throws(KafkaError) {
-        let size = Self.size(of: record)
-        guard size <= settings.maximumRecordBytes else {
-            throw KafkaError(.recordTooLarge, "a record of \(size) bytes is too large for \(record.topic)")
-        }
-        if let limit = settings.maximumTimeAhead, let time = record.timestamp?.milliseconds, time > wallClockMs,
+        if let limit = settings.maximumTimeAhead, let time = record.timestampMs, time > wallClockMs,
             .milliseconds(time - wallClockMs) > limit
         {
             throw KafkaError(.invalidArgument, "the time of a record for \(record.topic) is too far in the future")
         }
-        outputs.append(record)
-        outputBytes += size + 150
+        try outputs.append(record)
     }
 
-    /// Exempts the changes so far from being undone if the step fails. A due entry must not stay due because of an error.
-    func keepChangesSoFar() {
-        outputCountBeforeStep = outputs.count
-        for store in stores { store.beginStep() }
+    /// Marks the point to which an error undoes the changes. An operator calls it after it has removed a due entry, which
+    /// would otherwise be due again at once.
+    func setSavepoint() {
+        outputCountAtSavepoint = outputs.count
+        for store in stores { store.setSavepoint() }
     }
 
     // MARK: Processing
@@ -163,7 +159,7 @@ final class StreamTask {
     }
 
     private func process(_ record: ConsumerRecord, from source: Int) async throws {
-        keepChangesSoFar()
+        setSavepoint()
         headers = record.headers
         recordCount += 1
         do {
@@ -172,25 +168,27 @@ final class StreamTask {
             }
             try await plan.sources[source].process(record, self)
         } catch  where Self.isCausedByRecord(error) {
-            var letter = ProducerRecord(topic: "", key: record.key, value: record.value, headers: headers)
-            letter.headers[text: "__streams.errors.topic"] = record.topic
-            letter.headers[text: "__streams.errors.offset"] = "\(record.offset)"
-            try handle(StreamsError(processing: "\(record)", record: record, cause: error), letter: letter)
+            let origin = [
+                Header("__streams.errors.topic", record.topic), Header("__streams.errors.offset", "\(record.offset)"),
+            ]
+            try handle(
+                StreamsError(processing: "\(record)", record: record, cause: error), key: record.key,
+                value: record.value,
+                origin: origin)
         }
     }
 
     private func processDue(_ slot: PartitionStore.Slot, inStore index: Int) async throws {
-        keepChangesSoFar()
+        setSavepoint()
         headers = []
         let entry = slot.current
         do {
             try await plan.stores[index].onDue?(slot, self)
         } catch  where Self.isCausedByRecord(error) {
             let changelog = store(index).partition
-            var letter = ProducerRecord(topic: "", key: slot.key, value: entry?.changelogValue)
-            letter.headers[text: "__streams.errors.topic"] = changelog.topic
             try handle(
-                StreamsError(processing: "a due entry of \(changelog)", record: nil, cause: error), letter: letter)
+                StreamsError(processing: "a due entry of \(changelog)", record: nil, cause: error), key: slot.key,
+                value: entry?.changelogValue, origin: [Header("__streams.errors.topic", changelog.topic)])
         }
     }
 
@@ -201,34 +199,34 @@ final class StreamTask {
         return [.serialization, .recordTooLarge, .invalidArgument].contains(error.code)
     }
 
-    private func handle(_ error: StreamsError, letter: ProducerRecord) throws {
+    /// Applies the error policy to the step that has failed.
+    ///
+    /// - Parameter origin: the headers that say where `key` and `value` come from.
+    private func handle(_ error: StreamsError, key: [UInt8]?, value: [UInt8]?, origin: [Header]) throws {
         guard case .deadLetter(let topic) = settings.errorPolicy, let cause = error.cause else { throw error }
-        for store in stores { store.undoStep() }
-        outputs.removeLast(outputs.count - outputCountBeforeStep)
-        var letter = letter
-        letter.topic = topic
-        letter.headers[text: "__streams.errors.partition"] = "\(partition)"
-        letter.headers[text: "__streams.errors.exception"] = "\(type(of: cause))"
-        letter.headers[text: "__streams.errors.message"] = String(decoding: "\(cause)".utf8.prefix(500), as: UTF8.self)
-        if Self.size(of: letter) > settings.maximumRecordBytes {
-            // The letter still says where the original is.
-            letter = ProducerRecord(topic: topic, value: [], headers: letter.headers.suffix(5))
+        for store in stores { store.rollBackToSavepoint() }
+        outputs.truncate(to: outputCountAtSavepoint)
+        let explanation =
+            origin + [
+                Header("__streams.errors.partition", "\(partition)"),
+                Header("__streams.errors.exception", "\(type(of: cause))"),
+                Header("__streams.errors.message", String(decoding: "\(cause)".utf8.prefix(500), as: UTF8.self)),
+            ]
+        let originalHeaders = headers.filter { header in !explanation.contains { $0.key == header.key } }
+        do {
+            try send(ProducerRecord(topic: topic, key: key, value: value, headers: originalHeaders + explanation))
+        } catch {
+            // The record is too large with the explanation, which still says where the original is.
+            try send(ProducerRecord(topic: topic, value: [], headers: explanation))
         }
-        try send(letter)
         deadLetterCount += 1
-    }
-
-    private static func size(of record: ProducerRecord) -> Int {
-        let headerBytes = record.headers.reduce(0) { $0 + $1.key.utf8.count + ($1.value?.count ?? 0) + 10 }
-        return (record.key?.count ?? 0) + (record.value?.count ?? 0) + headerBytes
     }
 
     // MARK: Transactions
 
     /// Forgets the outputs, after they were committed or given up.
     func clearOutputs() {
-        outputs = []
-        outputBytes = 0
+        outputs.removeAll()
         recordCount = 0
         deadLetterCount = 0
         lateRecordCount = 0

@@ -63,7 +63,7 @@ public struct RecordStream<Key: Sendable, Value: Sendable> {
     public func merge(with other: Self) -> Self {
         plan.connect(source, other.source)
         let merged: Self = makeStream(keepsKey: other.isPartitionedByKey)
-        for input in [node, other.node] { input.handlers.append(merged.node.forward) }
+        for input in [node, other.node] { input.addOperator(merged.node.forward) }
         return merged
     }
 
@@ -89,9 +89,11 @@ public struct RecordStream<Key: Sendable, Value: Sendable> {
 
     /// Writes each record with its event time, and with the headers of the input record that has caused it.
     public func write(to topic: Topic<Key, Value>) {
-        node.handlers.append { key, value, timestamp, task in
-            let time = Date(milliseconds: timestamp)
-            try await task.send(topic.record(key: key, value: value, headers: task.headers, timestamp: time))
+        plan.require((1...249).contains(topic.name.utf8.count), "the name of a topic has 1 to 249 characters")
+        node.addOperator { key, value, timestamp, task in
+            var record = try await topic.record(key: key, value: value, headers: task.headers)
+            record.timestampMs = timestamp
+            try task.send(record)
         }
     }
 
@@ -103,7 +105,7 @@ public struct RecordStream<Key: Sendable, Value: Sendable> {
 
     /// Calls `body` for each record, at least once.
     public func forEach(_ body: @escaping (Key, Value) async throws -> Void) {
-        node.handlers.append { key, value, _, _ in try await body(key, value) }
+        node.addOperator { key, value, _, _ in try await body(key, value) }
     }
 }
 
@@ -115,13 +117,14 @@ extension RecordStream {
     }
 
     /// Adds an operator, and returns the stream of what it forwards to its last argument.
+    @inline(__always)
     func chain<NewKey, Output>(
         keepsKey: Bool = true,
         _ process: @escaping (Key, Value, Int64, StreamTask, Node<NewKey, Output>) async throws -> Void
     ) -> RecordStream<NewKey, Output> {
         let output: RecordStream<NewKey, Output> = makeStream(keepsKey: keepsKey)
         let next = output.node
-        node.handlers.append { key, value, timestamp, task in
+        node.addOperator { key, value, timestamp, task in
             try await process(key, value, timestamp, task, next)
         }
         return output

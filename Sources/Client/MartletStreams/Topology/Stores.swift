@@ -111,6 +111,8 @@ extension Windowed: Hashable where Key: Hashable {}
 extension Windowed: Codable where Key: Codable {}
 
 /// A store's serdes, with the changelog as their topic. Kafka Streams names the subjects of its schemas in the same way.
+///
+/// Its methods are inlined, since each async call would take longer than a simple serde does.
 struct StoreCodec<Key: Sendable, Value: Sendable>: Sendable {
     private let store: Store<Key, Value>
     private let keyContext: SerdeContext
@@ -123,14 +125,22 @@ struct StoreCodec<Key: Sendable, Value: Sendable>: Sendable {
         valueContext = SerdeContext(topic: topic, isKey: false)
     }
 
+    @inline(__always)
     func encode(key: Key) async throws -> [UInt8] { try notNull(await store.key.encode(key, context: keyContext)) }
+
+    @inline(__always)
     func encode(value: Value) async throws -> [UInt8] {
         try notNull(await store.value.encode(value, context: valueContext))
     }
+
+    @inline(__always)
     func decode(key: [UInt8]) async throws -> Key { try await store.key.decode(key, context: keyContext) }
+
+    @inline(__always)
     func decode(value: [UInt8]) async throws -> Value { try await store.value.decode(value, context: valueContext) }
 
     /// Decodes a stored value, or returns `fallback` if there is none.
+    @inline(__always)
     func decode(value: [UInt8]?, or fallback: Value) async throws -> Value {
         guard let value else { return fallback }
         return try await decode(value: value)

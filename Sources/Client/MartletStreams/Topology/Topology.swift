@@ -4,10 +4,14 @@ public import MartletClient
 ///
 /// A ``StreamsApplication`` runs it against a cluster, and a ``TestDriver`` without one.
 public struct Topology: Sendable {
-    let build: @Sendable (TopologyBuilder) -> Void
+    private let build: @Sendable (TopologyBuilder) -> Void
 
     /// - Parameter build: connects the operators. It may be called several times, and has to build the same each time.
     public init(_ build: @escaping @Sendable (TopologyBuilder) -> Void) { self.build = build }
+
+    func makePlan(applicationID: String) throws(StreamsError) -> TopologyPlan {
+        try TopologyPlan(applicationID: applicationID) { build(TopologyBuilder(plan: $0)) }
+    }
 }
 
 /// The start of all streams and tables of a ``Topology``.
@@ -17,12 +21,6 @@ public struct TopologyBuilder {
     /// The records of a topic. Their timestamps are their event times.
     public func stream<Key, Value>(from topic: Topic<Key, Value>) -> RecordStream<Key, Value> {
         source(topic, upstream: nil)
-    }
-
-    /// The latest value of each key of a topic, kept in `store`. A tombstone deletes its key.
-    @discardableResult
-    public func table<Key, Value>(from topic: Topic<Key, Value>, in store: Store<Key, Value>) -> Table<Key, Value> {
-        stream(from: Topic(topic.name, key: topic.keySerde, value: .optional(topic.valueSerde))).table(in: store)
     }
 
     func source<Key, Value>(_ topic: Topic<Key, Value>, upstream: Int?) -> RecordStream<Key, Value> {
@@ -37,9 +35,25 @@ public struct TopologyBuilder {
 
 /// A point of a topology, with the operators that get its records.
 final class Node<Key, Value> {
-    var handlers: [RecordHandler<Key, Value>] = []
+    /// Calls all operators in their order. With an array of generic closures, each record would cost a lookup of that
+    /// array's type in the runtime.
+    private var handler: RecordHandler<Key, Value>?
 
+    var hasOperators: Bool { handler != nil }
+
+    func addOperator(_ added: @escaping RecordHandler<Key, Value>) {
+        guard let earlier = handler else {
+            handler = added
+            return
+        }
+        handler = { key, value, timestamp, task in
+            try await earlier(key, value, timestamp, task)
+            try await added(key, value, timestamp, task)
+        }
+    }
+
+    @inline(__always)
     func forward(_ key: Key, _ value: Value, at timestamp: Int64, in task: StreamTask) async throws {
-        for handler in handlers { try await handler(key, value, timestamp, task) }
+        try await handler?(key, value, timestamp, task)
     }
 }

@@ -47,6 +47,8 @@ final class AssignedTask {
                 do {
                     for store in task.stores { try await restore(store, client: worker.client, cacheBytes: cacheBytes) }
                     state = .running
+                } catch let error as KafkaError where error.code == .offsetOutOfRange {
+                    state = .failed(StreamsError(.changelogTruncated, error.message))
                 } catch {
                     state = .failed(error)
                 }

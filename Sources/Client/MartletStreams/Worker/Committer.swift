@@ -26,9 +26,7 @@ enum Committer {
     }
 
     private func enqueueOutputs(of tasks: [StreamTask], with producer: KafkaProducer) async throws {
-        for task in tasks {
-            for record in task.outputs { try await producer.enqueue(record) }
-        }
+        for task in tasks { try await producer.enqueue(contentsOf: task.outputs) }
     }
 
     private func writeChangelogs(of stores: [PartitionStore], with producer: KafkaProducer) async throws
@@ -36,9 +34,16 @@ enum Committer {
     {
         var changed: [(store: PartitionStore, lastRecord: ProducerRecord, count: Int)] = []
         for store in stores {
-            let records = try store.changelogRecords()
-            for record in records.dropLast() { try await producer.enqueue(record) }
-            if let last = records.last { changed.append((store: store, lastRecord: last, count: records.count)) }
+            // The last record is sent with a result of its own, since its offset is the store's checkpoint.
+            var earlier = RecordList(for: producer)
+            var last: ProducerRecord?
+            for record in try store.changelogRecords() {
+                if let last { try earlier.append(last) }
+                last = record
+            }
+            guard let last else { continue }
+            try await producer.enqueue(contentsOf: earlier)
+            changed.append((store: store, lastRecord: last, count: earlier.count + 1))
         }
         let results = try await producer.send(contentsOf: changed.map(\.lastRecord))
         var positions: [TopicPartition: ChangelogPosition] = [:]

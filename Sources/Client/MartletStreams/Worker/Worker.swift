@@ -18,7 +18,7 @@ actor Worker: StateSource {
     init(topology: Topology, client: KafkaClient, configuration: StreamsApplication.Configuration) throws {
         self.client = client
         self.configuration = configuration
-        plan = try TopologyPlan(topology, applicationID: configuration.id)
+        plan = try topology.makePlan(applicationID: configuration.id)
         guard plan.stores.isEmpty || configuration.guarantee == .exactlyOnce else {
             throw StreamsError(.invalidTopology, "a topology with a store needs the guarantee exactlyOnce")
         }
@@ -51,7 +51,7 @@ actor Worker: StateSource {
         switch error.code {
         case .unavailable, .transactionAborted, .partitionsLost: true
         // Two instances with one instance id would take turns in throwing each other out.
-        case .fenced: error.brokerError?.hasSuffix("INSTANCE_ID") != true
+        case .fenced: !error.isAboutInstanceID
         default: false
         }
     }

@@ -133,7 +133,7 @@ final class WorkerSession {
             }
             let settings = StreamTask.Settings(
                 errorPolicy: configuration.errorPolicy,
-                maximumRecordBytes: client.configuration.producer.maximumPayloadBytes,
+                producer: client.configuration.producer,
                 maximumTimeAhead: configuration.maximumTimeAhead)
             let assigned = AssignedTask(
                 StreamTask(of: subtopology, partition: id.partition, plan: plan, stores: stores, settings: settings))

@@ -92,6 +92,29 @@ struct BadDayTests {
         }
     }
 
+    @Test func readingUntilTheEndFailsIfTheLogHasLostThatEnd() async throws {
+        let broker = try TestBroker(settings: Fixture.brokerSettings)
+        defer { broker.stop() }
+        let backup = broker.directory + "-backup"
+        var configuration = broker.clientConfiguration
+        configuration.consumer.fetchBytes = 1
+        configuration.consumer.partitionFetchBytes = 1
+        try await Fixture.run(configuration) { test in
+            for _ in 0..<10 { try await test.write("kept") }
+            broker.stop(keepingData: true)
+            try FileManager.default.copyItem(atPath: broker.directory, toPath: backup)
+            try broker.start()
+            try await test.write("lost")
+            try await test.client.withConsumer(.topics([test.name], untilEnd: true)) { consumer in
+                broker.stop(keepingData: true)
+                try FileManager.default.removeItem(atPath: broker.directory)
+                try FileManager.default.moveItem(atPath: backup, toPath: broker.directory)
+                try broker.start()
+                await expectError(.offsetOutOfRange) { for try await _ in consumer.records {} }
+            }
+        }
+    }
+
     @Test func anIdlePartitionIsReportedAgainAfterItsResponseWasDropped() async throws {
         try await FaultyProxy.run(partitions: 12) { test, proxy in
             let all = (0..<12).map { test[$0] }

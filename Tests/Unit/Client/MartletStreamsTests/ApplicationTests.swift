@@ -329,6 +329,26 @@ struct ApplicationTests {
         }
     }
 
+    @Test func theCopyOfAChangelogThatWasCreatedAgainIsDiscarded() async throws {
+        try await Site.run(partitions: 1) { site in
+            try await site.application().during { try await site.checkRound(1) }
+            try await site.client.admin.deleteTopic("app-sums-changelog")
+            try await site.write(keys: 1)
+            try await site.application().during {
+                let values = try await site.outputs(11)
+                #expect(values["0"] == [1, 1])
+            }
+        }
+    }
+
+    @Test func resultsThatExceedTheProducersBufferWaitForRoom() async throws {
+        try await Site.run(configure: { $0.producer.bufferBytes = 100 }) { site in
+            try await site.application().during {
+                for round in 1...3 as ClosedRange<Int64> { try await site.checkRound(round) }
+            }
+        }
+    }
+
     /// The second record is not finished before the result of the first is committed.
     @Test func slowRecordsAreCommittedOneByOne() async throws {
         try await Site.run(partitions: 1) { site in

@@ -31,7 +31,7 @@ struct StoreModelTests {
         func randomKey() -> [UInt8] { StoreKey.plain(Array("\(Int.random(in: 0..<keyCount, using: &generator))".utf8)) }
 
         for _ in 0..<150 {
-            store.beginStep()
+            store.setSavepoint()
             let beforeStep = current
             for _ in 0..<keyCount / 8 {
                 let dueTime = Int64.random(in: -10..<50, using: &generator)
@@ -59,7 +59,7 @@ struct StoreModelTests {
 
             switch Int.random(in: 0..<10, using: &generator) {
             case 0:
-                store.undoStep()
+                store.rollBackToSavepoint()
                 current = beforeStep
             case 1:
                 store.rollBack()

@@ -45,10 +45,10 @@ final class TopologyPlan {
     private var subtopologyOfSource: [Int] = []
     private var firstProblem: String?
 
-    init(_ topology: Topology, applicationID: String) throws(StreamsError) {
+    init(applicationID: String, build: (TopologyPlan) -> Void) throws(StreamsError) {
         self.applicationID = applicationID
         check(name: applicationID)
-        topology.build(TopologyBuilder(plan: self))
+        build(self)
         require(!sources.isEmpty, "the topology reads no topic")
         if let firstProblem { throw StreamsError(.invalidTopology, firstProblem) }
     }

@@ -10,16 +10,11 @@ public struct WindowedTable<Key: Sendable, Value: Sendable> {
     public let finalResults: RecordStream<Windowed<Key>, Value>
 }
 
-/// The arithmetic of tumbling and hopping windows. All values are in milliseconds.
-struct TimeWindows {
+extension TimeWindows {
     /// A record is added to each window that has it, so this limits the work for one record.
     private static let maximumOverlap: Int64 = 10_000
 
-    let size: Int64
-    let advance: Int64
-    let grace: Int64
-
-    init<Key, Value>(of store: WindowStore<Key, Value>, plan: TopologyPlan) {
+    fileprivate init<Key, Value>(of store: WindowStore<Key, Value>, plan: TopologyPlan) {
         let name = store.store.name
         size = plan.milliseconds(store.size, of: "the size of \(name)", minimum: .milliseconds(1))
         advance = plan.milliseconds(store.advance, of: "the advance of \(name)", minimum: .milliseconds(1))
@@ -28,15 +23,6 @@ struct TimeWindows {
             advance <= size && size / advance <= Self.maximumOverlap,
             "the advance of \(name) must be between its size and a 10,000th of that")
     }
-
-    /// The starts of the windows that have any time of the range.
-    func starts(overlapping times: ClosedRange<Int64>) -> StrideThrough<Int64> {
-        let first = max(0, times.lowerBound - size + advance) / advance * advance
-        return stride(from: first, through: times.upperBound, by: Int(advance))
-    }
-
-    /// The stream time from which the window takes no more records.
-    func closingTime(start: Int64) -> Int64 { start + size + grace }
 }
 
 extension RecordStream {
@@ -81,8 +67,8 @@ extension RecordStream {
         plan.onDueEntry(in: index) { slot, task in
             guard let entry = slot.current else { return }
             try task.store(index).write(nil, to: slot)
-            task.keepChangesSoFar()
-            guard !next.handlers.isEmpty else { return }
+            task.setSavepoint()
+            guard next.hasOperators else { return }
             let (start, keyBytes) = try StoreKey.parse(slot.key)
             let windowed = Windowed(
                 key: try await codec.decode(key: keyBytes), startMs: start, endMs: start + windows.size)
