@@ -7,6 +7,8 @@ import threading
 
 import pytest
 
+from testkit.waiting import wait_until
+
 
 def need_program(name):
     path = shutil.which(name)
@@ -65,3 +67,18 @@ class Program:
     def __exit__(self, *_):
         self.process.kill()
         self.process.wait(30)
+
+
+def wait_while_running(programs, condition):
+    """Waits for a condition. If one of the programs ends before that, it fails at once with their last lines."""
+
+    def last_lines():
+        return "\n".join(line for each in programs for line in each.lines[-30:])
+
+    def is_met():
+        if condition():
+            return True
+        assert not any(each.ended for each in programs), last_lines()
+        return False
+
+    wait_until(is_met, seconds=240, what=last_lines)

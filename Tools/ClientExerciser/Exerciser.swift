@@ -30,6 +30,8 @@ struct Exerciser {
         case "read": try await read(Topic(topic, key: .string, value: .string)) { "value-\($0)" }
         case "write-avro": try await write(avroTopic(), Sample.init)
         case "read-avro": try await read(avroTopic(), Sample.init)
+        case "write-protobuf": try await write(protobufTopic()) { "value-\($0)" }
+        case "read-protobuf": try await read(protobufTopic()) { "value-\($0)" }
         case "member": try await member()
         case "compare", "count": try await StreamTopologies(client: client, name: topic).run(command)
         default: try await Pipeline(client: client, topic: topic).run()
@@ -42,6 +44,15 @@ struct Exerciser {
             value: .avro(
                 Sample.self, schema: client.configuration.otherProperties["schema"] ?? "",
                 registry: SchemaRegistryClient(client)))
+    }
+
+    /// The message is the first one that is nested in the second. It has one short string, in the field 1.
+    private func protobufTopic() throws -> Topic<String, String> {
+        let serde = try Serde<String>.protobuf(
+            schema: client.configuration.otherProperties["schema"] ?? "", messageIndexes: [1, 0],
+            registry: SchemaRegistryClient(client), encode: { [0x0A, UInt8($0.utf8.count)] + $0.utf8 },
+            decode: { String(decoding: $0.dropFirst(2), as: UTF8.self) })
+        return Topic(topic, key: .string, value: serde)
     }
 
     private func write<Value>(_ topic: Topic<String, Value>, _ value: (Int) -> Value) async throws {

@@ -6,6 +6,7 @@ It needs `make build-tests`.
 import contextlib
 import datetime
 import decimal
+import importlib
 import json
 import os
 import re
@@ -19,11 +20,12 @@ import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
+from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import SerializationContext, StringDeserializer, StringSerializer
 
 from testkit import brokers, clusters, sasl
 from testkit.paths import JAVA_SOURCES, ROOT
-from testkit.programs import Program
+from testkit.programs import Program, wait_while_running
 from testkit.reserved_ports import reserve_port
 from testkit.secured import AUTHORIZER, Secured, password_of, trusting
 from testkit.selection import need
@@ -129,19 +131,6 @@ def latest(program, prefix):
     return next((int(line.split()[-1]) for line in reversed(program.lines) if line.startswith(prefix)), 0)
 
 
-def wait(condition, *programs):
-    def last_lines():
-        return "\n".join(line for each in programs for line in each.lines[-30:])
-
-    def is_met():
-        if condition():
-            return True
-        assert not any(each.ended for each in programs), last_lines()
-        return False
-
-    wait_until(is_met, seconds=240, what=last_lines)
-
-
 @pytest.fixture(scope="session")
 def java(tmp_path_factory):
     place, libraries = (
@@ -199,7 +188,7 @@ def test_copies_are_exact_while_brokers_die_and_hang(kind, tmp_path):
 
             def reach(count=None):
                 count = count or max(latest(pipeline, copy) for copy in copies) + 300
-                wait(lambda: all(latest(pipeline, copy) >= count for copy in copies), pipeline)
+                wait_while_running([pipeline], lambda: all(latest(pipeline, copy) >= count for copy in copies))
 
             reach()
             if kind.endswith("1"):
@@ -252,6 +241,33 @@ def test_java_and_python_read_and_write_the_same(registry, java, form, codec):
         assert sorted(output(*reader, file, "read" + form, topic).splitlines()) == places
 
 
+def test_python_reads_and_writes_the_same_nested_protobuf_message(registry, tmp_path, monkeypatch):
+    schema = 'syntax = "proto3"; message First {} message Second { message Note { string text = 1; } }'
+    (tmp_path / "nested.proto").write_text(schema)
+    output("protoc", "--python_out=.", "nested.proto", cwd=tmp_path)
+    monkeypatch.syspath_prepend(tmp_path)
+    note = importlib.import_module("nested_pb2").Second.Note
+    broker, schemas = registry.broker, SchemaRegistryClient({"url": registry.url})
+    file = properties(broker, {"schema.registry.url": registry.url, "schema": schema})
+    create(broker, "swift", "python")
+
+    output(*EXERCISER, file, "write-protobuf", "swift")
+    decode = ProtobufDeserializer(note, {}, schemas)
+    written = {}
+    for message in messages(broker, "swift"):
+        written[decode(message.value(), SerializationContext("swift", "value")).text] = message.value()
+    assert written.keys() == {f"value-{number}" for number in range(100)}
+
+    encode = ProtobufSerializer(note, schemas)
+    encoded = encode(note(text="value-7"), SerializationContext("python", "value"))
+    # The first five bytes have the schema's id. The indexes of the message follow.
+    assert encoded[5:] == written["value-7"][5:]
+    producer = confluent_kafka.Producer({"bootstrap.servers": broker.address})
+    producer.produce("python", encoded, "key", partition=0, headers={"number": "7"})
+    assert producer.flush(60) == 0
+    assert output(*EXERCISER, file, "read-protobuf", "python") == "key 0\n"
+
+
 @pytest.mark.parametrize("partitioner", ["consistent_random", "fnv1a_random"])
 def test_keys_go_to_the_partitions_of_librdkafka(broker, partitioner):
     create(broker, "swift", "python")
@@ -285,9 +301,9 @@ def test_a_group_is_shared_with_java(kind, java, tmp_path):
 
                     for program in (first, second):
                         members.append(stack.enter_context(Program(*program, file, "member", topic)))
-                        wait(lambda: all(latest(member, "owns") == 6 // len(members) for member in members), *members)
+                        wait_while_running(members, lambda: all(latest(member, "owns") == 6 // len(members) for member in members))
                         output(*EXERCISER, file, "write", topic)
-                        wait(lambda: len(set(records())) == 100 * len(members), *members)
+                        wait_while_running(members, lambda: len(set(records())) == 100 * len(members))
                     assert len(records()) == 200 and members[1].wait_for("^record")
 
 
@@ -352,7 +368,7 @@ def test_cancelled_clients_leave_no_socket_or_thread(registry):
         program.wait_for("^done")
         process = Path(f"/proc/{program.process.pid}")
         # Swift's runtime has threads of its own, but far fewer than the hundred clients would leave.
-        wait(lambda: len(list((process / "task").iterdir())) <= 8 + os.cpu_count(), program)
+        wait_while_running([program], lambda: len(list((process / "task").iterdir())) <= 8 + os.cpu_count())
         descriptors = [os.readlink(each) for each in (process / "fd").iterdir()]
         # The standard streams, and what Swift's runtime has for timers.
         assert len(descriptors) <= 8 and not any("socket" in each for each in descriptors), descriptors

@@ -18,7 +18,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from testkit import brokers, clusters
 from testkit.paths import JAVA_SOURCES, ROOT
-from testkit.programs import Program
+from testkit.programs import Program, wait_while_running
 from testkit.selection import need
 from testkit.waiting import wait_until
 
@@ -72,17 +72,6 @@ class Reader(contextlib.AbstractContextManager):
 
     def __exit__(self, *_):
         self.consumer.close()
-
-
-def wait(condition, programs):
-    def last_lines():
-        return "\n".join(line for each in programs for line in each.lines[-20:])
-
-    def is_met():
-        assert not any(each.ended for each in programs), last_lines()
-        return condition()
-
-    wait_until(is_met, seconds=240, what=last_lines)
 
 
 @pytest.fixture(scope="session")
@@ -163,7 +152,7 @@ def test_results_are_those_of_kafka_streams(kind, grace, kafka_streams, tmp_path
         results = {}
         for name, command in {"java": [*kafka_streams, file, "t"], "swift": [EXERCISER, file, "compare", "t"]}.items():
             with Program(*command) as program, Reader(broker, f"t-{name}", 1) as reader:
-                wait(lambda: any(key == "table-left last" for key, _ in reader.read()), [program])
+                wait_while_running([program], lambda: any(key == "table-left last" for key, _ in reader.read()))
                 results[name] = reader.records
     for each in WINDOWS + JOINS:
         expected = final_results(results["java"], each)
@@ -248,7 +237,7 @@ def test_results_are_exact_over_fifty_kills(tmp_path):
                 write(100)
                 return len(counts.read()) >= target
 
-            wait(has_progressed, workers.programs)
+            wait_while_running(workers.programs, has_progressed)
             write(500)
             time.sleep(generator.uniform(0, 0.2))
 
@@ -264,7 +253,7 @@ def test_results_are_exact_over_fifty_kills(tmp_path):
                 # All records come only once the other worker has taken over the partitions.
                 workers.programs[index].process.send_signal(signal.SIGSTOP)
                 write(100)
-                wait(lambda: len(counts.read()) >= written, workers.programs)
+                wait_while_running(workers.programs, lambda: len(counts.read()) >= written)
                 workers.programs[index].process.send_signal(signal.SIGCONT)
             else:
                 workers.kill(index, state=fault)
@@ -272,7 +261,7 @@ def test_results_are_exact_over_fifty_kills(tmp_path):
         for partition in range(4):
             producer.produce("t-numbers", struct.pack(">q", 0), "closing", partition, timestamp=10**9)
         assert producer.flush(120) == 0
-        wait(lambda: len(counts.read()) >= written + 4 and len(sums.read()) >= len(expected_sums), workers.programs)
+        wait_while_running(workers.programs, lambda: len(counts.read()) >= written + 4 and len(sums.read()) >= len(expected_sums))
 
     expected_counts = collections.Counter(str(number % 500) for number in [0, 0, 0, 0, *range(1, written + 1)])
     sequences = collections.defaultdict(list)
