@@ -29,7 +29,6 @@ from testkit.programs import Program, wait_while_running
 from testkit.reserved_ports import reserve_port
 from testkit.secured import AUTHORIZER, Secured, password_of, trusting
 from testkit.selection import need
-from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.nightly, pytest.mark.martlet, pytest.mark.timeout(900)]
 
@@ -301,7 +300,9 @@ def test_a_group_is_shared_with_java(kind, java, tmp_path):
 
                     for program in (first, second):
                         members.append(stack.enter_context(Program(*program, file, "member", topic)))
-                        wait_while_running(members, lambda: all(latest(member, "owns") == 6 // len(members) for member in members))
+                        wait_while_running(
+                            members, lambda: all(latest(member, "owns") == 6 // len(members) for member in members)
+                        )
                         output(*EXERCISER, file, "write", topic)
                         wait_while_running(members, lambda: len(set(records())) == 100 * len(members))
                     assert len(records()) == 200 and members[1].wait_for("^record")

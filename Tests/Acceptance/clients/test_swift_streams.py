@@ -20,7 +20,6 @@ from testkit import brokers, clusters
 from testkit.paths import JAVA_SOURCES, ROOT
 from testkit.programs import Program, wait_while_running
 from testkit.selection import need
-from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.nightly, pytest.mark.martlet, pytest.mark.timeout(1800)]
 
@@ -261,7 +260,9 @@ def test_results_are_exact_over_fifty_kills(tmp_path):
         for partition in range(4):
             producer.produce("t-numbers", struct.pack(">q", 0), "closing", partition, timestamp=10**9)
         assert producer.flush(120) == 0
-        wait_while_running(workers.programs, lambda: len(counts.read()) >= written + 4 and len(sums.read()) >= len(expected_sums))
+        wait_while_running(
+            workers.programs, lambda: len(counts.read()) >= written + 4 and len(sums.read()) >= len(expected_sums)
+        )
 
     expected_counts = collections.Counter(str(number % 500) for number in [0, 0, 0, 0, *range(1, written + 1)])
     sequences = collections.defaultdict(list)

@@ -59,9 +59,9 @@ struct ConsumerProgress {
 
     @inline(__always)
     mutating func handOut(_ range: Range<Int>, of chunk: FetchedChunk, slot: Int) -> ConsumerBatch {
-        let number = slots[slot]?.handOut(count: range.count, nextOffset: chunk.position(after: range.upperBound))
+        let first = slots[slot]?.handOut(count: range.count, nextOffset: chunk.position(after: range.upperBound))
         let ticket = RecordTicket(
-            consumer: id, slot: Int32(slot), generation: slots[slot]?.generation ?? 0, number: number ?? 0)
+            consumer: id, slot: Int32(slot), generation: first?.generation ?? 0, number: first?.number ?? 0)
         return ConsumerBatch(chunk: chunk, range: range, firstTicket: ticket)
     }
 

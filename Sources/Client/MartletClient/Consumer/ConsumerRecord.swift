@@ -22,16 +22,16 @@ public struct ConsumerRecord: Sendable, CustomStringConvertible {
     public var timestamp: Date? {
         chunk.entries[index].timestamp < 0 ? nil : Date(milliseconds: chunk.entries[index].timestamp)
     }
-    public var key: [UInt8]? { chunk.field(at: chunk.entries[index].key) }
+    public var key: [UInt8]? { chunk.copy(of: chunk.entries[index].key) }
     /// Nil is a tombstone.
-    public var value: [UInt8]? { chunk.field(at: chunk.entries[index].value) }
+    public var value: [UInt8]? { chunk.copy(of: chunk.entries[index].value) }
     public var headers: [Header] { chunk.headers(of: chunk.entries[index]) }
 
     /// Lends the value for the duration of `body`, without the copy that ``value`` makes.
     ///
     /// - Throws: what `body` throws.
     public func withUnsafeValue<Result>(_ body: (UnsafeRawBufferPointer?) throws -> Result) rethrows -> Result {
-        try chunk.withField(at: chunk.entries[index].value, body)
+        try chunk.withBytes(of: chunk.entries[index].value, body)
     }
 
     /// Its place, such as `orders-3@42`.
@@ -45,9 +45,14 @@ extension ConsumerRecord {
         headers: [Header] = [], timestamp: Date? = nil
     ) {
         var builder = FetchedChunk.Builder(capacity: 0)
-        builder.append(
-            offset: min(offset, .max - 1), timestamp: timestamp?.milliseconds ?? -1, key: key, value: value,
-            headers: headers)
+        Self.lend(key, value) { key, value in
+            builder.append(
+                offset: min(offset, .max - 1), timestamp: timestamp?.milliseconds ?? -1, key: key, value: value,
+                headerCount: headers.count)
+        }
+        for header in headers {
+            Self.lend(Array(header.key.utf8), header.value) { builder.appendHeader(key: $0, value: $1) }
+        }
         self.init(chunk: builder.finish(TopicPartition(topic, partition).core, nextOffset: .max), index: 0)
     }
 
@@ -56,6 +61,16 @@ extension ConsumerRecord {
         self.init(
             topic: record.topic, partition: record.partition ?? 0, offset: offset, key: record.key, value: record.value,
             headers: record.headers, timestamp: record.timestamp)
+    }
+
+    private static func lend(
+        _ key: [UInt8]?, _ value: [UInt8]?, to body: (UnsafeRawBufferPointer?, UnsafeRawBufferPointer?) -> Void
+    ) {
+        (key ?? []).withUnsafeBytes { keyBytes in
+            (value ?? []).withUnsafeBytes { valueBytes in
+                body(key == nil ? nil : keyBytes, value == nil ? nil : valueBytes)
+            }
+        }
     }
 }
 

@@ -7,10 +7,24 @@ final class FetchedChunk: Sendable {
     struct Entry {
         let offset: Int64
         let timestamp: Int64
-        /// The positions of fields in `bytes`: the key; the value; then key and value of each header.
-        let key: Int
-        let value: Int
-        let headerCount: Int
+        /// Where the key begins in `bytes`. The value follows, and then the key and the value of each header, each behind
+        /// its length in 4 bytes.
+        fileprivate let start: Int
+        fileprivate let keyLength: Int32
+        fileprivate let valueLength: Int32
+        fileprivate let headerCount: Int
+
+        var key: Field { Field(start: start, length: keyLength) }
+        var value: Field { Field(start: key.end, length: valueLength) }
+    }
+
+    /// A key or a value in `bytes`.
+    struct Field {
+        fileprivate let start: Int
+        /// -1 for null.
+        fileprivate let length: Int32
+
+        fileprivate var end: Int { start + Int(max(length, 0)) }
     }
 
     /// Collects the records of a chunk.
@@ -29,31 +43,30 @@ final class FetchedChunk: Sendable {
         var size: Int { bytes.count + entries.count * MemoryLayout<Entry>.stride }
 
         mutating func append(_ record: ConsumedRecord) {
-            let (key, value) = (write(record.key), write(record.value))
-            entries.append(
-                Entry(
-                    offset: record.offset, timestamp: record.timestamp, key: key, value: value,
-                    headerCount: record.headers.count))
+            append(
+                offset: record.offset, timestamp: record.timestamp, key: record.key, value: record.value,
+                headerCount: record.headers.count)
             guard !record.headers.isEmpty else { return }
-            for header in record.headers { _ = (write(header.key), write(header.value)) }
+            for header in record.headers { appendHeader(key: header.key, value: header.value) }
         }
 
-        mutating func append(offset: Int64, timestamp: Int64, key: [UInt8]?, value: [UInt8]?, headers: [Header]) {
-            let keyPosition = write(copyOf: key)
-            let valuePosition = write(copyOf: value)
+        /// So many calls of `appendHeader` have to follow.
+        @inline(__always)
+        mutating func append(
+            offset: Int64, timestamp: Int64, key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?,
+            headerCount: Int
+        ) {
             entries.append(
                 Entry(
-                    offset: offset, timestamp: timestamp, key: keyPosition, value: valuePosition,
-                    headerCount: headers.count))
-            for header in headers {
-                _ = write(copyOf: Array(header.key.utf8))
-                _ = write(copyOf: header.value)
-            }
+                    offset: offset, timestamp: timestamp, start: bytes.count, keyLength: Int32(key?.count ?? -1),
+                    valueLength: Int32(value?.count ?? -1), headerCount: headerCount))
+            if let key { bytes.append(contentsOf: key) }
+            if let value { bytes.append(contentsOf: value) }
         }
 
-        private mutating func write(copyOf field: [UInt8]?) -> Int {
-            guard let field else { return write(nil) }
-            return field.withUnsafeBytes { write($0) }
+        mutating func appendHeader(key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?) {
+            appendWithLength(key)
+            appendWithLength(value)
         }
 
         /// Leaves out the records from `nextOffset` on.
@@ -63,13 +76,9 @@ final class FetchedChunk: Sendable {
             return FetchedChunk(partition, entries, bytes, pool, nextOffset: nextOffset, size: size)
         }
 
-        /// A field is its length, or -1 for null, and its bytes.
-        @inline(__always)
-        private mutating func write(_ field: UnsafeRawBufferPointer?) -> Int {
-            let position = bytes.count
+        private mutating func appendWithLength(_ field: UnsafeRawBufferPointer?) {
             withUnsafeBytes(of: Int32(field?.count ?? -1)) { bytes.append(contentsOf: $0) }
             if let field { bytes.append(contentsOf: field) }
-            return position
         }
     }
 
@@ -95,26 +104,26 @@ final class FetchedChunk: Sendable {
     /// The consumer's position after so many records.
     func position(after count: Int) -> Int64 { count < entries.count ? entries[count].offset : nextOffset }
 
-    func field(at position: Int) -> [UInt8]? { withField(at: position) { $0.map(Array.init) } }
+    func copy(of field: Field) -> [UInt8]? { withBytes(of: field) { $0.map(Array.init) } }
 
-    func withField<Result>(at position: Int, _ body: (UnsafeRawBufferPointer?) throws -> Result) rethrows -> Result {
-        let count = length(at: position)
-        return try bytes.withUnsafeBytes {
-            try body(count < 0 ? nil : UnsafeRawBufferPointer(rebasing: $0[(position + 4)..<(position + 4 + count)]))
-        }
+    func withBytes<Result>(of field: Field, _ body: (UnsafeRawBufferPointer?) throws -> Result) rethrows -> Result {
+        guard field.length >= 0 else { return try body(nil) }
+        return try bytes.withUnsafeBytes { try body(UnsafeRawBufferPointer(rebasing: $0[field.start..<field.end])) }
     }
 
     func headers(of entry: Entry) -> [Header] {
-        var position = entry.value
-        func next() -> [UInt8]? {
-            position += 4 + max(length(at: position), 0)
-            return field(at: position)
-        }
         guard entry.headerCount > 0 else { return [] }
-        return (0..<entry.headerCount).map { _ in Header(String(decoding: next() ?? [], as: UTF8.self), next()) }
+        var previous = entry.value
+        return (0..<entry.headerCount).map { _ in
+            let key = field(after: previous)
+            let value = field(after: key)
+            previous = value
+            return Header(String(decoding: copy(of: key) ?? [], as: UTF8.self), copy(of: value))
+        }
     }
 
-    private func length(at position: Int) -> Int {
-        bytes.withUnsafeBytes { Int($0.loadUnaligned(fromByteOffset: position, as: Int32.self)) }
+    private func field(after previous: Field) -> Field {
+        let length = bytes.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: previous.end, as: Int32.self) }
+        return Field(start: previous.end + 4, length: length)
     }
 }

@@ -67,6 +67,11 @@ extension KafkaConsumer {
 
     private func store(_ offsets: RecordQueue.Offsets) async throws {
         try requireMember()
-        try await driver.call(isChange: true) { driver, reply in driver.group?.commit(offsets) { reply($0) } }
+        try await driver.call(isChange: true) { [queue] driver, reply in
+            switch queue.withLock({ $0.check(toCommit: offsets) }) {
+            case .success: driver.group?.commit(offsets) { reply($0) }
+            case .failure(let error): reply.resolve(.failure(error))
+            }
+        }
     }
 }

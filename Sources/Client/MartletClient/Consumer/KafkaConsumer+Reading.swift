@@ -112,7 +112,14 @@ extension KafkaConsumer {
         /// - Throws: as ``KafkaConsumer/Events/next(isolation:)``.
         public func next(isolation: isolated (any Actor)? = #isolation) async throws -> ConsumerRecord? {
             if let batch = consumer.takeRecords(atMost: 1) { return batch[0] }
-            return try await consumer.nextBatch(recordLimit: 1)?[0]
+            return try await waitForRecord()
+        }
+
+        /// Inlined, its deadline would need an allocation in each call of `next`: the size of an instant is only known at
+        /// run time.
+        @inline(never)
+        private func waitForRecord() async throws -> ConsumerRecord? {
+            try await consumer.nextBatch(recordLimit: 1)?[0]
         }
     }
 

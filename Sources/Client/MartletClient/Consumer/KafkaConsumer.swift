@@ -17,7 +17,8 @@ public struct KafkaConsumer: Sendable {
     private let isolation: Isolation
 
     init(on thread: ClientThread, source: ConsumerDriver.Source, configuration: Configuration) {
-        let queue = Shared(RecordQueue(limit: configuration.fetchBytes))
+        let queue = Shared(
+            RecordQueue(limit: configuration.fetchBytes, commitsOnlyReadOffsets: configuration.commitsOnlyReadOffsets))
         self.queue = queue
         driver = DriverHandle(on: thread) { ConsumerDriver($0, source: source, queue: queue) }
         isMember = if case .group = source { true } else { false }

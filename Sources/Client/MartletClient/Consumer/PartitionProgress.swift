@@ -64,12 +64,12 @@ struct PartitionProgress {
         if !hasUnprocessedRecords { offsetAfterProcessed = offset }
     }
 
-    /// Returns the number of the first record.
+    /// Returns what identifies the first record.
     @inline(__always)
-    mutating func handOut(count: Int, nextOffset: Int64) -> Int {
+    mutating func handOut(count: Int, nextOffset: Int64) -> (generation: Int32, number: Int) {
         position = nextOffset
         handedOutCount += count
-        return handedOutCount - count
+        return (generation: generation, number: handedOutCount - count)
     }
 
     func isProcessed(_ number: Int) -> Bool {

@@ -46,6 +46,7 @@ struct RecordQueue {
     /// Whether the driver has to wait for `resumeFetching`.
     private(set) var isFull = false
     private let limit: Int
+    private let commitsOnlyReadOffsets: Bool
     private var items = Deque<Item>()
     /// They overtake records.
     private var events = Deque<ConsumerEvent>()
@@ -53,7 +54,10 @@ struct RecordQueue {
     private var isReleasing = false
     private var waiter: Promise<Void>?
 
-    init(limit: Int) { self.limit = limit }
+    init(limit: Int, commitsOnlyReadOffsets: Bool) {
+        self.limit = limit
+        self.commitsOnlyReadOffsets = commitsOnlyReadOffsets
+    }
 
     var hasEnded: Bool { isFinished || (isComplete && isEmpty) }
 
@@ -65,6 +69,7 @@ struct RecordQueue {
     private var mayHandOutRecords: Bool { events.isEmpty && !isReleasing && !isFinished }
 
     /// Takes records of the chunk that is being read.
+    @inline(__always)
     mutating func takeRecords(atMost count: Int) -> ConsumerBatch? {
         guard let current = cursor, !current.rest.isEmpty, mayHandOutRecords else { return nil }
         let taken = current.rest.prefix(count)
@@ -140,6 +145,16 @@ struct RecordQueue {
         bytes += chunk.size
         isFull = isFull || bytes >= limit
         wake()
+    }
+
+    /// Checks offsets that are about to be committed. See `KafkaConsumer.Configuration.commitsOnlyReadOffsets`.
+    func check(toCommit offsets: Offsets) -> Result<Offsets, KafkaError> {
+        guard commitsOnlyReadOffsets else { return .success(offsets) }
+        for (partition, offset) in offsets {
+            if let position = progress[partition]?.position, offset <= position { continue }
+            return .failure(KafkaError(.transactionAborted, "\(partition) has lost records before offset \(offset)"))
+        }
+        return .success(offsets)
     }
 
     /// Adds the error of a partition behind its records, unless it has one there.

@@ -115,7 +115,7 @@ public struct TransactionalProducer: Sendable {
     ) async throws -> Value {
         try prepare(consumer)
         let checked = try consumer.checked(explicit: offsets)
-        return try await run(input: Input(consumer: consumer) { _ in .success(checked) }, body)
+        return try await run(input: Input(consumer: consumer) { $0.check(toCommit: checked) }, body)
     }
 
     /// Repeats a transaction while it is aborted for a passing reason.

@@ -181,7 +181,8 @@ final class PartitionStore {
         clearUncommitted()
         committedStreamTime = streamTime
         checkpoint.lastRecord = lastRecord ?? checkpoint.lastRecord
-        checkpoint.validUntil = time + changelog.validityMs
+        checkpoint.currentAt = time
+        checkpoint.validityMs = changelog.validityMs
     }
 
     /// Forgets the uncommitted changes.
@@ -245,12 +246,15 @@ final class PartitionStore {
     /// Why the rest of the changelog cannot bring this copy up to date; nil if the checkpoint shows no such reason.
     func reasonToReset(now: Int64) -> String? {
         if checkpoint.topicID != changelog.topicID { return "the changelog was deleted and created again" }
-        return checkpoint.validUntil < now ? "it may have missed deletions" : nil
+        // The setting may have changed at any time in between.
+        let validityMs = min(checkpoint.validityMs, changelog.validityMs)
+        return checkpoint.currentAt < now - validityMs ? "it may have missed deletions" : nil
     }
 
     /// Forgets everything, so that the whole changelog is read.
     func reset(now: Int64) throws {
-        checkpoint = Checkpoint(topicID: changelog.topicID, lastRecord: nil, validUntil: now + changelog.validityMs)
+        checkpoint = Checkpoint(
+            topicID: changelog.topicID, lastRecord: nil, currentAt: now, validityMs: changelog.validityMs)
         emptyCache()
         try database.reset(id, to: checkpoint)
     }

@@ -20,8 +20,10 @@ struct Checkpoint {
     var topicID: String
     /// The last record that is applied; nil if there is none.
     var lastRecord: ChangelogPosition?
-    /// Later than this, compaction may have removed tombstones that the rows have not seen. In milliseconds since 1970.
-    var validUntil: Int64
+    /// When the rows were last known to be up to date, in milliseconds since 1970.
+    var currentAt: Int64
+    /// The changelog's `validityMs` at that time.
+    var validityMs: Int64
 }
 
 /// The local copy of all stores of one worker. It holds only what committed transactions have written.
@@ -40,7 +42,8 @@ final class StateDatabase {
         CREATE TABLE IF NOT EXISTS stores (
             id INTEGER PRIMARY KEY, changelog TEXT NOT NULL, partition INTEGER NOT NULL,
             topic_id TEXT NOT NULL DEFAULT '', last_offset INTEGER, last_timestamp INTEGER,
-            valid_until INTEGER NOT NULL DEFAULT 0, UNIQUE (changelog, partition));
+            current_at INTEGER NOT NULL DEFAULT 0, validity INTEGER NOT NULL DEFAULT 0,
+            UNIQUE (changelog, partition));
         CREATE TABLE IF NOT EXISTS entries (
             store INTEGER NOT NULL, key BLOB NOT NULL, value BLOB NOT NULL, due INTEGER,
             PRIMARY KEY (store, key)) WITHOUT ROWID;
@@ -86,12 +89,14 @@ final class StateDatabase {
         try connection.run("INSERT OR IGNORE INTO stores (changelog, partition) VALUES (?, ?)", topic, partition)
         var found: (id: Int64, checkpoint: Checkpoint)?
         try connection.run(
-            "SELECT id, topic_id, last_offset, last_timestamp, valid_until FROM stores WHERE changelog = ? AND partition = ?",
-            topic,
-            partition
+            """
+            SELECT id, topic_id, last_offset, last_timestamp, current_at, validity FROM stores
+            WHERE changelog = ? AND partition = ?
+            """, topic, partition
         ) { row in
             let last = row.integer(2).map { ChangelogPosition(offset: $0, timestamp: row.integer(3) ?? 0) }
-            let checkpoint = Checkpoint(topicID: row.text(1), lastRecord: last, validUntil: row.integer(4) ?? 0)
+            let checkpoint = Checkpoint(
+                topicID: row.text(1), lastRecord: last, currentAt: row.integer(4) ?? 0, validityMs: row.integer(5) ?? 0)
             found = (id: row.integer(0) ?? 0, checkpoint: checkpoint)
         }
         guard let found else { throw StreamsError(.damagedState, "the state has lost the store of \(changelog)") }
@@ -147,7 +152,7 @@ final class StateDatabase {
     /// Frees the space of partitions that other workers have had for so long that their rows are useless.
     func removeStores(expiredAt now: Int64, except open: Set<Int64>) throws {
         var expired: [Int64] = []
-        try connection.run("SELECT id FROM stores WHERE valid_until < ?", .integer(now)) {
+        try connection.run("SELECT id FROM stores WHERE current_at + validity < ?", .integer(now)) {
             expired.append($0.integer(0) ?? 0)
         }
         for store in expired where !open.contains(store) {
@@ -160,9 +165,9 @@ final class StateDatabase {
 
     private func write(_ checkpoint: Checkpoint, of store: Int64) throws {
         try connection.run(
-            "UPDATE stores SET topic_id = ?, last_offset = ?, last_timestamp = ?, valid_until = ? WHERE id = ?",
+            "UPDATE stores SET topic_id = ?, last_offset = ?, last_timestamp = ?, current_at = ?, validity = ? WHERE id = ?",
             .text(checkpoint.topicID),
             .integer(checkpoint.lastRecord?.offset), .integer(checkpoint.lastRecord?.timestamp),
-            .integer(checkpoint.validUntil), .integer(store))
+            .integer(checkpoint.currentAt), .integer(checkpoint.validityMs), .integer(store))
     }
 }

@@ -14,6 +14,8 @@ final class StreamTask {
         var isCaughtUp = false
         /// Their memory, in bytes.
         private(set) var size = 0
+        /// Of the last record that was appended.
+        private(set) var lastOffset: Int64?
         private var records = Deque<(record: ConsumerRecord, size: Int)>()
 
         fileprivate init(partition: TopicPartition, source: Int) {
@@ -26,6 +28,7 @@ final class StreamTask {
         mutating func append(_ record: ConsumerRecord, size: Int) {
             records.append((record: record, size: size))
             self.size += size
+            lastOffset = record.offset
         }
 
         fileprivate mutating func removeFirst() { size -= records.popFirst()?.size ?? 0 }

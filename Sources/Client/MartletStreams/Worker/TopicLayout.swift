@@ -31,9 +31,16 @@ struct TopicLayout {
                     source.topic, partitions: count, settings: ["cleanup.policy": "delete", "retention.ms": "-1"])
             }
             for index in subtopology.stores {
-                changelogs[index] = try await createChangelog(plan.changelogName(ofStore: index), partitions: count)
+                let topic = plan.changelogName(ofStore: index)
+                try await createInternal(topic, partitions: count, settings: ["cleanup.policy": "compact"])
+                changelogs[index] = try await describeChangelog(topic)
             }
         }
+    }
+
+    /// Whether a local copy can be used depends on the present id and settings of its changelog.
+    mutating func refreshChangelogs() async throws {
+        for (index, changelog) in changelogs { changelogs[index] = try await describeChangelog(changelog.topic) }
     }
 
     /// Returns nil if there are no topics.
@@ -81,8 +88,7 @@ struct TopicLayout {
         }
     }
 
-    private func createChangelog(_ topic: String, partitions: Int) async throws -> Changelog {
-        try await createInternal(topic, partitions: partitions, settings: ["cleanup.policy": "compact"])
+    private func describeChangelog(_ topic: String) async throws -> Changelog {
         let settings = try await client.admin.settings(of: .topic(topic))
         guard settings["cleanup.policy"]?.value == "compact" else {
             throw StreamsError(.incompatibleTopic, "\(topic) needs cleanup.policy=compact, or it would lose state")

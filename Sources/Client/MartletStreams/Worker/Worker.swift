@@ -86,12 +86,15 @@ actor Worker: StateSource {
         reading.start = .earliest
         reading.isolation = .readCommitted
         reading.commitsAutomatically = false
+        reading.commitsOnlyReadOffsets = true
         return reading
     }
 
     private nonisolated func withCommitter(workerID: String, _ body: (Committer) async throws -> Void) async throws {
         var writing = client.configuration.producer
         writing.transactionTimeout = configuration.transactionTimeout
+        // The tasks add these headers to their outputs. They could make the record of a store's entry too large.
+        writing.injectHeaders = nil
         switch configuration.guarantee {
         case .exactlyOnce:
             // With the id of the process before it, an instance aborts that one's open transaction at once.

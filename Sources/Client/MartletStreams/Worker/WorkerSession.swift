@@ -25,7 +25,7 @@ final class WorkerSession {
 
     private let plan: TopologyPlan
     private let subtopologies: [TopologyPlan.Subtopology]
-    private let layout: TopicLayout
+    private var layout: TopicLayout
     private let database: StateDatabase
     private let client: KafkaClient
     private let consumer: KafkaConsumer
@@ -99,7 +99,7 @@ final class WorkerSession {
         switch event {
         case .records(let batch):
             guard let assigned = taskID(of: batch.topicPartition).flatMap({ tasks[$0] }) else { return }
-            add(batch, to: assigned)
+            try add(batch, to: assigned)
             schedule(assigned)
         case .assigned(let partitions):
             try await openTasks(of: partitions)
@@ -109,6 +109,7 @@ final class WorkerSession {
         case .lost(let partitions):
             try await giveUp(partitions)
         case .offsetReset:
+            // It does not matter after retention. If the log has become shorter, `add` or the next commit notices that.
             break
         }
     }
@@ -120,6 +121,7 @@ final class WorkerSession {
     /// With the consumer protocol, the inputs of a task may come and go one by one. An input is paused while it is alone.
     private func openTasks(of partitions: [TopicPartition]) async throws {
         try await consumer.pause(partitions)
+        try await layout.refreshChangelogs()
         let assignment = Set(consumer.assignment)
         for id in Set(partitions.compactMap(taskID)) {
             guard id.partition < layout.partitionCounts[id.subtopology] else {
@@ -182,11 +184,19 @@ final class WorkerSession {
 
     // MARK: Processing
 
-    private func add(_ batch: ConsumerBatch, to assigned: AssignedTask) {
+    private func add(_ batch: ConsumerBatch, to assigned: AssignedTask) throws {
         let partition = batch.topicPartition
         guard let index = assigned.task.inputs.firstIndex(where: { $0.partition == partition }) else { return }
+        let expected = assigned.task.inputs[index].lastOffset.map { $0 + 1 } ?? assigned.committedOffsets[partition]
+        if let expected, batch[0].offset < expected { throw Self.lossOfRecords(in: partition) }
         let size = batch.size / batch.count + 1
         for record in batch { assigned.task.inputs[index].append(record, size: size) }
+    }
+
+    /// Ends the session. The next one starts at the committed offset, whose leader epoch shows from where the log differs
+    /// (KIP-320).
+    private static func lossOfRecords(in partition: TopicPartition) -> KafkaError {
+        KafkaError(.transactionAborted, "\(partition) has lost records that were fetched")
     }
 
     /// The offset of each input's first unprocessed record. An input is missing before its first fetch.
@@ -279,7 +289,11 @@ final class WorkerSession {
         let offsets = assigned.committedOffsets.merging(positions(of: assigned.task)) { committed, _ in committed }
         assigned.task.rollBack()
         for partition in partitions {
-            if let offset = offsets[partition] { try await consumer.seek(partition, to: .offset(offset)) }
+            guard let offset = offsets[partition] else { continue }
+            guard let position = consumer.position(of: partition), offset <= position else {
+                throw Self.lossOfRecords(in: partition)
+            }
+            try await consumer.seek(partition, to: .offset(offset))
         }
     }
 

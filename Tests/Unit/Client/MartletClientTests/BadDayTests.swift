@@ -92,6 +92,24 @@ struct BadDayTests {
         }
     }
 
+    @Test func aReaderWithItsOwnBufferCommitsNoOffsetBeyondItsPosition() async throws {
+        try await FaultyProxy.run(configure: { $0.consumer.commitsOnlyReadOffsets = true }) { test, _ in
+            try await test.write("a", "b")
+            try await test.member(isManual: true) { consumer in
+                _ = try await consumer.take(2)
+                try await consumer.seek(test[0], to: .offset(1))
+                await expectError(.transactionAborted) { try await consumer.commit([test[0]: 2]) }
+                try await test.client.withTransactionalProducer(id: test.name) { producer in
+                    await expectError(.transactionAborted) {
+                        try await producer.withTransaction(committing: [test[0]: 2], for: consumer) { _ in }
+                    }
+                    try await producer.withTransaction(committing: [test[0]: 1], for: consumer) { _ in }
+                }
+            }
+            #expect(try await test.committed() == 1)
+        }
+    }
+
     @Test func readingUntilTheEndFailsIfTheLogHasLostThatEnd() async throws {
         let broker = try TestBroker(settings: Fixture.brokerSettings)
         defer { broker.stop() }

@@ -28,7 +28,7 @@ struct ProgressTests {
     @Test func marksOfATruncatedLogDoNotSkipItsNewRecords() {
         var progress = progress(handingOut: 8)
         progress.move(to: 5)
-        let new = progress.handOut(count: 2, nextOffset: 7)
+        let new = progress.handOut(count: 2, nextOffset: 7).number
         progress.markProcessed(0..<8, nextOffset: 8)
         #expect(progress.offsetToCommit == 5)
         progress.markProcessed(new..<new + 1, nextOffset: 6)

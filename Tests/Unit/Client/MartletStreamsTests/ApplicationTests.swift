@@ -341,6 +341,30 @@ struct ApplicationTests {
         }
     }
 
+    @Test func aCopyIsDiscardedWhenItsChangelogKeepsTombstonesForLess() async throws {
+        try await Site.run { site in
+            try await site.application().during { try await site.checkRound(1) }
+            try await site.client.admin.alterSettings(of: .topic("app-sums-changelog"), ["delete.retention.ms": "1"])
+            try await site.application().during { try await site.checkRound(2) }
+            #expect(site.restorations.takeSum() == 10)
+        }
+    }
+
+    @Test func injectedHeadersGoToOutputsButNotToChangelogs() async throws {
+        try await Site.run(
+            partitions: 1, configure: { $0.producer.injectHeaders = { $0.append(Header("trace", "1")) } }
+        ) { site in
+            try await site.application().during { try await site.checkRound(1) }
+            for (topic, count) in [(output.name, 2), ("app-sums-changelog", 0)] {
+                let counts = try await site.client.withConsumer(.topics([topic], untilEnd: true)) {
+                    try await $0.records.reduce(into: Set<Int>()) { $0.insert($1.headers.count) }
+                }
+                // An output also has the header of its input.
+                #expect(counts == [count])
+            }
+        }
+    }
+
     @Test func resultsThatExceedTheProducersBufferWaitForRoom() async throws {
         try await Site.run(configure: { $0.producer.bufferBytes = 100 }) { site in
             try await site.application().during {
