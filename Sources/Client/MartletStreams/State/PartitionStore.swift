@@ -246,9 +246,12 @@ final class PartitionStore {
     /// Why the rest of the changelog cannot bring this copy up to date; nil if the checkpoint shows no such reason.
     func reasonToReset(now: Int64) -> String? {
         if checkpoint.topicID != changelog.topicID { return "the changelog was deleted and created again" }
-        // The setting may have changed at any time in between.
-        let validityMs = min(checkpoint.validityMs, changelog.validityMs)
-        return checkpoint.currentAt < now - validityMs ? "it may have missed deletions" : nil
+        return mayMissTombstones(now: now) ? "it may have missed deletions" : nil
+    }
+
+    private func mayMissTombstones(now: Int64) -> Bool {
+        // The setting may have changed at any time since the checkpoint.
+        checkpoint.currentAt < now - min(checkpoint.validityMs, changelog.validityMs)
     }
 
     /// Forgets everything, so that the whole changelog is read.
@@ -271,7 +274,13 @@ final class PartitionStore {
     }
 
     /// - Parameter time: when the changelog had the end that was reached.
-    func finishRestoring(startedAt time: Int64) throws {
+    /// - Throws: if the reading has taken so long that compaction may have removed a tombstone after its key was read.
+    func finishRestoring(startedAt time: Int64, now: Int64) throws {
+        if checkpoint.lastRecord != nil, mayMissTombstones(now: now) {
+            throw KafkaError(
+                .unavailable,
+                "restoring \(partition) has taken too long: if that happens again, raise its delete.retention.ms")
+        }
         streamTime = try committedEntry(for: StoreKey.streamTime)?.integer() ?? -1
         didCommit(lastRecord: nil, startedAt: time)
     }

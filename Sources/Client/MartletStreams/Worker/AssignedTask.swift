@@ -81,7 +81,7 @@ final class AssignedTask {
             try reset(because: "the changelog lacks its last record, after a compaction or a loss of records")
             count = try await readChangelog(of: store, client: client, cacheBytes: cacheBytes)
         }
-        try store.finishRestoring(startedAt: start)
+        try store.finishRestoring(startedAt: start, now: currentTimeMs())
         client.reporter.log(
             .info, "a store is restored", ["changelog": "\(store.partition)", "records": "\(count ?? 0)"])
     }

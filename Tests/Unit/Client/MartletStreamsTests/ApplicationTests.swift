@@ -341,15 +341,6 @@ struct ApplicationTests {
         }
     }
 
-    @Test func aCopyIsDiscardedWhenItsChangelogKeepsTombstonesForLess() async throws {
-        try await Site.run { site in
-            try await site.application().during { try await site.checkRound(1) }
-            try await site.client.admin.alterSettings(of: .topic("app-sums-changelog"), ["delete.retention.ms": "1"])
-            try await site.application().during { try await site.checkRound(2) }
-            #expect(site.restorations.takeSum() == 10)
-        }
-    }
-
     @Test func injectedHeadersGoToOutputsButNotToChangelogs() async throws {
         try await Site.run(
             partitions: 1, configure: { $0.producer.injectHeaders = { $0.append(Header("trace", "1")) } }

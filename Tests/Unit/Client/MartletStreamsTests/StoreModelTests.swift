@@ -19,6 +19,24 @@ struct StoreModelTests {
 
     private let changelog = Changelog(topic: "c", topicID: "1", validityMs: 100, maximumRecordBytes: 100)
 
+    @Test(arguments: [(10, 1_010), (500, 1_100)] as [(Int64, Int64)])
+    func aCopyExpiresByTheShorterOfTheOldAndTheNewRetention(validityMs: Int64, expiresAfter: Int64) throws {
+        let database = try StateDatabase(directory: nil)
+        try PartitionStore(changelog: changelog, partition: 0, database: database).reset(now: 1_000)
+        let changed = Changelog(topic: "c", topicID: "1", validityMs: validityMs, maximumRecordBytes: 100)
+        let store = try PartitionStore(changelog: changed, partition: 0, database: database)
+        #expect(store.reasonToReset(now: expiresAfter) == nil)
+        #expect(store.reasonToReset(now: expiresAfter + 1) != nil)
+    }
+
+    @Test func aRestorationThatOutlastsTheTombstonesFails() throws {
+        let store = try PartitionStore(changelog: changelog, partition: 0, database: StateDatabase(directory: nil))
+        try store.reset(now: 1_000)
+        try store.restore(ConsumerRecord(topic: "c", key: StoreKey.plain([1]), value: Entry(integer: 1).changelogValue))
+        #expect(throws: KafkaError.self) { try store.finishRestoring(startedAt: 1_000, now: 1_101) }
+        try store.finishRestoring(startedAt: 1_000, now: 1_100)
+    }
+
     @Test(arguments: 0..<UInt64(30)) func aStoreBehavesLikeADictionary(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         let database = try StateDatabase(directory: nil)
@@ -69,7 +87,7 @@ struct StoreModelTests {
                 for record in log.dropFirst(Int(store.checkpoint.lastRecord?.offset ?? -1) + 1) {
                     try store.restore(record)
                 }
-                try store.finishRestoring(startedAt: 0)
+                try store.finishRestoring(startedAt: 0, now: 0)
                 current = committed
             case let choice where choice < 8:
                 for record in try store.changelogRecords() {
