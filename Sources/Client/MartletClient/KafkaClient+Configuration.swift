@@ -3,7 +3,7 @@ import MartletKafkaConnections
 
 extension KafkaClient {
     /// Where a cluster is, how to log in there, and the defaults of producers and consumers.
-    public struct Configuration: Sendable {
+    public struct Configuration: Sendable, CustomReflectable {
         /// `HOST:PORT` of some brokers, separated by commas: `bootstrap.servers`.
         ///
         /// An address may begin with a protocol, such as `PLAINTEXT://`. One with `SSL` needs ``tls``, and one with `SASL` needs ``sasl``.
@@ -33,6 +33,11 @@ extension KafkaClient {
 
         public init(bootstrapServers: String, tls: TLSOptions? = nil, sasl: SASLOptions? = nil) {
             (self.bootstrapServers, self.tls, self.sasl) = (bootstrapServers, tls, sasl)
+        }
+
+        /// Hides the rest when a configuration or a client is printed. A URL or another property may have a password.
+        public var customMirror: Mirror {
+            Mirror(self, children: ["bootstrapServers": bootstrapServers, "clientID": clientID], displayStyle: .struct)
         }
 
         /// Reads key and trust stores.

@@ -81,14 +81,18 @@ final class AssignedTask {
             try reset(because: "the changelog lacks its last record, after a compaction or a loss of records")
             count = try await readChangelog(of: store, client: client, cacheBytes: cacheBytes)
         }
+        guard let count else {
+            throw StreamsError(.changelogTruncated, "\(store.partition) has lost records while it was read")
+        }
         try store.finishRestoring(startedAt: start, now: currentTimeMs())
         client.reporter.log(
-            .info, "a store is restored", ["changelog": "\(store.partition)", "records": "\(count ?? 0)"])
+            .info, "a store is restored", ["changelog": "\(store.partition)", "records": "\(count)"])
     }
 
     /// Applies the records behind the checkpoint, and returns their number.
     ///
-    /// It returns nil if the changelog does not have the checkpoint's own record. Comparing offsets would not be enough:
+    /// It returns nil if the changelog loses records meanwhile, or does not have the checkpoint's own record.
+    /// Comparing offsets would not be enough:
     ///
     /// 1. This worker saves its store at offset 100, and stops.
     /// 2. The cluster is restored from a backup that ends at offset 80.
@@ -106,7 +110,9 @@ final class AssignedTask {
                 guard first?.offset == last.offset, first?.timestampMs == last.timestamp else { return nil }
             }
             var count = 0
-            for try await batch in consumer.batches {
+            for try await event in consumer.events {
+                // The only other event is a reset of the offset. The store then has records that the log has lost.
+                guard case .records(let batch) = event else { return nil }
                 for record in batch { try store.restore(record) }
                 count += batch.count
                 if store.cacheSize > cacheBytes { try store.save(emptyingCache: true) }

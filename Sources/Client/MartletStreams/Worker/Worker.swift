@@ -10,6 +10,7 @@ actor Worker: StateSource {
     let client: KafkaClient
     let configuration: StreamsApplication.Configuration
     private let plan: TopologyPlan
+    private let commitLimit: CommitLimit
     private let isFinished = Shared(false)
     private var isRunning = false
     private var database: StateDatabase?
@@ -18,6 +19,8 @@ actor Worker: StateSource {
     init(topology: Topology, client: KafkaClient, configuration: StreamsApplication.Configuration) throws {
         self.client = client
         self.configuration = configuration
+        commitLimit = CommitLimit(
+            maximumBytes: configuration.cacheBytes / 4, transactionTimeout: configuration.transactionTimeout)
         plan = try topology.makePlan(applicationID: configuration.id)
         guard plan.stores.isEmpty || configuration.guarantee == .exactlyOnce else {
             throw StreamsError(.invalidTopology, "a topology with a store needs the guarantee exactlyOnce")
@@ -73,7 +76,7 @@ actor Worker: StateSource {
         guard let database else { preconditionFailure("a session opens its database first") }
         let session = WorkerSession(
             plan: plan, layout: layout, database: database, client: client, consumer: consumer, committer: committer,
-            configuration: configuration)
+            commitLimit: commitLimit, configuration: configuration)
         self.session = session
         defer { self.session = nil }
         try await session.run(on: self) { isFinished.withLock { $0 } }

@@ -30,6 +30,7 @@ final class WorkerSession {
     private let client: KafkaClient
     private let consumer: KafkaConsumer
     private let committer: Committer
+    private let commitLimit: CommitLimit
     private let configuration: StreamsApplication.Configuration
     private let subtopologyOfTopic: [String: Int]
     private var tasks: [TaskID: AssignedTask] = [:]
@@ -43,7 +44,7 @@ final class WorkerSession {
 
     init(
         plan: TopologyPlan, layout: TopicLayout, database: StateDatabase, client: KafkaClient, consumer: KafkaConsumer,
-        committer: Committer, configuration: StreamsApplication.Configuration
+        committer: Committer, commitLimit: CommitLimit, configuration: StreamsApplication.Configuration
     ) {
         self.plan = plan
         self.layout = layout
@@ -51,6 +52,7 @@ final class WorkerSession {
         self.client = client
         self.consumer = consumer
         self.committer = committer
+        self.commitLimit = commitLimit
         self.configuration = configuration
         subtopologies = plan.subtopologies
         subtopologyOfTopic = Dictionary(
@@ -60,6 +62,7 @@ final class WorkerSession {
     }
 
     private var runningTasks: [AssignedTask] { tasks.values.filter(\.isRunning) }
+    private var uncommittedBytes: Int { tasks.values.reduce(0) { $0 + $1.task.uncommittedBytes } }
     private var inputLimit: Int { client.configuration.consumer.partitionFetchBytes }
 
     func run(on worker: isolated Worker, until isFinished: () -> Bool) async throws {
@@ -216,7 +219,7 @@ final class WorkerSession {
 
     /// Returns false if a task has stopped for a commit. Its next turn comes after those of the others.
     private func processPendingTasks() async throws -> Bool {
-        var freeBytes = configuration.cacheBytes / 4 - tasks.values.reduce(0) { $0 + $1.task.uncommittedBytes }
+        var freeBytes = commitLimit.bytes - uncommittedBytes
         while let assigned = pending.popFirst() {
             assigned.isPending = false
             let limit = freeBytes + assigned.task.uncommittedBytes
@@ -267,6 +270,9 @@ final class WorkerSession {
         let offsets = Dictionary(uniqueKeysWithValues: changes.flatMap(\.offsets))
         let lastRecords: [TopicPartition: ChangelogPosition]
         do {
+            let size = uncommittedBytes
+            let began = ContinuousClock.now
+            defer { commitLimit.adjust(afterCommitOf: size, duration: .now - began) }
             lastRecords = try await committer.commit(changes.map(\.assigned.task), offsets: offsets, of: consumer)
         } catch let error as KafkaError where error.isRetriable {
             client.reporter.log(.warning, "a commit has failed, so its records are read again", ["error": "\(error)"])

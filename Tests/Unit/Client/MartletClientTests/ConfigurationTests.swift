@@ -8,7 +8,7 @@ struct ConfigurationTests {
             "linger.ms": "20",
             "auto.offset.reset": "none", "group.protocol": "CONSUMER", "group.id": "g", "security.protocol": "SASL_SSL",
             "sasl.mechanism": "PLAIN", "sasl.username": "ann", "sasl.password": "hush",
-            "schema.registry.url": "http://r",
+            "schema.registry.url": "http://ann:hush@r",
             "basic.auth.user.info": "ann:hush",
         ])
         let (producer, consumer) = (configuration.producer, configuration.consumer)

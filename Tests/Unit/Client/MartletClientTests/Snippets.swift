@@ -217,7 +217,7 @@ struct BillingService: Service {
     let client: KafkaClient
 
     func run() async throws {
-        try await client.withConsumer(.group("billing", topics: ["orders"])) { consumer in
+        try await client.withConsumer(.group("billing", topics: ["orders"]), from: .earliest) { consumer in
             try await withGracefulShutdownHandler {
                 try await consumer.forEachRecord { print($0) }
             } onGracefulShutdown: {
@@ -225,6 +225,12 @@ struct BillingService: Service {
             }
         }
     }
+}
+
+func serve(configuration: KafkaClient.Configuration, logger: Logger) async throws {
+    let client = try KafkaClient(configuration)
+    let services: [any Service] = [KafkaService(client: client), BillingService(client: client)]
+    try await ServiceGroup(services: services, gracefulShutdownSignals: [.sigterm], logger: logger).run()
 }
 
 struct KafkaLogs: KafkaLogHandler {

@@ -6,6 +6,16 @@ protocol Service: Sendable {
     func run() async throws
 }
 
+struct ServiceGroup {
+    enum UnixSignal { case sigterm }
+
+    let services: [any Service]
+    let gracefulShutdownSignals: [UnixSignal]
+    let logger: Logger
+
+    func run() async throws {}
+}
+
 func withGracefulShutdownHandler<Value>(
     operation: () async throws -> Value, onGracefulShutdown: @escaping @Sendable () -> Void
 ) async rethrows -> Value {
