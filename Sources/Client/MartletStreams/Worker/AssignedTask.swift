@@ -9,6 +9,8 @@ final class AssignedTask {
         /// Its stores read their changelogs, beside the work of the running tasks.
         case restoring(Task<Void, Never>)
         case failed(any Error)
+        /// The session has yet to notice the end of the restoration.
+        case restored
         case running
     }
 
@@ -46,7 +48,7 @@ final class AssignedTask {
             Task {
                 do {
                     for store in task.stores { try await restore(store, client: worker.client, cacheBytes: cacheBytes) }
-                    state = .running
+                    state = .restored
                 } catch let error as KafkaError where error.code == .offsetOutOfRange {
                     state = .failed(StreamsError(.changelogTruncated, error.message))
                 } catch {
@@ -54,6 +56,8 @@ final class AssignedTask {
                 }
             })
     }
+
+    func startRunning() { state = .running }
 
     func stopRestoring() async {
         guard case .restoring(let restoration) = state else { return }

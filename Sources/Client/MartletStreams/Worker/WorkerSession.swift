@@ -69,7 +69,7 @@ final class WorkerSession {
         do {
             // Each round reads an event. So a rebalance is noticed after one commit interval, however slow the records are.
             while !isFinished() {
-                try startRestorations(on: worker)
+                try advanceRestorations(on: worker)
                 let deadline = pending.isEmpty ? min(nextCommit, .now + Self.longestWait) : .now
                 if let event = try await consumer.nextEvent(until: deadline) { try await handle(event) }
                 let isDone = try await processPendingTasks()
@@ -172,13 +172,16 @@ final class WorkerSession {
         }
     }
 
-    private func startRestorations(on worker: isolated Worker) throws {
+    private func advanceRestorations(on worker: isolated Worker) throws {
         var count = tasks.values.count(where: \.isRestoring)
         for assigned in tasks.values {
             switch assigned.state {
             case .waiting where count < Self.maximumRestorations:
                 assigned.startRestoring(on: worker, cacheBytes: configuration.cacheBytes / Self.maximumRestorations)
                 count += 1
+            case .restored:
+                assigned.startRunning()
+                schedule(assigned)
             case .failed(let error): throw error
             case .waiting, .restoring, .running: break
             }

@@ -356,6 +356,17 @@ struct ApplicationTests {
         }
     }
 
+    @Test func aRestoredTaskDoesNotWaitForTheNextCommit() async throws {
+        let (processed, reporter) = AsyncStream<Void>.makeStream()
+        let topology = Topology { $0.stream(from: input).count(in: sums).changes.forEach { _, _ in reporter.finish() } }
+        try await Site.run { site in
+            try await site.write(keys: 1)
+            try await site.application(topology) { $0.commitInterval = .seconds(3_600) }.during {
+                for await _ in processed {}
+            }
+        }
+    }
+
     @Test func resultsThatExceedTheProducersBufferWaitForRoom() async throws {
         try await Site.run(configure: { $0.producer.bufferBytes = 100 }) { site in
             try await site.application().during {
