@@ -23,7 +23,8 @@ let variant = Context.environment["MARTLET_BUILD"]
 /// The others compile in a quarter of the time without optimization.
 let optimizedInDevelopment: Set = [
     "Authorization", "AvroSchemas", "Benchmarking", "BrokerCore", "BugInjection", "Bytes", "ConsoleService",
-    "Coordination", "DiskScheduler", "Files", "GroupCoordinator", "GroupService", "JSONSchemas", "KafkaClientCore",
+    "Coordination", "DiskScheduler", "Files", "FilterLanguage", "GroupCoordinator", "GroupService", "JSONSchemas",
+    "KafkaClientCore",
     "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections", "MartletMetrics",
     "Metadata", "Networking", "Partitions", "Quotas", "RecordStreams", "Records", "RegistryProtocol", "Replication",
     "Runtime",
@@ -326,7 +327,8 @@ let featuresTargets: [Target] = [
         "Features/Console/ConsoleService",
         [
             "AdminCore", "Authorization", "BrokerCore", "Bytes", "CConsoleFiles", "Controller", "Cryptography",
-            "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "FilterLanguage", "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "MartletCollections",
             "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Records", "RegistryProtocol",
             "RegistryService", "Runtime", "SASL", "SchemaClient", "SchemaRegistry", "ServerAdmin", "TextFormats",
             "TopicRecords",
@@ -504,15 +506,17 @@ let clientTargets: [Target] = [
             "Bytes", "HTTPClient", "KafkaConnections", "PlainText", "RegistryProtocol", "Runtime", "SASL", "SchemaCore",
             "TLS", "TextFormats",
         ]),
+    library("Client/FilterLanguage", ["CMartletLinux", "PlainText", "Records", "RegularExpressions", "TextFormats"]),
+    tests("Client/FilterLanguage", ["Bytes", "Records", "TextFormats"]),
     library(
         "Client/TopicRecords",
         [
-            "AdminCore", "AvroSchemas", "Bytes", "CMartletLinux", "KafkaClientCore", "KafkaConnections",
+            "AdminCore", "AvroSchemas", "Bytes", "FilterLanguage", "KafkaClientCore", "KafkaConnections",
             "KafkaMessages",
             "KafkaProtocol", "ProtobufSchemas", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaCore",
             "SchemaRegistry", "TextFormats",
         ]),
-    tests("Client/TopicRecords", ["Bytes", "KafkaClientCore"]),
+    tests("Client/TopicRecords", ["Bytes", "FilterLanguage", "KafkaClientCore", "TextFormats"]),
     library(
         "Client/MirrorTools",
         [
@@ -567,7 +571,8 @@ let cliTargets: [Target] = [
         [
             "AdminCore", "ArgumentParsing", "Authorization", "Benchmarking", "Broker", "BrokerCore", "Bytes",
             "CProgram",
-            "CommandSession", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections",
+            "CommandSession", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "FilterLanguage", "KafkaClientCore",
+            "KafkaConnections",
             "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata",
             "MirrorTools", "Mirroring", "ObjectStorage", "ObjectStoreGateway", "OfflineTools", "PlainText",
             "ProtobufSchemas", "RecordStreams", "Records", "RegistryProtocol", "RegularExpressions", "RemoteService",

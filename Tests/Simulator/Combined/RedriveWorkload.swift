@@ -211,8 +211,9 @@ private enum JobFilter {
     var recordFilter: RecordFilter {
         switch self {
         case .all: RecordFilter()
-        case .key(let key): RecordFilter(key: Array(key.utf8))
-        case .partition(let index): RecordFilter(headers: ["\(DeadLetterHeader.partition.rawValue)=\(index)"])
+        case .key(let key): RecordFilter(RecordConditions(key: Array(key.utf8)))
+        case .partition(let index):
+            RecordFilter(RecordConditions(headers: ["\(DeadLetterHeader.partition.rawValue)=\(index)"]))
         }
     }
 

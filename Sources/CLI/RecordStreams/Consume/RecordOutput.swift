@@ -11,8 +11,8 @@ package struct RecordOutput {
     let null: [UInt8]
     /// Writes the collected output. Returns false if nothing more can be written.
     let write: ([UInt8]) -> Bool
-    /// nil if keys and values are printed as they are.
-    package var decoder: SchemaDecoder?
+    /// By default, keys and values are printed as they are.
+    package var decoder = RecordDecoder()
     /// nil if all records are printed.
     package var filter: RecordFilter?
     /// The number of records that were added.
@@ -31,9 +31,9 @@ package struct RecordOutput {
     ///
     /// - Returns: false if nothing more can be written.
     mutating func append(_ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {
-        if decoder == nil { hint.examine(record, partition) }
-        if let filter, !filter.matches(record, in: partition) { return filter.decoder?.failure == nil }
-        guard let decoded = decoder == nil ? [:] : decoder?.decode(record, of: partition) else { return false }
+        if decoder.decodesNothing { hint.examine(record, partition) }
+        if let filter, !filter.matches(record, in: partition) { return filter.decoder.schemas?.failure == nil }
+        guard let decoded = decoder.decodesNothing ? [:] : decoder.decode(record, of: partition) else { return false }
         format.append(record, partition, decoded, null: null, to: &pending)
         count += 1
         return pending.count < RecordOutput.flushSize || flush()
@@ -41,8 +41,8 @@ package struct RecordOutput {
 
     /// Formats a record that is written later.
     package mutating func text(of record: ConsumedRecord, _ partition: TopicPartition) -> [UInt8] {
-        if decoder == nil { hint.examine(record, partition) }
-        guard let decoded = decoder == nil ? [:] : decoder?.decode(record, of: partition) else { return [] }
+        if decoder.decodesNothing { hint.examine(record, partition) }
+        guard let decoded = decoder.decodesNothing ? [:] : decoder.decode(record, of: partition) else { return [] }
         var text: [UInt8] = []
         format.append(record, partition, decoded, null: null, to: &text)
         return text

@@ -26,7 +26,7 @@ package final class ReplayRun {
 
     private let session: ClusterSession
     private let search: RecordSearch
-    private let decoder: SchemaDecoder?
+    private let decoder: RecordDecoder
     private let target: (topic: String, producer: Producer)?
     private let progress: ProgressLine
     private let completion: (Outcome) -> Void
@@ -96,7 +96,7 @@ package final class ReplayRun {
     private func preview(_ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {
         outcome.matches += 1
         guard outcome.matches <= Self.previewedRecords else { return true }
-        let decoded = decoder?.decode(record, of: partition)
+        let decoded = decoder.decode(record, of: partition)
         func cell(_ part: RecordPart, _ bytes: UnsafeRawBufferPointer?) -> String {
             let text = decoded?[part]?.json.description ?? bytes.map { String(decoding: $0, as: UTF8.self) }
             return text?.shortened(to: 80) ?? "null"

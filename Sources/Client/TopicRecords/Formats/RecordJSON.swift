@@ -43,11 +43,8 @@ extension [UInt8] {
         member name: String, _ bytes: UnsafeRawBufferPointer?, _ decoded: DecodedPart?, _ asBase64: Bool
     ) {
         if let decoded {
-            append(contentsOf: ",\"\(name)\":\(decoded.json),\"\(name)Schema\":\"\(decoded.schema)\"".utf8)
-            if let message = decoded.message {
-                append(contentsOf: ",\"\(name)Message\":".utf8)
-                appendJSON(message.utf8)
-            }
+            append(contentsOf: ",\"\(name)\":\(decoded.json)".utf8)
+            appendJSON(decoded.encoding, ofMember: name)
             return
         }
         guard let bytes else { return append(contentsOf: ",\"\(name)\":null".utf8) }
@@ -56,6 +53,19 @@ extension [UInt8] {
             appendJSON(bytes)
         } else {
             append(contentsOf: ",\"\(name)Base64\":\"\(Base64.encode(bytes))\"".utf8)
+        }
+    }
+
+    /// Appends the members that say how a key or a value is encoded again.
+    private mutating func appendJSON(_ encoding: DecodedPart.Encoding, ofMember name: String) {
+        switch encoding {
+        case .format(let format):
+            append(contentsOf: ",\"\(name)Format\":\"\(format.rawValue)\"".utf8)
+        case .schema(let schema, let message):
+            append(contentsOf: ",\"\(name)Schema\":\"\(schema)\"".utf8)
+            guard let message else { return }
+            append(contentsOf: ",\"\(name)Message\":".utf8)
+            appendJSON(message.utf8)
         }
     }
 }

@@ -125,9 +125,28 @@ package struct RecordParser {
         return nowMs + delay
     }
 
-    /// What is given as base64 is written as it is.
+    /// Turns the text of a key or a value into the binary format that `keyFormat` or `valueFormat` names, if any.
+    private func encodeInFormat(_ text: [UInt8]?, as part: RecordPart, given json: JSON) throws(LineError) -> [UInt8]? {
+        let member = "\(part.rawValue)Format"
+        guard let name = try self.text(ofMember: member, in: json) else { return text }
+        guard let format = BinaryFormat(rawValue: name) else {
+            let names = BinaryFormat.allCases.map(\.rawValue).joined(separator: ", ")
+            throw LineError(description: "\"\(member)\" is none of \(names)")
+        }
+        for other in ["\(part.rawValue)Base64", "\(part.rawValue)Schema"] where json[other] != nil {
+            throw LineError(description: "it has both \"\(member)\" and \"\(other)\"")
+        }
+        guard let text else { return nil }
+        guard let bytes = format.encode(text: text) else {
+            throw LineError(description: "its \(part) does not fit the format \(name)")
+        }
+        return bytes
+    }
+
+    /// Encodes the key and the value by their schemas. What is given as base64, or in a binary format, is left as it is.
     private func encode(_ record: inout ProducerRecord, given json: JSON?) throws(LineError) {
         for part in [RecordPart.key, .value] where json?["\(part.rawValue)Base64"] == nil {
+            guard try text(ofMember: "\(part.rawValue)Format", in: json) == nil else { continue }
             let schema = try text(ofMember: "\(part.rawValue)Schema", in: json)
             let message = try text(ofMember: "\(part.rawValue)Message", in: json)
             guard let encoder = try encoder(for: part, naming: schema) else {
@@ -174,6 +193,7 @@ package struct RecordParser {
         guard case .object(let members) = json else { throw LineError(description: "it is not a JSON object") }
         var hasValue = false
         var hasDeliveryTime = false
+        var hasFormat = false
         for member in members {
             switch (member.name, member.value) {
             case ("key", let value): record.key = value.storedBytes
@@ -197,6 +217,7 @@ package struct RecordParser {
                 guard let number = Int64(text), number >= -1 else { throw invalid(member.name) }
                 if timestamp == nil { record.timestamp = number }
             case ("deliverAt", _), ("delayMs", _): hasDeliveryTime = true
+            case ("keyFormat", _), ("valueFormat", _): hasFormat = true
             case ("partition", .null), ("timestamp", .null): break
             case ("topic", _), ("offset", _), ("timestampType", _): break
             case (let name, _) where JSON.schemaMembers.contains(name): break
@@ -211,6 +232,10 @@ package struct RecordParser {
             }
         }
         guard hasValue else { throw LineError(description: "it has no \"value\" (null makes a tombstone)") }
+        if hasFormat {
+            record.key = try encodeInFormat(record.key, as: .key, given: json)
+            record.value = try encodeInFormat(record.value, as: .value, given: json)
+        }
         addDeliveryTime(hasDeliveryTime ? try deliveryTime(in: json) : nil, to: &record)
     }
 

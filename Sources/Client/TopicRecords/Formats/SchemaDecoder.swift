@@ -9,16 +9,6 @@ import MartletSchemaCore
 import MartletSchemaRegistry
 import MartletTextFormats
 
-/// A key or a value that was decoded by its schema.
-package struct DecodedPart {
-    package let schema: SchemaIdentifier
-    /// The full name of the Protobuf message; nil for other schemas.
-    package let message: String?
-    package let json: JSON
-}
-
-package typealias DecodedParts = [RecordPart: DecodedPart]
-
 /// Decodes keys and values by the schemas that they name, and asks the registry once for each.
 package final class SchemaDecoder {
     /// A key or a value that names an unknown schema, or does not fit it.
@@ -50,15 +40,9 @@ package final class SchemaDecoder {
         (self.client, self.maximumBytes) = (client, maximumBytes)
     }
 
-    /// A part that names no schema, or does not fit it, is left out. Returns nil after a `failure`.
-    package func decode(_ record: ConsumedRecord, of partition: TopicPartition) -> DecodedParts? {
-        var parts = DecodedParts()
-        if let key = decode(.key, of: record, in: partition) { parts[.key] = key }
-        if let value = decode(.value, of: record, in: partition) { parts[.value] = value }
-        return failure == nil ? parts : nil
-    }
-
-    /// - Parameter withDefaults: for Protobuf, so that a search finds `count=0`.
+    /// Returns nil if the part names no schema, or does not fit it.
+    ///
+    /// - Parameter withDefaults: whether Protobuf's fields that have their default values are included.
     @inline(__always)
     func decode(_ part: RecordPart, of record: ConsumedRecord, in partition: TopicPartition, withDefaults: Bool = false)
         -> DecodedPart?
@@ -85,7 +69,7 @@ package final class SchemaDecoder {
                 default: try schema.decode(payload, messageIndexes: indexes)
                 }
             let message = type == .protobuf ? schema.recordName(messageIndexes: indexes) : nil
-            return DecodedPart(schema: framed.identifier, message: message, json: json)
+            return DecodedPart(json: json, encoding: .schema(framed.identifier, message: message))
         } catch let error as PayloadError {
             mismatchCount += 1
             mismatched.insert(framed.identifier)

@@ -9,8 +9,9 @@ package struct KeyLookup {
     private let client: Client
     private let filter: RecordFilter
 
-    package init(key: [UInt8], decoder: SchemaDecoder?, client: Client) {
-        (self.client, filter) = (client, RecordFilter(key: key, decoder: decoder))
+    package init(key: [UInt8], decoder: RecordDecoder, client: Client) {
+        self.client = client
+        filter = RecordFilter(RecordConditions(key: key), decoder: decoder)
     }
 
     /// - Parameters:
@@ -23,8 +24,8 @@ package struct KeyLookup {
         typealias Match = (time: Int64, copy: Copy)
         func newest(in ranges: OffsetRanges, onSuccess: @escaping (Match?) -> Void) {
             let read = orFail(completion) { (page: (records: [Match], rest: OffsetRanges)) in
-                guard let failure = filter.decoder?.failure else { return onSuccess(page.records.first) }
-                completion(.failure(ClientError(.disconnected, "\(failure)")))
+                guard let failure = filter.failure else { return onSuccess(page.records.first) }
+                completion(.failure(failure))
             }
             PageReader(client: client, isolationLevel: .readCommitted, filter: filter)
                 .read(RecordMerge(ranges, .newest, limit: 1), copy: { ($0.timestamp, copy($0, $1)) }, completion: read)

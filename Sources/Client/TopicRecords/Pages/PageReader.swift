@@ -32,7 +32,7 @@ package struct PageReader {
         completion: @escaping AdminCompletion<(records: [Copy], rest: OffsetRanges)>
     ) {
         let wanted = merge.wanted
-        guard !wanted.isEmpty else { return load(merge.chosen, copy) { completion($0.map { ($0, merge.rest) }) } }
+        guard !wanted.isEmpty else { return load(merge.chosen, copy: copy) { completion($0.map { ($0, merge.rest) }) } }
         var next = merge
         let scanned = orFail(completion) { (_: Void) in
             next.choose()
@@ -40,14 +40,13 @@ package struct PageReader {
         }
         scan(wanted, completion: scanned) { record, partition in
             guard filter?.matches(record, in: partition) != false else { return }
-            next.add(
-                RecordMerge.Entry(
-                    partition: partition, offset: record.offset, timestamp: record.timestamp, size: record.size))
+            next.add(RecordMerge.Entry(record, in: partition))
         }
     }
 
-    private func load<Copy>(
-        _ entries: [RecordMerge.Entry], _ copy: @escaping (ConsumedRecord, TopicPartition) -> Copy,
+    /// Reads some records, and gives their copies in the same order. A record that was deleted is left out.
+    func load<Copy>(
+        _ entries: [RecordMerge.Entry], copy: @escaping (ConsumedRecord, TopicPartition) -> Copy,
         completion: @escaping AdminCompletion<[Copy]>
     ) {
         var places: [TopicPartition: [Int64: Int]] = [:]
@@ -64,7 +63,7 @@ package struct PageReader {
         visit: @escaping (ConsumedRecord, TopicPartition) -> Void
     ) {
         var timer: ClientTimer?
-        let fetchBytes: Int32 = ranges.values.allSatisfy { $0.count < 256 } ? 64 << 10 : 1 << 20
+        let fetchBytes = RangeReader.fetchBytes(for: ranges)
         let reader = RangeReader(
             ranges, leaderEpochs: leaderEpochs, client: client, isolationLevel: isolationLevel, fetchBytes: fetchBytes
         ) {
@@ -87,6 +86,13 @@ package struct PageReader {
             }
         }
         expectProgress(from: ranges)
+    }
+}
+
+extension RangeReader {
+    /// How much to fetch of each partition, so that little is fetched beyond short ranges.
+    static func fetchBytes(for ranges: OffsetRanges) -> Int32 {
+        ranges.values.allSatisfy { $0.count < 256 } ? 64 << 10 : 1 << 20
     }
 }
 

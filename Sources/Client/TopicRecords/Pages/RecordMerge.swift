@@ -103,3 +103,9 @@ package struct RecordMerge {
         return order == .oldest ? start..<start + size : end - size..<end
     }
 }
+
+extension RecordMerge.Entry {
+    init(_ record: ConsumedRecord, in partition: TopicPartition) {
+        self.init(partition: partition, offset: record.offset, timestamp: record.timestamp, size: record.size)
+    }
+}

@@ -59,6 +59,7 @@ final class RedriveStep {
     /// - Parameter completion: gets what is left to read. Single letters may have failed all the same.
     func run(reading unread: RecordSelection, completion: @escaping AdminCompletion<RecordSelection>) {
         let searched = orFail(completion) { [self] (coverage: RecordSearch.Coverage) in
+            if let failure = options.filter.failure { return completion(.failure(failure)) }
             findRecords(
                 completion: orFail(completion) { [self] in
                     sendAndCommit { result in completion(result.map { coverage.rest }) }

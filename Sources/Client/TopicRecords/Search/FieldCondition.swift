@@ -1,3 +1,4 @@
+import MartletFilterLanguage
 import MartletTextFormats
 
 /// `FIELD=VALUE` for JSON, as in `user.id=7` and `items[0].sku=A7`.
@@ -7,6 +8,8 @@ import MartletTextFormats
 /// `true`, `false` or `null` that is written so. Numbers with a fraction or an exponent are compared by value.
 package struct FieldCondition {
     private let path: [UInt8]
+    /// The last name of the path, which a text with the field has to contain.
+    private let lastName: Needle
     private let value: Needle
     private let number: Double?
     private let isInteger: Bool
@@ -20,6 +23,8 @@ package struct FieldCondition {
             Array(parts[0]).withUnsafeBytes(Self.isWellFormed)
         else { return nil }
         path = Array(parts[0])
+        let names = path.split(whereSeparator: ".[]".utf8.contains)
+        lastName = Needle(bytes: Array(names.last { Int(String(decoding: $0, as: UTF8.self)) == nil } ?? []))
         value = Needle(bytes: Array(parts[1]))
         number = if case .number(let digits)? = try? JSON(value.bytes) { Double(digits) } else { nil }
         isInteger = !value.bytes.contains(where: ".eE".utf8.contains)
@@ -63,20 +68,36 @@ package struct FieldCondition {
         value.occurs(in: text) || text.hasBackslash || number != nil && (!isInteger || text.mayHaveExponent)
     }
 
-    func isMet(by json: TokenizedJSON) -> Bool { path.withUnsafeBytes { isMet(at: 0, of: json, path: $0) } }
+    /// False if the text cannot have the field. Much faster than `isPresent`.
+    func mayBePresent(in text: UnsafeRawBufferPointer) -> Bool { lastName.occurs(in: text) || text.hasBackslash }
 
-    private func isMet(at index: Int, of json: TokenizedJSON, path: UnsafeRawBufferPointer) -> Bool {
+    /// The path, as it was given.
+    var field: String { String(decoding: path, as: UTF8.self) }
+
+    func isMet(by json: TokenizedJSON) -> Bool {
+        path.withUnsafeBytes { isMet(.equality, at: 0, of: json, path: $0) }
+    }
+
+    /// Whether the text has the field, with any value.
+    func isPresent(in json: TokenizedJSON) -> Bool {
+        path.withUnsafeBytes { isMet(.presence, at: 0, of: json, path: $0) }
+    }
+
+    private enum Goal { case presence, equality }
+
+    private func isMet(_ goal: Goal, at index: Int, of json: TokenizedJSON, path: UnsafeRawBufferPointer) -> Bool {
+        if goal == .presence, path.isEmpty { return true }
         let token = json.tokens[index]
         guard token.kind == .array || token.kind == .object else {
             return path.isEmpty && equals(json.text(at: index), token.kind)
         }
         if token.kind == .array {
             if let step = Self.leadingIndex(of: path) {
-                return isMet(byElement: step.index, ofArrayAt: index, in: json, path: step.rest)
+                return isMet(goal, byElement: step.index, ofArrayAt: index, in: json, path: step.rest)
             }
             // In `items.0.sku` the number may be an index, or the name of a field of each element.
             if let step = Self.leadingNumber(of: path),
-                isMet(byElement: step.index, ofArrayAt: index, in: json, path: step.rest)
+                isMet(goal, byElement: step.index, ofArrayAt: index, in: json, path: step.rest)
             {
                 return true
             }
@@ -85,19 +106,19 @@ package struct FieldCondition {
         while child < token.next {
             let rest = token.kind == .array ? path : remainder(of: path, after: json.text(at: child))
             if token.kind == .object { child += 1 }
-            if let rest, isMet(at: child, of: json, path: rest) { return true }
+            if let rest, isMet(goal, at: child, of: json, path: rest) { return true }
             child = Int(json.tokens[child].next)
         }
         return false
     }
 
     private func isMet(
-        byElement element: Int, ofArrayAt index: Int, in json: TokenizedJSON, path: UnsafeRawBufferPointer
+        _ goal: Goal, byElement element: Int, ofArrayAt index: Int, in json: TokenizedJSON, path: UnsafeRawBufferPointer
     ) -> Bool {
         guard element < json.tokens[index].count else { return false }
         var child = index + 1
         for _ in 0..<element { child = Int(json.tokens[child].next) }
-        return isMet(at: child, of: json, path: path)
+        return isMet(goal, at: child, of: json, path: path)
     }
 
     /// Splits a step that has only digits off the start of a path; nil if it does not begin so.

@@ -1,42 +1,70 @@
 import MartletBytes
+import MartletFilterLanguage
 import MartletKafkaClientCore
+import MartletKafkaProtocol
 import MartletRecords
 import MartletRegistryProtocol
 import MartletSchemaRegistry
 import MartletTextFormats
 
-/// Conditions that a record has to meet, all of them. Keys and values are compared as bytes and, if they name a schema, decoded.
+/// Decides whether records meet some conditions. Keys and values are compared as bytes and, if they can be decoded, as JSON.
 package final class RecordFilter {
     /// .NET's writers put it before JSON.
     private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
-    package let decoder: SchemaDecoder?
+    package let decoder: RecordDecoder
     /// Values that might have the fields, but only begin like JSON, or are too large for the decoder.
     package private(set) var malformedCount = 0
     private let key: Needle?
+    /// The key's bytes in the format of the topic's keys; nil without a format.
+    private let encodedKey: Needle?
     private let text: Needle?
     private let headers: [(name: Needle, value: Needle?)]
     private let fields: [FieldCondition]
+    private let evaluator: FilterEvaluator?
     private let offsets: [Int32: Set<Int64>]?
+    /// Those of `fields` whose path no record has had so far.
+    private var unseenFields: [FieldCondition]
+    private var hasComparedRecord = false
+    /// The first record for which the expression has reached its limit of work.
+    private var costlyRecord: (partition: TopicPartition, offset: Int64)?
 
-    /// - Parameters:
-    ///   - key: the whole key.
-    ///   - text: occurs in the key, the value or a header.
-    ///   - headers: `NAME` or `NAME=VALUE`.
-    ///   - offsets: only these records, by partition.
+    /// - Parameter limitsWork: whether an expression may take only a bounded time for each record, as it must in a broker.
     package init(
-        key: [UInt8]? = nil, text: String? = nil, headers: [String] = [], fields: [FieldCondition] = [],
-        offsets: [Int32: Set<Int64>]? = nil, decoder: SchemaDecoder? = nil
+        _ conditions: RecordConditions = RecordConditions(), decoder: RecordDecoder = RecordDecoder(),
+        limitsWork: Bool = false
     ) {
-        (self.key, self.text) = (key.map(Needle.init(bytes:)), text.map { Needle($0) })
-        (self.fields, self.offsets, self.decoder) = (fields, offsets, decoder)
-        self.headers = headers.map {
+        self.decoder = decoder
+        key = conditions.key.map(Needle.init(bytes:))
+        encodedKey = conditions.key.flatMap { decoder.formats.key?.encode(text: $0) }.map(Needle.init(bytes:))
+        text = conditions.text.map { Needle($0, ignoresCase: conditions.ignoresCase) }
+        headers = conditions.headers.map {
             let parts = $0.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map { Needle($0) }
             return (parts[0], parts.dropFirst().first)
         }
+        fields = conditions.fields
+        unseenFields = conditions.fields
+        evaluator = conditions.expression.map { FilterEvaluator($0, limitsWork: limitsWork) }
+        offsets = conditions.offsets
     }
 
-    var undecodedCount: Int { malformedCount + (decoder?.mismatchCount ?? 0) }
+    /// Why the filter can no longer decide. Whoever uses it has to stop, since a record that it has refused may match.
+    package var failure: ClientError? {
+        if let failure = decoder.schemas?.failure { return ClientError(.disconnected, "\(failure)") }
+        guard let costlyRecord else { return nil }
+        return ClientError(
+            .broker(.invalidRequest),
+            "the filter takes too much work for offset \(costlyRecord.offset) of \(costlyRecord.partition): "
+                + "simplify it, or use 'martlet consume', which has no such limit")
+    }
+
+    /// The fields of the conditions that none of the compared records has had. It is empty until one was compared.
+    package var missingFields: [String] {
+        guard hasComparedRecord else { return [] }
+        return unseenFields.map(\.field) + (evaluator?.missingFields ?? [])
+    }
+
+    var undecodedCount: Int { malformedCount + (decoder.schemas?.mismatchCount ?? 0) }
 
     /// The part of the ranges that can have a match.
     package func narrow(_ ranges: OffsetRanges) -> OffsetRanges {
@@ -52,59 +80,111 @@ package final class RecordFilter {
     /// Where Java's partitioner puts the key; nil if there is none, or the client does not know the topic.
     package func keyPartition(of topic: String, _ client: Client) -> TopicPartition? {
         guard let key, let count = client.metadata.topics[topic]?.partitions.count, count > 0 else { return nil }
-        let encoded = try? decoder.map {
-            try SchemaEncoder(
-                subject: RecordPart.key.subject(ofTopic: topic), version: "latest", message: nil, $0.client
-            )
-            .encode(text: key.bytes, as: .key)
-        }
-        return TopicPartition(topic: topic, partition: Partitioner.partition(ofKey: encoded ?? key.bytes, count: count))
+        let stored = encodedKey?.bytes ?? encodeBySchema(key: key.bytes, of: topic) ?? key.bytes
+        return TopicPartition(topic: topic, partition: Partitioner.partition(ofKey: stored, count: count))
+    }
+
+    private func encodeBySchema(key: [UInt8], of topic: String) -> [UInt8]? {
+        guard let registry = decoder.schemas?.client else { return nil }
+        let subject = RecordPart.key.subject(ofTopic: topic)
+        let encoder = try? SchemaEncoder(subject: subject, version: "latest", message: nil, registry)
+        return try? encoder?.encode(text: key, as: .key)
     }
 
     package func matches(_ record: ConsumedRecord, in partition: TopicPartition) -> Bool {
         if let offsets, offsets[partition.partition]?.contains(record.offset) != true { return false }
-        for (name, value) in headers {
-            guard record.headers.contains(where: { name.equals($0.key) && value?.equals($0.value) != false }) else {
-                return false
-            }
-        }
-        if let key, !key.equals(record.key) {
-            guard let json = decoder?.decode(.key, of: record, in: partition)?.json,
-                json.stringValue?.utf8.elementsEqual(key.bytes) == true || json == (try? JSON(key.bytes))
-            else { return false }
-        }
-        if let text, !contains(text, record, partition) { return false }
-        guard !fields.isEmpty else { return true }
-        guard let decoded = decoder?.decode(.value, of: record, in: partition, withDefaults: true) else {
-            return record.value.map(hasFields) ?? false
-        }
-        return decoded.json.serialized.withUnsafeBytes(hasFields)
+        hasComparedRecord = true
+        // These two see every record, so that `missingFields` does not depend on the other conditions.
+        let hasFields = fields.isEmpty || hasFields(record, in: partition)
+        if let evaluator, !satisfies(evaluator, record: record, in: partition) { return false }
+        guard hasFields, hasHeaders(record) else { return false }
+        if let key, !hasKey(key, record: record, in: partition) { return false }
+        if let text, !contains(text, record: record, in: partition) { return false }
+        return true
     }
 
-    private func contains(_ text: Needle, _ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {
+    private func hasHeaders(_ record: ConsumedRecord) -> Bool {
+        headers.allSatisfy { name, value in
+            record.headers.contains { name.equals($0.key) && value?.equals($0.value) != false }
+        }
+    }
+
+    private func hasKey(_ key: Needle, record: ConsumedRecord, in partition: TopicPartition) -> Bool {
+        if key.equals(record.key) { return true }
+        if decoder.formats.key != nil { return encodedKey?.equals(record.key) == true }
+        guard let json = decoder.decode(.key, of: record, in: partition)?.json else { return false }
+        return json.stringValue?.utf8.elementsEqual(key.bytes) == true || json == (try? JSON(key.bytes))
+    }
+
+    private func contains(_ text: Needle, record: ConsumedRecord, in partition: TopicPartition) -> Bool {
         func occurs(in decoded: DecodedPart?) -> Bool {
             decoded?.json.serialized.withUnsafeBytes { text.occurs(inTextOrJSON: $0) } ?? false
         }
         return text.occurs(inTextOrJSON: record.value) || text.occurs(inTextOrJSON: record.key)
             || record.headers.count > 0
                 && record.headers.contains { text.occurs(in: $0.key) || text.occurs(inTextOrJSON: $0.value) }
-            || occurs(in: decoder?.decode(.value, of: record, in: partition))
-            || occurs(in: decoder?.decode(.key, of: record, in: partition))
+            || occurs(in: decoder.decode(.value, of: record, in: partition))
+            || occurs(in: decoder.decode(.key, of: record, in: partition))
     }
 
-    private func hasFields(_ value: UnsafeRawBufferPointer) -> Bool {
-        guard fields.allSatisfy({ $0.mayBeMet(by: value) }) else { return false }
+    // MARK: FIELD=VALUE
+
+    private func hasFields(_ record: ConsumedRecord, in partition: TopicPartition) -> Bool {
+        if let decoded = decoder.decode(.value, of: record, in: partition, withDefaults: true) {
+            return decoded.json.serialized.withUnsafeBytes(hasFields(json:))
+        }
+        return record.value.map(hasFields(json:)) ?? false
+    }
+
+    private func hasFields(json value: UnsafeRawBufferPointer) -> Bool {
+        let mayMatch = fields.allSatisfy { $0.mayBeMet(by: value) }
+        guard mayMatch || unseenFields.contains(where: { $0.mayBePresent(in: value) }) else { return false }
         let text = UnsafeRawBufferPointer(rebasing: value.dropFirst(value.starts(with: Self.byteOrderMark) ? 3 : 0))
         var isWellFormed = false
         let isMatch =
-            text.count <= decoder?.maximumBytes ?? .max
+            text.count <= decoder.schemas?.maximumBytes ?? .max
             && TokenizedJSON.test(text) { json in
                 isWellFormed = true
-                return fields.allSatisfy { $0.isMet(by: json) }
+                unseenFields.removeAll { $0.isPresent(in: json) }
+                return mayMatch && fields.allSatisfy { $0.isMet(by: json) }
             }
-        if !isWellFormed, let first = text.first(where: { $0 > UInt8(ascii: " ") }), "{[".utf8.contains(first) {
+        if mayMatch, !isWellFormed, let first = text.first(where: { $0 > UInt8(ascii: " ") }), "{[".utf8.contains(first)
+        {
             malformedCount += 1
         }
         return isMatch
+    }
+
+    // MARK: Expressions
+
+    private func satisfies(_ evaluator: FilterEvaluator, record: ConsumedRecord, in partition: TopicPartition) -> Bool {
+        guard costlyRecord == nil else { return false }
+        let verdict = withPart(.key, of: record, in: partition, decodes: evaluator.usesKey) { key in
+            withPart(.value, of: record, in: partition, decodes: evaluator.usesValue) { value in
+                evaluator.evaluate(
+                    FilterInput(
+                        partition: partition.partition, offset: record.offset, timestamp: record.timestamp, key: key,
+                        value: value, headers: record.headers))
+            }
+        }
+        switch verdict {
+        case .match: return true
+        case .mismatch: break
+        case .malformed: malformedCount += 1
+        case .tooCostly: costlyRecord = (partition, record.offset)
+        }
+        return false
+    }
+
+    /// Lends the key or the value to `body`, as JSON if it can be decoded.
+    @inline(__always)
+    private func withPart(
+        _ part: RecordPart, of record: ConsumedRecord, in partition: TopicPartition, decodes: Bool,
+        body: (FilterInput.Part) -> FilterEvaluator.Verdict
+    ) -> FilterEvaluator.Verdict {
+        guard decodes, let decoded = decoder.decode(part, of: record, in: partition, withDefaults: true) else {
+            return body(FilterInput.Part(stored: part == .key ? record.key : record.value))
+        }
+        return decoded.json.serialized.withUnsafeBytes { body(.decoded($0)) }
     }
 }

@@ -10,16 +10,18 @@ import MartletTextFormats
 package final class RecordSearch {
     /// What one step has covered.
     package struct Coverage {
-        package fileprivate(set) var scanned = OffsetRanges()
+        package internal(set) var scanned = OffsetRanges()
         /// The records that were compared, and their bytes.
-        package fileprivate(set) var records = 0
-        package fileprivate(set) var bytes = 0
+        package internal(set) var records = 0
+        package internal(set) var bytes = 0
         /// Offsets that were deleted before the search reached them.
-        package fileprivate(set) var deleted: Int64 = 0
+        package internal(set) var deleted: Int64 = 0
         /// Records that do not fit their schema or are malformed JSON, so that their fields could not be compared.
-        package fileprivate(set) var undecoded = 0
+        package internal(set) var undecoded = 0
+        /// The fields of the filter that no record has had, in this step or in an earlier one with the same filter.
+        package internal(set) var missingFields: [String] = []
         /// What is left for the next steps.
-        package fileprivate(set) var rest: RecordSelection
+        package internal(set) var rest: RecordSelection
     }
 
     private static let stepDuration = Interval.milliseconds(500)
@@ -63,10 +65,7 @@ package final class RecordSearch {
     private func visit(
         _ record: ConsumedRecord, _ partition: TopicPartition, _ accept: (ConsumedRecord, TopicPartition) -> Bool
     ) -> Bool {
-        // One response of compressed batches may take seconds, and a schema can make a small record costly.
-        let mayBeCostly = record.size > 4_096 || record.namesSchema
-        let readsClock = coverage.records % 32 == 31 || mayBeCostly && coverage.records > 0
-        if readsClock, MonotonicTime.current() > deadline { return false }
+        if record.isWorthReadingClock(after: coverage.records), MonotonicTime.current() > deadline { return false }
         let undecoded = filter.undecodedCount
         let isMatch = filter.matches(record, in: partition)
         let isUndecoded = filter.undecodedCount != undecoded
@@ -91,7 +90,7 @@ package final class RecordSearch {
         guard let reader = reader.take() else { preconditionFailure("a step ends once") }
         if let timer = timer.take() { client.loop.cancel(timer) }
         if case .failure(let error) = result { return .failure(error) }
-        if let failure = filter.decoder?.failure { return .failure(ClientError(.disconnected, "\(failure)")) }
+        if let failure = filter.failure { return .failure(failure) }
         guard client.metadata.topics[coverage.rest.topic]?.id == coverage.rest.topicID else {
             return .failure(.topicDeleted(coverage.rest.topic))
         }
@@ -103,7 +102,19 @@ package final class RecordSearch {
             coverage.rest.ranges[partition] = reader.rest[partition]
         }
         coverage.deleted = reader.deletedCount
+        coverage.missingFields = filter.missingFields
         return .success(coverage)
+    }
+}
+
+extension ConsumedRecord {
+    /// Whether a search should look at the clock before it compares this record, after `count` others.
+    ///
+    /// One response of compressed batches may take seconds, and a schema can make a small record costly. The first record is
+    /// always compared, so that a search advances.
+    @inline(__always)
+    func isWorthReadingClock(after count: Int) -> Bool {
+        count % 32 == 31 || count > 0 && (size > 4_096 || namesSchema)
     }
 }
 
@@ -112,7 +123,7 @@ extension RecordSearch.Coverage: JSONRepresentable {
         JSON(members: [
             "scanned": .ranges(scanned), "records": .integer(records), "bytes": .integer(bytes),
             "remaining": .integer(rest.count),
-            "deleted": .integer(deleted), "undecoded": .integer(undecoded),
+            "deleted": .integer(deleted), "undecoded": .integer(undecoded), "missingFields": .strings(missingFields),
             "unavailable": .array(rest.unavailable.map { .integer($0) }), "heldBack": .ranges(rest.heldBack),
         ])
     }

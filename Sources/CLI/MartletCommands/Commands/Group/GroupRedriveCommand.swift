@@ -37,12 +37,6 @@ struct GroupRedriveCommand: ParsableCommand {
 
     @Argument(valueName: "GROUP", kind: .group, help: "The share group.")
     var group: String
-    @Option(name: .long(short: "k"), valueName: "KEY", help: "Only letters with exactly this key.")
-    var key: String?
-    @Option(valueName: "TEXT", help: "Only letters with this text in the key, the value or a header.")
-    var grep: String?
-    @Option(name: .long(short: "H"), valueName: "NAME[=VALUE]", help: "Only letters with this header.")
-    var header: [String]
     @Option(valueName: "TIME", help: "Only records that died at this time or later, like 2026-11-25T20:45:56Z or 15m.")
     var from: PastTimeArgument?
     @Option(valueName: "TIME", help: "Only records that died before this time.")
@@ -59,6 +53,8 @@ struct GroupRedriveCommand: ParsableCommand {
     var execute = false
     @OptionGroup var confirmation: ConfirmationOptions
     @OptionGroup var output: OutputOptions
+    @OptionGroup(title: "Filters") var filters: FilterOptions
+    @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func validate() throws { if maxRedrives < 1 { throw ValidationError("--max-redrives must be at least 1") } }
@@ -121,7 +117,9 @@ struct GroupRedriveCommand: ParsableCommand {
 
     private func open(_ body: @escaping (Redrive, ClusterSession) -> Void) throws {
         var options = RedriveOptions()
-        options.filter = RecordFilter(key: key.map { Array($0.utf8) }, text: grep, headers: header)
+        let filter = try filters.filter(formats: BinaryFormats(), registry: registry, connection: connection)
+        defer { filter.warnOfMissingFields() }
+        options.filter = filter
         options.maximumRedrives = maxRedrives
         options.includesSent = again
         options.records = record.map(\.range)
@@ -147,7 +145,7 @@ struct GroupRedriveCommand: ParsableCommand {
             text +=
                 "left out, because they no longer block their keys (see --again): \(counted(total.resolved, "record"))\n"
         }
-        if total.withoutCopy > 0, key != nil || grep != nil || !header.isEmpty {
+        if total.withoutCopy > 0, !filters.isEmpty {
             text += "the filters cannot see \(counted(total.withoutCopy, "record")) without a copy (see --record)\n"
         }
         let verb = execute ? "sent" : "would send"

@@ -30,6 +30,10 @@ struct ConsumeCommand: ParsableCommand {
                 Example("the ten newest", "martlet consume orders --last 10"),
                 Example("search a topic", "martlet consume orders --until-end --where customer.id=7 --grep refund"),
                 Example(
+                    "compare fields", #"martlet consume orders --until-end --filter 'total > 500 and status != "paid"'"#
+                ),
+                Example("keys that Java has written as numbers", "martlet consume counts --key-format long --json"),
+                Example(
                     "one hour of several topics", "martlet consume payments 'orders.*' --from 2h --until 1h --json"),
                 Example("the last ten of each partition", "martlet consume orders --from -10 --until-end"),
                 Example(
@@ -86,6 +90,7 @@ struct ConsumeCommand: ParsableCommand {
     var isolation: IsolationArgument = .readUncommitted
     @OptionGroup(title: "Filters") var filters: FilterOptions
     @OptionGroup(title: "Output options") var format: RecordFormatOptions
+    @OptionGroup(title: "Output options") var binary: BinaryFormatOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -117,9 +122,13 @@ struct ConsumeCommand: ParsableCommand {
 
     func run() throws {
         let decoder = try format.decoder(registry, connection)
-        let filter = filters.isEmpty ? nil : try filters.filter(registry, connection)
+        let filter =
+            filters.isEmpty
+            ? nil : try filters.filter(formats: binary.formats, registry: registry, connection: connection)
+        // An interrupt is the usual end of a search that follows the topic.
+        defer { filter?.warnOfMissingFields() }
         try ClusterSession.run(connection, createsTopics: true) { session in
-            var output = format.output(decoder: decoder, session)
+            var output = format.output(decoder: RecordDecoder(schemas: decoder, formats: binary.formats), session)
             output.filter = filter
             session.findPartitions(of: topics, numbers: partition) { partitions in
                 if isolation == .readCommitted, !isBounded { session.watchHeldRecords(in: Set(partitions)) }
@@ -142,9 +151,10 @@ struct ConsumeCommand: ParsableCommand {
         }
         if let count = filter?.malformedCount, count > 0 {
             Terminal.current().warn(
-                "--where skipped \(counted(count, "value")) of malformed JSON; --grep looks into those")
+                "\(filters.fields.isEmpty ? "--filter" : "--where") skipped \(counted(count, "value")) of malformed JSON; "
+                    + "--grep looks into those")
         }
-        if let failure = decoder?.failure ?? filter?.decoder?.failure { throw failure }
+        if let failure = decoder?.failure ?? filter?.decoder.schemas?.failure { throw failure }
     }
 
     private func validateSharing() throws {

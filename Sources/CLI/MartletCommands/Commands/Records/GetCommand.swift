@@ -31,6 +31,7 @@ struct GetCommand: ParsableCommand {
     @Option(name: .long(short: "p"), valueName: "N", help: "A partition to search. (default: all)")
     var partition: [Int32]
     @OptionGroup(title: "Output options") var format: RecordFormatOptions
+    @OptionGroup(title: "Output options") var binary: BinaryFormatOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -45,9 +46,10 @@ struct GetCommand: ParsableCommand {
 
     func run() throws {
         let decoder = try format.decoder(registry, connection)
-        let keyDecoder = try decoder.map { SchemaDecoder($0.client) } ?? registry.filterDecoder(connection)
+        let keySchemas = try decoder.map { SchemaDecoder($0.client) } ?? registry.filterDecoder(connection)
+        let keyDecoder = RecordDecoder(schemas: keySchemas, formats: binary.formats)
         try ClusterSession.run(connection) { session in
-            var output = format.output(decoder: decoder, session)
+            var output = format.output(decoder: RecordDecoder(schemas: decoder, formats: binary.formats), session)
             let copy = { (record: ConsumedRecord, partition: TopicPartition) -> Found in
                 let place = "\(Instant.text(record.timestamp)) (offset \(record.offset) of \(partition))"
                 return (output.text(of: record, partition), record.value == nil ? place : nil)

@@ -34,7 +34,7 @@ struct RecordFormatOptions: ParsableArguments {
         decode ? SchemaDecoder(warningWith: try registry.client(connection)) : nil
     }
 
-    func output(decoder: SchemaDecoder?, _ session: ClusterSession) -> RecordOutput {
+    func output(decoder: RecordDecoder, _ session: ClusterSession) -> RecordOutput {
         var output = RecordOutput(format: outputFormat, null: Array(null.utf8), write: session.write)
         output.decoder = decoder
         return output

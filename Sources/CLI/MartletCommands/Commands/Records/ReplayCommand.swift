@@ -44,6 +44,7 @@ struct ReplayCommand: ParsableCommand {
     var execute = false
     @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Filters") var filters: FilterOptions
+    @OptionGroup(title: "Filters") var binary: BinaryFormatOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -52,7 +53,10 @@ struct ReplayCommand: ParsableCommand {
     }
 
     func run() throws {
-        let filter = try filters.filter(offsets: record.isEmpty ? nil : offsets, registry, connection)
+        let filter = try filters.filter(
+            offsets: record.isEmpty ? nil : offsets, formats: binary.formats, registry: registry, connection: connection
+        )
+        defer { filter.warnOfMissingFields() }
         try ClusterSession.run(connection) { session in
             session.call({
                 session.admin.topics.find(PartitionSelection(topic: target, partitions: nil), completion: $0)

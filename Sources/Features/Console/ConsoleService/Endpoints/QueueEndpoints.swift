@@ -28,9 +28,9 @@ enum QueueEndpoints {
                 parameters: types.map(\.name) + ["delayMs"],
                 handler: acknowledge),
             Endpoint(
-                .post, path: "/groups/{group}/redrive",
-                parameters: [
-                    "key", "text", "header", "time", "until", "records", "inPlace", "maxRedrives", "again", "dryRun",
+                .post, path: "/groups/{group}/redrive", kind: .schemas,
+                parameters: Parameters.conditionNames + [
+                    "time", "until", "records", "inPlace", "maxRedrives", "again", "dryRun",
                     "force", "cursor",
                 ],
                 handler: RedriveCall.start),

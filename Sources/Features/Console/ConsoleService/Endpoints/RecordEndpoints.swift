@@ -18,18 +18,19 @@ enum RecordEndpoints {
     static var all: [Endpoint] {
         let start = ["partition", "offset", "time", "isolation"]
         let range = start + ["until", "cursor"]
-        let filter = ["key", "keyBase64", "text", "header", "where"]
+        let filter = Parameters.conditionNames + Parameters.formatNames
         return [
             Endpoint(.post, path: "/topics/{topic}/records", kind: .produce, parameters: ["records"], handler: produce),
             Endpoint(
-                .get, path: "/topics/{topic}/records", kind: .read, parameters: range + ["order", "limit", "encoding"],
+                .get, path: "/topics/{topic}/records", kind: .read,
+                parameters: range + Parameters.formatNames + ["order", "limit", "encoding"],
                 handler: read),
             Endpoint(
                 .get, path: "/topics/{topic}/stream", kind: .stream, parameters: start + filter + ["encoding"],
                 handler: RecordStream.open),
             Endpoint(
                 .post, path: "/topics/{topic}/search", kind: .read,
-                parameters: range + filter + ["positions", "limit", "encoding"],
+                parameters: range + filter + ["positions", "order", "limit", "encoding"],
                 handler: search),
             Endpoint(
                 .post, path: "/topics/{topic}/replay", kind: .read,
@@ -101,12 +102,16 @@ enum RecordEndpoints {
 
     private static func read(_ call: APICall, parameters: Parameters) throws {
         let query = try RecordQuery(call, parameters: parameters)
-        let orders = RecordMerge.Order.allCases.map { ($0.rawValue, $0) }
-        let order = try parameters.choice("order", among: orders) ?? .oldest
+        let order = try order(in: parameters)
         try query.resolve { selection in
             try RecordQuery.checkPartitionCount(selection.ranges.count { !$0.value.isEmpty })
             readPage(of: selection, order: order, limit: query.limit, query: query, call: call)
         }
+    }
+
+    private static func order(in parameters: Parameters) throws -> RecordMerge.Order {
+        let orders = RecordMerge.Order.allCases.map { ($0.rawValue, $0) }
+        return try parameters.choice("order", among: orders) ?? .oldest
     }
 
     /// Responds with one page of the partitions' merged records.
@@ -116,14 +121,10 @@ enum RecordEndpoints {
     private static func readPage(
         of selection: RecordSelection, order: RecordMerge.Order, limit: Int, query: RecordQuery, call: APICall
     ) {
-        var copied = RecordPage(limit: limit, bytes: 2 * pageBytes)
-        let copy = { (record: ConsumedRecord, partition: TopicPartition) -> [UInt8]? in
-            let fits = copied.append(query.json(record, in: partition))
-            return fits ? copied.records.last : nil
-        }
         let loaded = call.onSuccess { (page: (records: [[UInt8]?], rest: OffsetRanges)) in
-            guard page.records.count == copied.records.count else {
-                let smallerLimit = max(copied.records.count / 2, 1)
+            let copied = page.records.compactMap(\.self)
+            guard copied.count == page.records.count else {
+                let smallerLimit = max(copied.count / 2, 1)
                 readPage(of: selection, order: order, limit: smallerLimit, query: query, call: call)
                 return
             }
@@ -134,24 +135,51 @@ enum RecordEndpoints {
                 "unavailable": .array(rest.unavailable.map { .integer($0) }),
                 "heldBack": .ranges(rest.heldBack),
             ])
-            call.respond(HTTPResponse(records: page.records.compactMap(\.self), otherMembers: progress))
+            call.respond(HTTPResponse(records: copied, otherMembers: progress))
         }
         let reader = PageReader(
             client: call.client, isolationLevel: query.isolationLevel, leaderEpochs: selection.leaderEpochs)
         let merge = RecordMerge(selection.ranges, order, limit: limit, maximumBytes: pageBytes)
-        reader.read(merge, copy: copy, completion: loaded)
+        reader.read(merge, copy: copier(for: query), completion: loaded)
     }
 
     /// Takes one step of a search. The client continues with the response's cursor.
     private static func search(_ call: APICall, parameters: Parameters) throws {
         let query = try RecordQuery(call, parameters: parameters)
+        let order = try order(in: parameters)
         try query.resolve { selection in
-            var page = RecordPage(limit: query.limit, bytes: pageBytes)
-            let respond = call.onSuccess { (coverage: RecordSearch.Coverage) in
-                call.respond(HTTPResponse(records: page.records, otherMembers: query.progress(coverage)))
+            switch order {
+            case .oldest: searchForwards(in: selection, query: query, call: call)
+            case .newest: searchBackwards(in: selection, query: query, call: call)
             }
-            query.search(selection).step(
-                accept: { record, partition in page.append(query.json(record, in: partition)) }, completion: respond)
+        }
+    }
+
+    private static func searchForwards(in selection: RecordSelection, query: RecordQuery, call: APICall) {
+        var page = RecordPage(limit: query.limit, bytes: pageBytes)
+        let respond = call.onSuccess { (coverage: RecordSearch.Coverage) in
+            call.respond(HTTPResponse(records: page.records, otherMembers: query.progress(coverage)))
+        }
+        query.search(selection).step(
+            accept: { record, partition in page.append(query.json(record, in: partition)) }, completion: respond)
+    }
+
+    private static func searchBackwards(in selection: RecordSelection, query: RecordQuery, call: APICall) {
+        let respond = call.onSuccess { (step: NewestFirstSearch<[UInt8]>.Outcome) in
+            call.respond(HTTPResponse(records: step.records, otherMembers: query.progress(step.coverage)))
+        }
+        let search = NewestFirstSearch(
+            selection, filter: query.filter, isolationLevel: query.isolationLevel, limit: query.limit,
+            maximumBytes: pageBytes, client: call.client, makeCopier: { copier(for: query) }, completion: respond)
+        search.start()
+    }
+
+    /// Returns a function that makes the JSON of records until a page is full, and nil after that.
+    private static func copier(for query: RecordQuery) -> (ConsumedRecord, TopicPartition) -> [UInt8]? {
+        var page = RecordPage(limit: query.limit, bytes: 2 * pageBytes)
+        return { record, partition in
+            let fits = page.append(query.json(record, in: partition))
+            return fits ? page.records.last : nil
         }
     }
 

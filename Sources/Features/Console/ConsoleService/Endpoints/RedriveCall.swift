@@ -8,10 +8,11 @@ import MartletTopicRecords
 struct RedriveCall {
     private let call: APICall
     private let redrive: Redrive
+    private let filter: RecordFilter
     private let isDryRun: Bool
 
     static func start(_ call: APICall, parameters: Parameters) throws {
-        let options = try options(from: parameters, nowMs: call.nowMs)
+        let options = try options(from: parameters, call: call)
         let isDryRun = try parameters.flag("dryRun")
         let isForced = try parameters.flag("force")
         let cursor = try parameters.text("cursor")
@@ -20,7 +21,7 @@ struct RedriveCall {
                 let rest = try RecordSelection(cursor: cursor, of: redrive.rest.topic, for: call)
                 try redrive.resume(at: rest)
             }
-            let request = RedriveCall(call: call, redrive: redrive, isDryRun: isDryRun)
+            let request = RedriveCall(call: call, redrive: redrive, filter: options.filter, isDryRun: isDryRun)
             if isDryRun, cursor == nil {
                 request.stepWithWarnings()
             } else if isDryRun || isForced {
@@ -32,10 +33,11 @@ struct RedriveCall {
         Redrive.open(call[path: "group"], options, client: call.client, completion: opened)
     }
 
-    private static func options(from parameters: Parameters, nowMs: Int64) throws -> RedriveOptions {
+    private static func options(from parameters: Parameters, call: APICall) throws -> RedriveOptions {
+        let nowMs = call.nowMs
         var options = RedriveOptions()
-        let headers = try parameters.headerConditions()
-        options.filter = try RecordFilter(key: parameters.recordKey(), text: parameters.text("text"), headers: headers)
+        let decoder = RecordDecoder(schemas: RecordQuery.schemaDecoder(for: call))
+        options.filter = RecordFilter(try parameters.conditions(nowMs: nowMs), decoder: decoder, limitsWork: true)
         if let maximum = try parameters.integer("maxRedrives", in: 1...1_000_000) { options.maximumRedrives = maximum }
         options.includesSent = try parameters.flag("again")
         options.isInPlace = try parameters.flag("inPlace")
@@ -85,6 +87,7 @@ struct RedriveCall {
                 "inPlace": .bool(redrive.isInPlace),
                 "otherReaders": .strings(otherReaders),
                 "warnings": .strings(warnings),
+                "missingFields": .strings(filter.missingFields),
                 "cursor": redrive.rest.nextCursor(for: call),
             ])
             return tally.json.merging(details)

@@ -16,7 +16,7 @@ struct RecordQuery {
     let partitions: PartitionSelection
     let isolationLevel: IsolationLevel
     let limit: Int
-    let decoder: SchemaDecoder
+    let schemas: SchemaDecoder
     let filter: RecordFilter
     private let call: APICall
     private let start: StartPosition?
@@ -35,8 +35,9 @@ struct RecordQuery {
         end = if let untilMs { .timestamp(untilMs) } else { .latest }
         cursor = try parameters.text("cursor")
         asBase64 = try parameters.choice("encoding", among: [("auto", false), ("base64", true)]) ?? false
-        decoder = SchemaDecoder(call.caller.schemas, maximumBytes: Self.maximumRecordBytes)
-        filter = try Self.filter(from: parameters, decoder: decoder)
+        schemas = Self.schemaDecoder(for: call)
+        let decoder = RecordDecoder(schemas: schemas, formats: try parameters.binaryFormats())
+        filter = RecordFilter(try parameters.conditions(nowMs: call.nowMs), decoder: decoder, limitsWork: true)
     }
 
     private static func start(from parameters: Parameters, nowMs: Int64) throws -> StartPosition? {
@@ -50,21 +51,8 @@ struct RecordQuery {
         return nil
     }
 
-    private static func filter(from parameters: Parameters, decoder: SchemaDecoder) throws -> RecordFilter {
-        let binaryKey = try parameters.parsedText("keyBase64", expected: "base64") { Base64.decode($0) }
-        var offsets: [Int32: Set<Int64>]?
-        if let positions = try parameters.positions(atMost: 1_000) {
-            offsets = Dictionary(grouping: positions, by: \.partition).mapValues { Set($0.map(\.offset)) }
-        }
-        let key = try binaryKey ?? parameters.recordKey()
-        let text = try parameters.text("text")
-        let headers = try parameters.headerConditions()
-        let fieldSyntax = "strings like user.id=7 or items[0].sku=A7, with no other operator"
-        let fields = try parameters.list("where", of: fieldSyntax, atMost: 16) { json in
-            json.stringValue.flatMap(FieldCondition.init)
-        }
-        return RecordFilter(
-            key: key, text: text, headers: headers, fields: fields ?? [], offsets: offsets, decoder: decoder)
+    static func schemaDecoder(for call: APICall) -> SchemaDecoder {
+        SchemaDecoder(call.caller.schemas, maximumBytes: maximumRecordBytes)
     }
 
     static func checkPartitionCount(_ count: Int) throws {
@@ -123,7 +111,7 @@ struct RecordQuery {
             ]).serialized
         }
         if !asBase64 {
-            let decoded = decoder.decode(record, of: partition) ?? [:]
+            let decoded = filter.decoder.decode(record, of: partition) ?? [:]
             var text: [UInt8] = []
             text.appendJSON(record, partition, decoded)
             if text.count <= Self.maximumRecordBytes * 3 / 2 { return text }

@@ -84,7 +84,7 @@ final class RecordStream {
         // For nginx, which would hold events back.
         response.headers.add("X-Accel-Buffering", "no")
         call.respond(response)
-        query.decoder.onMismatch = { [unowned self] mismatch in awaitSchema(mismatch.schema) }
+        query.schemas.onMismatch = { [unowned self] mismatch in awaitSchema(mismatch.schema) }
         heartbeat()
     }
 
@@ -120,7 +120,7 @@ final class RecordStream {
     /// Takes the current schemas and, for a stream of the whole topic, adds new partitions from their beginning.
     private func apply(_ caller: Caller) throws {
         guard let count = caller.image.topics[position.topicID]?.partitions.count else { throw topicDeleted }
-        query.decoder.client = caller.schemas
+        query.schemas.client = caller.schemas
         guard query.partitions.partitions == nil, position.ranges.count < count else { return }
         try RecordQuery.checkPartitionCount(count)
         reader?.stop()
@@ -166,7 +166,7 @@ final class RecordStream {
         if let topic = call.client.metadata.topics[position.topic], topic.id != position.topicID {
             return end(topicDeleted)
         }
-        if let failure = query.decoder.failure { return end(Problem(failure)) }
+        if let failure = query.schemas.failure ?? query.filter.failure { return end(Problem(failure)) }
         let deleted = deletedCount + (reader?.deletedCount ?? 0)
         switch body.write(event(deleted: deleted)) {
         case .closed: end(nil)

@@ -132,14 +132,6 @@ struct Parameters {
         }
     }
 
-    /// Returns the record key that `key` asks for, as UTF-8.
-    func recordKey() throws -> [UInt8]? { try text("key").map { Array($0.utf8) } }
-
-    /// Returns the conditions on a record's headers; none by default.
-    func headerConditions() throws -> [String] {
-        try list("header", of: "strings like NAME=VALUE", atMost: 16, read: \.stringValue) ?? []
-    }
-
     private func parseInteger<Number: FixedWidthInteger>(_ json: JSON?, in range: ClosedRange<Number>) -> Number? {
         let digits = isQuery ? json?.stringValue : json?.description
         guard let digits, let number = Number(digits), range.contains(number) else { return nil }

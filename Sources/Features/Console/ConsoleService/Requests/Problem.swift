@@ -19,6 +19,8 @@ struct Problem: Error {
     var code: ErrorCode?
     /// The outcome of each record of a produce, or the receipts that an acknowledgement failed for.
     var records: JSON?
+    /// The place of the error in the parameter `filter`, in Unicode code points from 0.
+    var position: Range<Int>?
 
     init(_ status: HTTPStatus, detail: String, code: ErrorCode? = nil) {
         self.status = status
@@ -50,6 +52,9 @@ struct Problem: Error {
             "detail": .string(detail),
             "code": code.map { .string("\($0)") },
             "records": records,
+            "position": position.map {
+                JSON(members: ["start": .integer($0.lowerBound), "end": .integer($0.upperBound)])
+            },
         ])
     }
 

@@ -1,0 +1,63 @@
+/// Applies an expression to one record after the other, and notes which of its fields no record has had.
+package final class FilterEvaluator {
+    package enum Verdict {
+        case match
+        case mismatch
+        /// The record does not match, and its key or value only begins like JSON.
+        case malformed
+        /// The evaluation has reached its limit of work, and was given up.
+        case tooCostly
+    }
+
+    /// The units of work that any record may take. A unit is about one byte that is read.
+    private static let workPerRecord = 500_000
+    private static let workPerByte = 256
+    private static let maximumWork = 32_000_000
+
+    private let expression: FilterExpression
+    private let limitsWork: Bool
+    private let prefilter: Prefilter
+    private let arena = ByteArena()
+    private var unseenFields: [FieldPath]
+
+    /// - Parameter limitsWork: whether a record may take only some milliseconds, or a large one some hundreds.
+    package init(_ expression: FilterExpression, limitsWork: Bool) {
+        self.expression = expression
+        self.limitsWork = limitsWork
+        prefilter = Prefilter(expression.root)
+        unseenFields = expression.fields
+    }
+
+    package var usesKey: Bool { expression.usesKey }
+    package var usesValue: Bool { expression.usesValue }
+
+    /// The fields of the expression that no record has had so far, such as `value.items[*].sku`.
+    package var missingFields: [String] { unseenFields.map(\.description) }
+
+    package func evaluate(_ record: FilterInput) -> Verdict {
+        if !unseenFields.isEmpty { findFields(in: record) }
+        guard prefilter.mayMatch(value: record.value.text) else { return .mismatch }
+        return evaluateWithoutPrefilter(record)
+    }
+
+    func evaluateWithoutPrefilter(_ record: FilterInput) -> Verdict {
+        var evaluation = Evaluation(of: record, arena: arena, workLimit: workLimit(for: record))
+        let result = evaluation.value(of: expression.root)
+        arena.removeAll()
+        if evaluation.isOverLimit { return .tooCostly }
+        if case .bool(true) = result { return .match }
+        return evaluation.hasSeenMalformedJSON ? .malformed : .mismatch
+    }
+
+    /// This is a pass of its own, since the prefilter, `&&` and `||` keep an evaluation from reaching every field.
+    private func findFields(in record: FilterInput) {
+        var evaluation = Evaluation(of: record, arena: arena, workLimit: workLimit(for: record))
+        unseenFields.removeAll { evaluation.has($0) }
+        arena.removeAll()
+    }
+
+    private func workLimit(for record: FilterInput) -> Int {
+        guard limitsWork else { return .max }
+        return min(Self.workPerRecord + Self.workPerByte * record.size, Self.maximumWork)
+    }
+}

@@ -1,0 +1,58 @@
+/// A condition on a record, in a subset of the Common Expression Language (CEL).
+///
+/// An example is `value.total > 500 && value.status.matches("^fail")`. `FilterEvaluator` applies it to records.
+package struct FilterExpression {
+    /// The longest expression, in bytes of UTF-8.
+    package static let maximumBytes = 4_096
+
+    /// Whether the expression looks at the key, which then has to be decoded.
+    package let usesKey: Bool
+    /// Whether the expression looks at the value, which then has to be decoded.
+    package let usesValue: Bool
+    let root: Expression
+    /// The fields that the expression names, in the order of their first mention.
+    let fields: [FieldPath]
+    /// Owns the bytes of the string literals, to which `root` points.
+    let literals: ByteArena
+
+    /// Parses an expression.
+    ///
+    /// - Parameter nowMs: the value of `now`, in milliseconds since 1970.
+    /// - Throws: if the text is malformed, too long or too deep, or has an invalid regular expression.
+    package init(_ text: String, nowMs: Int64) throws(FilterError) {
+        guard text.utf8.count <= Self.maximumBytes else {
+            throw FilterError("the filter is longer than \(Self.maximumBytes) bytes", at: 0..<0)
+        }
+        var parser = Parser(tokens: try Lexer.tokens(of: text), nowMs: nowMs)
+        root = try parser.parseWhole()
+        fields = parser.fields
+        literals = parser.literals
+        usesKey = parser.usedVariables.contains(.key) || parser.usedVariables.contains(.keyAsText)
+        usesValue = parser.usedVariables.contains(.value) || parser.usedVariables.contains(.valueAsText)
+    }
+}
+
+/// Why a text is not a filter expression, and where.
+package struct FilterError: Error, Equatable, CustomStringConvertible {
+    package let message: String
+    /// The place in the text, in Unicode code points from 0. It is empty at the text's end, and for the text as a whole.
+    package let position: Range<Int>
+
+    init(_ message: String, at position: Range<Int>) {
+        self.message = message
+        self.position = position
+    }
+
+    package var description: String { "\(message) (at character \(position.lowerBound + 1))" }
+
+    /// Returns two lines for a terminal: the text near the error, and `^` below the error's place.
+    package func excerpt(of text: String) -> String {
+        let context = 40
+        let start = max(position.lowerBound - context, 0)
+        let shown = text.unicodeScalars.dropFirst(start).prefix(2 * context)
+        let line = String.UnicodeScalarView(shown.map { $0.properties.generalCategory == .control ? " " : $0 })
+        let indentation = String(repeating: " ", count: position.lowerBound - start)
+        let marks = String(repeating: "^", count: min(max(position.count, 1), context))
+        return "    \(String(line))\n    \(indentation)\(marks)"
+    }
+}

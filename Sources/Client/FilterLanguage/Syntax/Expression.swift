@@ -1,0 +1,89 @@
+import MartletRegularExpressions
+
+/// The syntax tree of a filter.
+indirect enum Expression {
+    case literal(Value)
+    case variable(RecordVariable)
+    /// The variable of an enclosing `exists` or `all`. The outermost one has the level 0.
+    case element(level: Int)
+    /// A field of an object, a header, or an element of an array.
+    case select(Expression, key: Expression)
+    case has(Expression)
+    case not(Expression)
+    case and([Expression])
+    case or([Expression])
+    case compare(Expression, Comparison, Expression)
+    case calculate(Expression, Arithmetic, Expression)
+    /// `x in [a, b]`
+    case isAmong(Expression, [Expression])
+    /// `x in value.tags`
+    case isIn(Expression, collection: Expression)
+    case convert(Expression, Conversion)
+    case test(Expression, StringTest, Expression)
+    case matches(Expression, RegularExpression, pattern: String)
+    case quantify(Quantifier, collection: Expression, condition: Expression)
+}
+
+/// The parts of a record. Their names are those of Kafbat's filters, which begin with `record.` there.
+enum RecordVariable: String, CaseIterable {
+    case key, keyAsText, value, valueAsText, headers, partition, offset, timestamp, timestampMs
+}
+
+enum Comparison: String {
+    case equal = "=="
+    case notEqual = "!="
+    case less = "<"
+    case lessOrEqual = "<="
+    case greater = ">"
+    case greaterOrEqual = ">="
+}
+
+enum Arithmetic: String {
+    case add = "+"
+    case subtract = "-"
+    case multiply = "*"
+    case divide = "/"
+    case remainder = "%"
+}
+
+/// The functions of one argument.
+enum Conversion: String, CaseIterable {
+    case size, int, double, string, timestamp, lowerAscii, upperAscii
+}
+
+enum StringTest: String, CaseIterable {
+    case contains, startsWith, endsWith
+}
+
+enum Quantifier: String, CaseIterable {
+    case exists, all
+}
+
+/// A field that an expression names, such as `value.items[*].sku`.
+struct FieldPath: Equatable, CustomStringConvertible {
+    enum Step: Equatable {
+        case name([UInt8])
+        case index(Int64)
+        /// The variable of an `exists` or `all`, or an index that is calculated.
+        case anyElement
+    }
+
+    let root: RecordVariable
+    var steps: [Step] = []
+
+    func appending(_ step: Step) -> FieldPath { FieldPath(root: root, steps: steps + [step]) }
+
+    var description: String {
+        var text = root.rawValue
+        for step in steps {
+            switch step {
+            case .name(let bytes):
+                let name = String(decoding: bytes, as: UTF8.self)
+                text += Lexer.isIdentifier(name) ? ".\(name)" : "[\(name.debugDescription)]"
+            case .index(let index): text += "[\(index)]"
+            case .anyElement: text += "[*]"
+            }
+        }
+        return text
+    }
+}
