@@ -76,9 +76,7 @@ def wait_while_running(programs, condition):
         return "\n".join(line for each in programs for line in each.lines[-30:])
 
     def is_met():
-        if condition():
-            return True
         assert not any(each.ended for each in programs), last_lines()
-        return False
+        return condition()
 
     wait_until(is_met, seconds=240, what=last_lines)

@@ -16,7 +16,10 @@ struct ConfigurationTests {
         #expect(consumer.start == nil && consumer.offsetReset == nil && consumer.groupProtocol == .consumer)
         #expect(
             configuration.tls != nil && configuration.sasl != nil && configuration.otherProperties == ["group.id": "g"])
-        #expect(!"\(configuration)".contains("hush"))
+        let printed: [Any] = [
+            configuration, configuration.sasl as Any, configuration.schemaRegistry?.properties as Any,
+        ]
+        #expect(!printed.contains { "\($0)".contains("hush") })
     }
 
     @Test func theNamesOfJavaAndLibrdkafkaChooseTheAssignorAndThePartitioner() throws {
