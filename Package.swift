@@ -507,7 +507,7 @@ let clientTargets: [Target] = [
             "TLS", "TextFormats",
         ]),
     library("Client/FilterLanguage", ["CMartletLinux", "PlainText", "Records", "RegularExpressions", "TextFormats"]),
-    tests("Client/FilterLanguage", ["Bytes", "Records", "TextFormats"]),
+    tests("Client/FilterLanguage", ["Bytes", "Records"]),
     library(
         "Client/TopicRecords",
         [
@@ -516,7 +516,7 @@ let clientTargets: [Target] = [
             "KafkaProtocol", "ProtobufSchemas", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaCore",
             "SchemaRegistry", "TextFormats",
         ]),
-    tests("Client/TopicRecords", ["Bytes", "FilterLanguage", "KafkaClientCore", "TextFormats"]),
+    tests("Client/TopicRecords", ["Bytes", "KafkaClientCore"]),
     library(
         "Client/MirrorTools",
         [
@@ -647,7 +647,7 @@ let package = Package(
 // see Fuzz/README.md.
 let fuzzed: [String] = [
     "Bytes", "CertificatePrincipals", "MartletConfiguration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files",
-    "HTTPClient",
+    "FilterLanguage", "HTTPClient",
     "KafkaProtocol",
     "LogStorage", "MessageCodecs", "Metadata", "ObjectStorage", "Records", "RemoteStorage", "SASL", "SimulatedDisk",
     "TLS", "TextFormats",

@@ -3,10 +3,12 @@
 
     Benchmarks/console.py lists      4,000 topics, 40,000 partitions and 10,000 groups: each list, each page, ten tabs
     Benchmarks/console.py search     5 million JSON records: beside kcat | grep, and a producer's p99 meanwhile
+    Benchmarks/console.py filters    the same with comparisons and regular expressions: beside a field, and kcat | jq
+    Benchmarks/console.py newest     the newest 100 matches of 20 million records, beside a whole search
     Benchmarks/console.py produce    100 records with keys in each request, beside Kafka's protocol
     Benchmarks/console.py idle       start and memory, with and without a console that nobody uses
 
-Needs cc and kcat; for the pages Playwright and Chromium, which `make nightly PARTS=console` installs.
+Needs cc, kcat and jq; for the pages Playwright and Chromium, which `make nightly PARTS=console` installs.
 """
 
 import argparse
@@ -163,15 +165,21 @@ def pages(options, broker):
         show("more memory with ten visible tabs", samples, "MB", 0)
 
 
+def write_orders(broker, count, disputed):
+    """Fills the topic `orders`, and returns the start of a kcat command for it."""
+    kcat = f"kcat -b 127.0.0.1:{broker.port} -t orders"
+    with subprocess.Popen(f"{kcat} -P -K '|'", shell=True, stdin=subprocess.PIPE, text=True) as producer:
+        producer.stdin.writelines(f"{n}|{order(n, 'disputed' if n in disputed else 'paid')}\n" for n in range(count))
+    return kcat
+
+
 def search(options, start, folder):
     broker, count = start(), 5_000_000
     broker.create("orders", 8)
     broker.create("t", 1)
     run.build(folder)
     planted = set(random.Random(1).sample(range(count), 48)) | {0, count - 1}
-    kcat = f"kcat -b 127.0.0.1:{broker.port} -t orders"
-    with subprocess.Popen(f"{kcat} -P -K '|'", shell=True, stdin=subprocess.PIPE, text=True) as producer:
-        producer.stdin.writelines(f"{n}|{order(n, 'disputed' if n in planted else 'paid')}\n" for n in range(count))
+    kcat = write_orders(broker, count, disputed=planted)
 
     def find(expected=planted, **conditions):
         assert sorted(map(int, Api(broker).search("orders", **conditions))) == sorted(expected)
@@ -209,6 +217,67 @@ def search(options, start, folder):
     pairs = [(p99(), p99_during_searches()) for _ in range(options.rounds)]
     show("a producer's p99", [alone for alone, _ in pairs], "ms")
     show("during searches", [during / alone for alone, during in pairs], "×")
+
+
+def filters(options, start, _):
+    """A filter is fastest if it requires a text, which rules most records out before their JSON is read."""
+    broker, count = start(), 5_000_000
+    broker.create("orders", 8)
+    planted = set(random.Random(1).sample(range(count), 50))
+    kcat = write_orders(broker, count, disputed=planted)
+    above = sorted(number for number in planted if number % 500 + 0.5 > 250)
+
+    def find(expected, **conditions):
+        assert sorted(map(int, Api(broker).search("orders", **conditions))) == sorted(expected)
+
+    def jq():
+        program = 'select(.total > 250 and (.state | test("^disp.*ed$"))) | .id'
+        found = subprocess.check_output(f"{kcat} -C -e -q | jq '{program}'", shell=True)
+        assert sorted(map(int, found.split())) == above
+
+    ways = {
+        "by a field": lambda: find(planted, where=["state=disputed"]),
+        "a comparison and a regular expression": lambda: find(
+            above, filter='total > 250 && state.matches("^disp.*ed$")'
+        ),
+        "the same without a required text": lambda: find(above, filter='total > 250 && state.matches("^[d-u]{8}$")'),
+    }
+    rounds = [{name: timed(way) for name, way in ways.items()} for _ in range(options.rounds)]
+    jq_seconds = timed(jq)
+    show("kcat | jq, once", [count / 1e6 / jq_seconds], "million records/s")
+    for name in ways:
+        show(name, [count / 1e6 / seconds[name] for seconds in rounds], "million records/s")
+        show("", [seconds["by a field"] / seconds[name] for seconds in rounds], "× by a field")
+        show("", [jq_seconds / seconds[name] for seconds in rounds], "× kcat | jq")
+
+
+def newest(options, start, _):
+    """One record in 1,000 matches."""
+    broker, count = start(), 20_000_000
+    broker.create("orders", 8)
+    write_orders(broker, count, disputed=range(0, count, 1000))
+    condition = 'state == "disputed"'
+
+    def first_hundred():
+        api, found, cursor = Api(broker), [], None
+        while len(found) < 100:
+            step = api("/topics/orders/search", filter=condition, order="newest", limit=100 - len(found), cursor=cursor)
+            found += step["records"]
+            cursor = step["cursor"]
+        # Records of the same millisecond may come in any order.
+        assert min(int(record["key"]) for record in found) > count - 120_000
+
+    def whole(order):
+        assert len(Api(broker).search("orders", filter=condition, order=order, limit=1000)) == count // 1000
+
+    rounds = [
+        (timed(first_hundred), timed(lambda: whole("oldest")), timed(lambda: whole("newest")))
+        for _ in range(options.rounds)
+    ]
+    show("a whole search", [forwards for _, forwards, _ in rounds], "s")
+    show("the newest 100 matches", [1000 * first for first, _, _ in rounds], "ms", 0)
+    show("", [first / forwards for first, forwards, _ in rounds], "× a whole search", 3)
+    show("a whole search backwards", [backwards / forwards for _, forwards, backwards in rounds], "× a whole search")
 
 
 def produce(options, start, _):
@@ -263,7 +332,7 @@ def idle(options, start, _):
 
 
 def main():
-    parts = {part.__name__: part for part in (lists, search, produce, idle)}
+    parts = {part.__name__: part for part in (lists, search, filters, newest, produce, idle)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("what", choices=parts)
     parser.add_argument("--binary", default=str(RELEASE_BINARY))

@@ -35,7 +35,10 @@ struct JSONScanner {
         }
         isObject = text[start] == UInt8(ascii: "{")
         position = start + 1
-        hasEnded = skip(closer)
+        if skip(closer) {
+            hasEnded = true
+            isMalformed = !skipToEnd()
+        }
     }
 
     /// Returns nil at the end, and at a malformed item.
@@ -71,7 +74,13 @@ struct JSONScanner {
         let item = Item(name: name, isNameEscaped: isNameEscaped, value: bytes(from: start))
         if skip(",") { return item }
         hasEnded = true
-        return skip(closer) ? item : nil
+        return skip(closer) && skipToEnd() ? item : nil
+    }
+
+    /// Returns false if more than white space follows, as in the log line `[1] started`.
+    private mutating func skipToEnd() -> Bool {
+        skipSpace()
+        return position == text.count
     }
 
     @inline(__always)

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import MartletTopicRecords
+@testable import MartletFilterLanguage
 
 @Suite struct NeedleTests {
     @Test(arguments: ["a", "ab", "abc", "more than sixteen bytes"])
@@ -12,5 +12,13 @@ import Testing
             }
             #expect(isFound(around: word) && !isFound(around: word.dropLast()))
         }
+    }
+
+    @Test(arguments: [
+        ("timeout", "a TimeOut after 30 s", true), ("TIMEOUT", "timeout", true), ("a@", "the next is a`", false),
+        ("café", "AU CAFÉ", true), ("CAFÉ", "cafe", false), ("주문", "새 주문", true), ("12", "312", true),
+    ])
+    func canIgnoreCase(word: String, text: String, isFound: Bool) {
+        #expect(Array(text.utf8).withUnsafeBytes(Needle(word, ignoresCase: true).occurs(in:)) == isFound)
     }
 }

@@ -65,8 +65,11 @@ struct FilterArgument: ExpressibleByArgument {
 
     init(argument: String) throws(InvalidArgument) {
         argumentText = argument
+        var now = timespec()
+        clock_gettime(CLOCK_REALTIME, &now)
+        let nowMs = Int64(now.tv_sec) * 1_000 + Int64(now.tv_nsec) / 1_000_000
         do throws(FilterError) {
-            parsed = try FilterExpression(argument, nowMs: Int64(time(nil)) * 1_000)
+            parsed = try FilterExpression(argument, nowMs: nowMs)
         } catch {
             throw InvalidArgument("\(error.message)\n\(error.excerpt(of: argument))")
         }

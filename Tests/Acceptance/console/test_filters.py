@@ -1,0 +1,211 @@
+"""The filters of docs/FILTERS.md in the commands and the HTTP API, searches from the newest record, and binary numbers."""
+
+import json
+import random
+import re
+import shlex
+import struct
+import uuid
+
+import pytest
+from confluent_kafka.serialization import DoubleSerializer, IntegerSerializer
+
+from testkit import brokers, http_api, queues
+from testkit.cli import martlet
+from testkit.http_api import Api, column, open_transaction, problem, producer, records_of, send, values
+from testkit.pages import code_blocks, run_script, shell_blocks
+from testkit.paths import BINARY, ROOT
+from testkit.records import FIRST_TIMESTAMP
+from testkit.reserved_ports import reserve_port
+from testkit.selection import SEED
+
+pytestmark = pytest.mark.martlet
+
+
+@pytest.fixture(scope="module")
+def broker(tmp_path_factory):
+    settings = queues.SETTINGS | {"log.retention.ms": -1, "martlet.registry.listeners": f"127.0.0.1:{reserve_port()}"}
+    with brokers.Martlet(tmp_path_factory.mktemp("filters"), settings) as broker:
+        yield broker
+        assert broker.stop() == 0
+
+
+@pytest.fixture
+def api(broker, request):
+    request.node.brokers = [broker]
+    return Api(broker)
+
+
+@pytest.fixture
+def topic():
+    return f"t{uuid.uuid4().hex[:8]}"
+
+
+def consume(broker, topic, *options):
+    return martlet("consume", topic, "--until-end", *options, broker=broker, status=0)
+
+
+def write_orders(api, topic, count, partitions, **settings):
+    """Writes orders a millisecond apart to random partitions, and returns them."""
+    generator = random.Random(SEED)
+    orders = [
+        {"id": number, "total": generator.randrange(1000), "status": generator.choice(["paid", "Failed", "open"])}
+        for number in range(count)
+    ]
+    records = [
+        {
+            "value": json.dumps(order),
+            "partition": generator.randrange(partitions),
+            "timestamp": FIRST_TIMESTAMP + order["id"],
+        }
+        for order in orders
+    ]
+    send(producer(api.broker, **settings), api.create(topic, partitions), records)
+    return orders
+
+
+def parsed(records):
+    return [json.loads(value) for value in values(records)]
+
+
+def test_the_page_works_when_pasted(broker):
+    define = f'martlet() {{ "{BINARY}" "$@" -b {broker.address}; }}\n'
+    output = run_script(define + "".join(shell_blocks("docs/FILTERS.md"))).stdout
+    assert '"total": 740' in output and '"total": 120' not in output and output.endswith("42\n")
+
+    examples = (ROOT / "docs/FILTERS.md").read_text().split("## Examples")[1].split("\n## ")[0]
+    for example in re.findall(r"\| `(.*)` \|", examples):
+        done = consume(broker, "sales", "--filter", example)
+        assert done.stdout and not done.stderr, example
+
+    for language, text in code_blocks("docs/FILTERS.md"):
+        if language == "console":
+            command, expected = text.removeprefix("$ martlet ").split("\n", 1)
+            assert martlet(*shlex.split(command), broker=broker).stderr.startswith(expected)
+
+
+def test_a_filter_selects_the_same_records_everywhere(api, broker, topic):
+    orders = write_orders(api, topic, 300, partitions=1)
+    condition = 'total > 500 and status.matches("(?i)^fail")'
+    expected = [order for order in orders if order["total"] > 500 and order["status"] == "Failed"]
+    assert 0 < len(expected) < len(orders)
+
+    assert [json.loads(line) for line in consume(broker, topic, "--filter", condition).stdout.splitlines()] == expected
+    assert parsed(api.search(topic, filter=condition)) == expected
+    with api.follow(topic, offset=0, filter=condition) as stream:
+        assert parsed(stream.take(len(expected))) == expected
+    api.replay(topic, target=api.create(f"{topic}.api"), filter=condition)
+    target = api.create(f"{topic}.command")
+    martlet("replay", topic, target, "--filter", condition, "--execute", broker=broker, status=0)
+    assert parsed(api.read(f"{topic}.api")) == parsed(api.read(target)) == expected
+
+
+def test_a_filter_sees_the_fields_of_a_schema(api, broker, topic, tmp_path):
+    fields = [{"name": "total", "type": "long"}, {"name": "tags", "type": {"type": "array", "items": "string"}}]
+    schema = tmp_path / "order.avsc"
+    schema.write_text(json.dumps({"type": "record", "name": "Order", "fields": fields}))
+    martlet("schema", "register", f"{topic}-value", schema, broker=broker, status=0)
+    wanted = {"total": 501, "tags": ["gift"]}
+    others = [{"total": 500, "tags": ["gift"]}, {"total": 900, "tags": []}]
+    api.produce(api.create(topic), *({"value": order} for order in [wanted, *others]))
+    condition = 'total > 500 && "gift" in tags'
+    assert values(api.search(topic, filter=condition, order="newest")) == [wanted]
+    assert json.loads(consume(broker, topic, "--decode", "--filter", condition).stdout) == wanted
+
+
+def test_a_redrive_sends_only_the_letters_that_a_filter_selects(api, broker):
+    queue = queues.Queue(broker)
+    queue.add(range(4))
+    queues.reject(queue, 4)
+    by_offset = 'headers["__dlq.errors.offset"] {}'.format
+    step = api.post("/groups/workers/redrive", filter=by_offset(">= 3") + " or totl > 1", force=True)
+    assert (step["count"], step["missingFields"]) == (1, ["value.totl"])
+    martlet("group", "redrive", "workers", "--filter", by_offset("== 1"), "--execute", broker=broker, status=0)
+    assert queues.numbers(http_api.consume(broker, "jobs")) == [0, 1, 2, 3, 3, 1]
+
+
+def test_text_is_found_in_any_case_on_request(api, broker, topic):
+    api.produce(api.create(topic), "Timeout", "timeout", "refused")
+    assert values(api.search(topic, text="timeout")) == ["timeout"]
+    assert values(api.search(topic, text="timeout", ignoreCase=True)) == ["Timeout", "timeout"]
+    assert consume(broker, topic, "--grep", "TIMEOUT", "-i").stdout.split() == ["Timeout", "timeout"]
+
+
+@pytest.mark.parametrize("order", ["oldest", "newest"])
+def test_a_search_names_the_fields_that_no_record_had(api, topic, order):
+    api.produce(api.create(topic), '{"total": 1, "ship": {"to": "Lima"}}', '{"note": "x"}')
+
+    def missing(**conditions):
+        return api.post(f"/topics/{topic}/search", order=order, **conditions)["coverage"]["missingFields"]
+
+    assert missing(filter='note == "y" and total > 5 and totl > 5', key="none") == ["value.totl"]
+    assert missing(where=["ship.to=Rome", "to=Lima", "ship=x"]) == ["to"]
+
+
+def test_an_error_in_a_filter_has_its_place(api, topic):
+    refused = problem(api.search, api.create(topic), filter='"😀" == a and total = 5')
+    assert (refused["status"], refused["position"]) == (400, {"start": 19, "end": 20})
+    for condition in ["(" * 4000, "a" * 100_000, "a.matches('(a{999}){999}')"]:
+        assert problem(api.search, topic, filter=condition)["status"] == 400
+
+
+def test_the_broker_refuses_a_costly_filter_that_a_command_runs(api, broker, topic):
+    api.produce(api.create(topic), "[1]", json.dumps(list(range(40))))
+    condition = "value.exists(a, value.exists(b, value.exists(c, a + b + c == 117)))"
+    for order in "oldest", "newest":
+        refused = problem(api.search, topic, filter=condition, order=order)
+        assert refused["status"] == 400 and "too much work for offset 1" in refused["detail"]
+    assert problem(api.replay, topic, filter=condition, target=topic)["status"] == 400
+    with api.follow(topic, offset=0, filter=condition) as stream:
+        assert stream.ending() == 400
+    assert len(consume(broker, topic, "--filter", condition).stdout.splitlines()) == 1
+
+
+@pytest.mark.parametrize("limit", [7, 1000])
+def test_a_search_from_the_newest_record_finds_each_match_once_in_order(api, topic, limit):
+    orders = write_orders(api, topic, 3000, partitions=5, **{"batch.num.messages": 50, "compression.type": "lz4"})
+    open_transaction(api.broker, topic, topic, [{"value": '{"total": 999}', "partition": 1}]).abort_transaction(60)
+    steps = list(api.steps("POST", f"/topics/{topic}/search", filter="total >= 970", order="newest", limit=limit))
+    assert parsed(records_of(steps)) == [order for order in reversed(orders) if order["total"] >= 970]
+    assert sum(column(column(steps, "coverage"), "records")) == len(orders)
+
+
+def test_a_search_from_the_newest_record_counts_what_is_deleted_meanwhile(api, broker, topic):
+    orders = write_orders(api, topic, 100, partitions=1)
+    first = api.post(f"/topics/{topic}/search", order="newest", limit=10)
+    martlet("topic", "trim", topic, "--before-offset", "60", "--yes", broker=broker, status=0)
+    steps = [first, *api.steps("POST", f"/topics/{topic}/search", order="newest", cursor=first["cursor"])]
+    assert parsed(records_of(steps)) == orders[:59:-1]
+    assert sum(column(column(steps, "coverage"), "deleted")) == 60
+
+
+def test_matches_that_grow_in_json_are_spread_over_steps(api, topic):
+    records = [{"key": str(number), "value": "\x01" * 200_000} for number in range(8)]
+    send(producer(api.broker), api.create(topic), records)
+    steps = list(api.steps("POST", f"/topics/{topic}/search", order="newest"))
+    assert len(steps) > 1 and column(records_of(steps), "key") == list("76543210")
+
+
+def test_binary_numbers_and_uuids_are_shown_found_and_written_again(api, broker, topic):
+    identifier = uuid.UUID(int=0x0123_4567_89AB_CDEF << 64 | 7)
+    stored = [
+        (IntegerSerializer()(-7), DoubleSerializer()(2.5)),
+        (IntegerSerializer()(42), DoubleSerializer()(float("-inf"))),
+        (identifier.bytes, struct.pack(">q", 2**53 + 1)),
+    ]
+    send(producer(broker), api.create(topic), [{"key": key, "value": value} for key, value in stored])
+    numbers = {"keyFormat": "int", "valueFormat": "double"}
+    assert column(api.read(topic, **numbers)[:2], "key", "value") == [(-7, 2.5), (42, "-Infinity")]
+    assert column(api.search(topic, filter="key < 0 && value == 2.5", **numbers), "offset") == [0]
+    assert column(api.search(topic, key="42", **numbers), "offset") == [1]
+    assert values(api.search(topic, key=str(identifier), keyFormat="uuid", valueFormat="long")) == [2**53 + 1]
+    assert martlet("get", topic, "42", "--key-format", "int", "--value-format", "double", broker=broker).stdout == (
+        '"-Infinity"\n'
+    )
+
+    for key_format, value_format in ("int", "double"), ("uuid", "long"):
+        lines = consume(broker, topic, "--json", "--key-format", key_format, "--value-format", value_format).stdout
+        copy = api.create(f"{topic}.{key_format}")
+        martlet("produce", copy, "--json", input=lines, broker=broker, status=0)
+        assert column(http_api.consume(broker, copy), "key", "value") == stored
+    assert "does not fit" in problem(api.produce, topic, {"value": 70_000, "valueFormat": "short"})["detail"]
