@@ -1,4 +1,4 @@
-"""The filters of docs/FILTERS.md in the commands and the HTTP API, searches from the newest record, and binary numbers."""
+"""The filters of docs/FILTERS.md in the commands and the HTTP API, newest-first searches, and binary numbers."""
 
 import json
 import random
