@@ -172,6 +172,16 @@ groups:
         for: 15m
         labels: {severity: page}
         annotations: {summary: 'dead records block their keys: see martlet group describe'}
+      - alert: JobsNearRetention
+        expr: 'max by (consumergroup, topic) (kafka_consumergroup_lag_seconds) / max by (consumergroup, topic) (martlet_sharegroup_retention_seconds) > 0.5'
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: 'the oldest unfinished job is half as old as retention.ms: add workers, or raise the limit'}
+      - alert: JobsNearSizeLimit
+        expr: 'max by (consumergroup, topic) (kafka_consumergroup_lag * on (topic, partition) group_left () max by (topic, partition) (kafka_log_log_size / (kafka_log_log_logendoffset - kafka_log_log_logstartoffset > 0))) / max by (consumergroup, topic) (martlet_sharegroup_retention_bytes) > 0.5'
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: 'unfinished jobs take half of retention.bytes: add workers, or raise the limit'}
       - alert: JobsDeleted
         expr: 'increase(martlet_share_deleted_records_total[15m]) > 0'
         for: 1m

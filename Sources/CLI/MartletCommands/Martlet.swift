@@ -33,6 +33,7 @@ struct Martlet: ParsableCommand {
             subcommands: [
                 ServerCommand.self, TopicCommand.self, ConfigCommand.self, ProduceCommand.self, ConsumeCommand.self,
                 GetCommand.self, ReplayCommand.self, TopCommand.self,
+                QueueCommand.self,
                 GroupCommand.self, TxnCommand.self, SchemaCommand.self, ClusterCommand.self, MirrorsCommand.self,
                 ImportCommand.self, QuotaCommand.self,
                 UserCommand.self, AclCommand.self, ProfileCommand.self,

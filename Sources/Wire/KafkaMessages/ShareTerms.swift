@@ -45,6 +45,24 @@ public enum DeadRecordAction: Int8, Sendable {
 /// The longest delay that a worker may give a release, in milliseconds. Only Martlet knows such releases.
 public let maximumReleaseDelayMs: Int32 = 24 * 3_600_000
 
+/// Martlet's own: a worker's words for why a job has failed. They become the message of its dead letter.
+public enum FailureReason {
+    /// The size of the longest reason, in bytes of UTF-8.
+    public static let maximumBytes = 256
+
+    /// Returns as many whole Unicode scalars from the start of the text as fit into `maximumBytes`.
+    public static func shortened(_ text: String) -> String {
+        var kept = String.UnicodeScalarView()
+        var size = 0
+        for scalar in text.unicodeScalars {
+            size += UTF8.width(scalar)
+            guard size <= maximumBytes else { break }
+            kept.append(scalar)
+        }
+        return String(kept)
+    }
+}
+
 /// Martlet's own: the state of the record for which the other records of its key wait.
 public enum BlockedKeyReason: Int8, Sendable {
     case dead

@@ -685,6 +685,42 @@ def test_a_queue_is_shown_and_redriven(console, site, name, both_ways):
     assert [record["key"] for record in site.contents(name)[10:]] == ["k1", "k0", "k2"]
 
 
+def test_a_queue_is_created_and_one_reason_is_retried(console, site, name, both_ways):
+    def take(count, *options):
+        return site.call("consume", name, "--share", "--group", name, "--count", str(count), *options)
+
+    console.open("groups")
+    console.begin("Create queue", {"Name": name, "Keep jobs for": "3d"})
+    console.confirm("Create")
+    site.produce(name, orders(5))
+    console.open("groups", name)
+    console.inspect("retention.ms may delete it at any moment")  # The orders are of 2020.
+    for reason in ("timeout after 3 s", MARKUP, "timeout after 12.5 s", "no such user", "no such user"):
+        take(1, "--acknowledge", "reject", "--reason", reason)
+    expect(console.stat("Dead")).to_have_text("5")
+
+    console.follow("Show dead letters")
+    console.inspect("timeout after # s", MARKUP)
+    reasons = console.main.get_by_role("group", name="reasons").locator("tbody tr")
+    reasons.filter(has_text="timeout after # s").get_by_role("button", name="Retry these").click()
+    console.shows("2 records will be sent back")
+    console.confirm("Retry")
+    expect(reasons.filter(has_text="retried")).to_have_text([re.compile("timeout after # s.*all retried")])
+
+    console.main.get_by_label(f"Tick dlq.{name}-0@4").check()
+    console.click("Retry ticked letters")
+    console.shows("1 record will be sent back")
+    console.confirm("Retry")
+    expect(reasons.filter(has_text="no such user")).to_contain_text("1 retried")
+    assert [record["key"] for record in site.contents(name)[5:]] == ["k0", "k2", "k4"]
+
+    console.follow("no such user")
+    console.main.get_by_label("Hide retried").click()
+    expect(console.main.get_by_role("group", name="dead letters").locator("tbody tr")).to_have_count(1)
+    console.follow(f"{name}-0@3")
+    console.shows(f"Record of {name}", "k3")
+
+
 def test_scheduled_records_and_blocked_keys_are_shown(console, site, name, both_ways):
     site.create(name, [])
     settings = ["martlet.share.order=key", "martlet.share.order.on.dead=block", "martlet.share.delay.max.ms=86400000"]

@@ -21,6 +21,14 @@ UNCOMMITTED = f"martlet_consumergroup_uncommitted_records{{{PARTITION}}}"
 END = 'kafka_log_log_logendoffset{topic="orders",partition="0"}'
 HELD = 'martlet_last_stable_offset_held_seconds{topic="orders"}'
 PENDING, DEAD = (f"martlet_sharegroup_{name}{{{GROUP}}}" for name in ("pending_dead_letters", "dead_records_total"))
+RETENTION = f'martlet_sharegroup_retention_seconds{{{GROUP},topic="orders"}}'
+SIZE_LIMIT = {
+    f'martlet_sharegroup_retention_bytes{{{GROUP},topic="orders"}}': "10000x20",
+    'kafka_log_log_size{topic="orders",partition="0"}': "9000x20",
+    'kafka_log_log_logstartoffset{topic="orders",partition="0"}': "100x20",
+    END: "1000x20",
+}
+QUEUE = {"consumergroup": "billing", "topic": "orders"}
 DIRECTORY = 'logDirectory="/data"'
 SIZE, USABLE = (f"martlet_log_directory_{kind}_bytes{{{DIRECTORY}}}" for kind in ("size", "usable"))
 CORRUPT = f"martlet_log_corrupt_partitions{{{DIRECTORY}}}"
@@ -86,6 +94,10 @@ STORIES = {
     "a job is given up": ("JobsFail", {DEAD: "7x10 8x20"}, 15, {"consumergroup": "billing"}),
     "a log loses jobs": ("ShareGroupRewound", {"martlet_sharegroup_rewound_records_total": "0x10 50x20"}, 15, {}),
     "a dead job blocks its key": ("KeysBlocked", {"martlet_sharegroup_blocking_records": "0x5 1x25"}, 25, {}),
+    "a job nears the retention": ("JobsNearRetention", {SECONDS: "1800+60x20", RETENTION: "3600x20"}, 10, QUEUE),
+    "a job is far from the retention": ("JobsNearRetention", {SECONDS: "0+60x20", RETENTION: "3600x20"}, 10, None),
+    "jobs near the size limit": ("JobsNearSizeLimit", SIZE_LIMIT | {PARTITION_LAG: "600x20"}, 10, QUEUE),
+    "finished jobs fill the size limit": ("JobsNearSizeLimit", SIZE_LIMIT | {PARTITION_LAG: "100x20"}, 10, None),
     "retention takes jobs": ("JobsDeleted", {"martlet_share_deleted_records_total": "0x10 90x20"}, 15, {}),
     # 400 GB of 1,000, and 2 GB less each minute: 200 minutes.
     "a disk is full in three hours": (

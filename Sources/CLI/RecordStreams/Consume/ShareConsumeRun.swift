@@ -10,16 +10,18 @@ package final class ShareConsumeRun: ShareConsumerDelegate {
     private let session: ClusterSession
     private let consumer: ShareConsumer
     private let type: AcknowledgeType
+    private let reason: String?
     private let limit: Int
     private var output: RecordOutput
     private var unwritten: [ShareReceipt] = []
     private var hasEnded = false
 
     package init(
-        session: ClusterSession, group: String, topics: [String], type: AcknowledgeType, limit: Int?,
+        session: ClusterSession, group: String, topics: [String], type: AcknowledgeType, reason: String?, limit: Int?,
         output: RecordOutput
     ) {
         (self.session, self.type, self.limit, self.output) = (session, type, limit ?? .max, output)
+        self.reason = reason
         consumer = ShareConsumer(client: session.client, group: group, topics: topics)
     }
 
@@ -37,7 +39,7 @@ package final class ShareConsumeRun: ShareConsumerDelegate {
 
     package func shareConsumer(_ consumer: ShareConsumer, finished partition: TopicPartition) {
         guard !hasEnded, output.flush() else { return end(.success) }
-        for receipt in exchange(&unwritten, with: []) { consumer.acknowledge(receipt, as: type) }
+        for receipt in exchange(&unwritten, with: []) { consumer.acknowledge(receipt, as: type, reason: reason) }
         if output.count < limit { askForMore() } else { end(.success) }
     }
 

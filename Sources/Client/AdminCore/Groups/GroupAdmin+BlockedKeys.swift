@@ -96,24 +96,28 @@ extension GroupAdmin {
             completion(shares)
         }
         for (index, place) in wanted.enumerated() {
-            readKey(at: place.blocked.offset, of: place.partition) { keys.put($0, at: index) }
+            let offset = place.blocked.offset
+            readKeys(at: offset..<offset + 1, of: place.partition) { keys.put($0[offset], at: index) }
         }
     }
 
-    private func readKey(at offset: Int64, of partition: TopicPartition, completion: @escaping ([UInt8]?) -> Void) {
-        var key: [UInt8]?
+    /// Reads the first bytes of the keys of some records, by offset. It leaves out what it cannot read.
+    func readKeys(
+        at offsets: Range<Int64>, of partition: TopicPartition, completion: @escaping ([Int64: [UInt8]]) -> Void
+    ) {
+        var keys: [Int64: [UInt8]] = [:]
         // Its own completion keeps the reader alive.
         var reader: RangeReader?
         let timer = client.loop.schedule(after: client.configuration.callTimeout) { reader?.stop() }
         reader = RangeReader(
-            [partition: offset..<offset + 1], client: client, isolationLevel: .readUncommitted, fetchBytes: 16 << 10
+            [partition: offsets], client: client, isolationLevel: .readUncommitted, fetchBytes: 16 << 10
         ) { record, _ in
-            key = record.key.map { Array($0.prefix(Self.maximumKeyBytes)) }
+            keys[record.offset] = record.key.map { Array($0.prefix(Self.maximumKeyBytes)) }
             return true
         } completion: { _ in
             client.loop.cancel(timer)
             reader = nil
-            completion(key)
+            completion(keys)
         }
     }
 }

@@ -9,6 +9,10 @@ package struct ShareProgress: Equatable, Sendable {
     package struct Lock: Equatable, Sendable {
         package let member: String
         package let offsets: ClosedRange<Int64>
+        /// 1 for the first delivery; nil if the leader is of an earlier build.
+        package let attempt: Int?
+        /// Until the lock ends; nil if the leader is of an earlier build.
+        package let remainingMs: Int64?
     }
 
     /// A key whose records wait for one of them, in a group with an order.
@@ -52,6 +56,8 @@ package struct ShareProgress: Equatable, Sendable {
         /// Why a group with an order or with delays cannot go on.
         package let deliveryProblem: String?
         package var deferral: Deferral?
+        /// Some of the records in `locks`. `GroupAdmin.report` adds them.
+        package var jobs: [Job] = []
 
         package var inFlight: Int64 { locks.sum { $0.offsets.upperBound &- $0.offsets.lowerBound &+ 1 } }
     }
@@ -61,6 +67,11 @@ package struct ShareProgress: Equatable, Sendable {
     /// All unfinished records, apart from scheduled ones; nil if that is not known.
     let lag: Int64?
     package var details: Details?
+    /// Why retention may soon delete unfinished records. `GroupAdmin.addRetentionWarnings` sets it.
+    package var retentionWarning: String?
+
+    /// Whether any record is known to wait for a worker, for its time, or behind a dead record.
+    package var hasUnfinishedRecords: Bool { (lag ?? 0) > 0 || details?.deferral != nil }
 
     /// The records that were never delivered.
     package var waiting: Int64? {
@@ -86,6 +97,7 @@ extension ShareProgress: JSONRepresentable {
             "scheduled": .integer(deferral?.scheduled ?? 0), "nextDueTime": .nullable(deferral?.nextDueTime),
             "blockedKeyCount": .integer(deferral?.blockedKeyCount ?? 0),
             "blockedKeys": .array(deferral?.blockedKeys.map(\.json) ?? []),
+            "jobs": .array(details?.jobs.map(\.json) ?? []), "retentionWarning": .nullable(retentionWarning),
         ])
     }
 }
@@ -186,9 +198,7 @@ extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGro
             for row in topic.partitions where row.errorCode == .none && row.startOffset >= 0 {
                 let details = row.details.map {
                     ShareProgress.Details(
-                        locks: $0.holders.map {
-                            .init(member: $0.memberId, offsets: $0.firstOffset...max($0.firstOffset, $0.lastOffset))
-                        },
+                        locks: $0.holders.map(ShareProgress.Lock.init),
                         retrying: $0.retryCount, dying: $0.archivingCount, dead: $0.deadCount,
                         problem: $0.deadLetterProblem, rewound: $0.rewoundCount, deleted: $0.deletedCount,
                         deliveryProblem: $0.deliveryProblem, deferral: $0.deferral.map(ShareProgress.Deferral.init))
@@ -198,6 +208,15 @@ extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGro
             }
         }
         return found
+    }
+}
+
+extension ShareProgress.Lock {
+    fileprivate init(_ holder: DescribeShareGroupOffsetsResponse.Holder) {
+        member = holder.memberId
+        offsets = holder.firstOffset...max(holder.firstOffset, holder.lastOffset)
+        attempt = holder.deliveryCount > 0 ? Int(holder.deliveryCount) : nil
+        remainingMs = holder.remainingMs < 0 ? nil : holder.remainingMs
     }
 }
 

@@ -127,7 +127,7 @@ extension GroupAdmin {
             guard description.kind != .share else {
                 let found = orFail(completion) { (shares: [TopicPartition: ShareProgress]) in
                     let starts = shares.mapValues { GroupOffset(offset: $0.start) }
-                    readBlockedKeys(in: shares) { shares in
+                    addDetails(to: shares) { shares in
                         measure(description, starts, shares) { completion(.success($0)) }
                     }
                 }
@@ -137,6 +137,15 @@ extension GroupAdmin {
                 of: group, completion: orFail(completion) { measure(description, $0) { completion(.success($0)) } })
         }
         describe(group, completion: described)
+    }
+
+    /// Adds what has to be read from the topics of a share group.
+    private func addDetails(
+        to shares: [TopicPartition: ShareProgress], completion: @escaping ([TopicPartition: ShareProgress]) -> Void
+    ) {
+        readBlockedKeys(in: shares) { shares in
+            readJobsInFlight(in: shares) { addRetentionWarnings(to: $0, completion: completion) }
+        }
     }
 
     private func measure(

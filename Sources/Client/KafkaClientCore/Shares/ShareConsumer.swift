@@ -53,8 +53,11 @@ package final class ShareConsumer {
     }
 
     /// It is sent as soon as the broker's connection is free. Once a record is accepted, released or rejected, further calls do nothing.
-    package func acknowledge(_ receipt: ShareReceipt, as type: AcknowledgeType) {
-        if sessions[receipt.node]?.add(type, receipt) != true { lost(.lockLost(receipt.partition.description)) }
+    ///
+    /// - Parameter reason: the message of the dead letter, if a release or a rejection leads to one. Kafka ignores it.
+    package func acknowledge(_ receipt: ShareReceipt, as type: AcknowledgeType, reason: String? = nil) {
+        let isOfOpenSession = sessions[receipt.node]?.add(type, receipt, reason: reason) == true
+        if !isOfOpenSession { lost(.lockLost(receipt.partition.description)) }
         scheduleStep()
     }
 

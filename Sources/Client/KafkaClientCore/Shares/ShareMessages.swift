@@ -8,15 +8,42 @@ package enum ShareAcknowledgement: Equatable {
     case standard(AcknowledgeType)
     /// Gives back a record that no application has got. Martlet does not count its delivery. Kafka sees a release.
     case withdrawal
-    /// A release whose pause, in milliseconds, replaces the group's backoff.
-    case delayedRelease(milliseconds: Int32)
+    /// A release with a pause that replaces the group's backoff, or with a reason in case this was the last delivery.
+    case release(delayMs: Int32?, reason: String?)
+    /// A rejection with a reason for the dead letter.
+    case rejection(reason: String)
     /// An operator's action, which needs no lock.
     case resolution(DeadRecordAction)
+
+    /// Makes a worker's acknowledgement.
+    ///
+    /// - Parameters:
+    ///   - delayMs: counts only for a release.
+    ///   - reason: counts only for a release or a rejection.
+    package init(_ type: AcknowledgeType, delayMs: Int32? = nil, reason: String?) {
+        let reason = reason.map(FailureReason.shortened)
+        if type == .reject, let reason {
+            self = .rejection(reason: reason)
+        } else if type == .release, delayMs != nil || reason != nil {
+            self = .release(delayMs: delayMs, reason: reason)
+        } else {
+            self = .standard(type)
+        }
+    }
+
+    fileprivate var reason: String? {
+        switch self {
+        case .release(_, let reason): reason
+        case .rejection(let reason): reason
+        case .standard, .withdrawal, .resolution: nil
+        }
+    }
 
     fileprivate var typeNumber: Int8 {
         switch self {
         case .standard(let type): type.rawValue
-        case .withdrawal, .delayedRelease: AcknowledgeType.release.rawValue
+        case .withdrawal, .release: AcknowledgeType.release.rawValue
+        case .rejection: AcknowledgeType.reject.rawValue
         case .resolution(let action): action.rawValue
         }
     }
@@ -31,8 +58,8 @@ struct Acknowledgements {
 
     private var byOffset: [PartitionKey: [Int64: Batch]] = [:]
     private(set) var hasRenewal = false
-    /// Only ShareAcknowledge can express a withdrawal.
-    private(set) var hasWithdrawal = false
+    /// Whether one has a field that only ShareAcknowledge can express: it is a withdrawal, or has a reason.
+    private(set) var hasOwnFields = false
 
     var isEmpty: Bool { byOffset.isEmpty }
     var partitions: some Sequence<PartitionKey> { byOffset.keys }
@@ -40,7 +67,7 @@ struct Acknowledgements {
     mutating func add(_ acknowledgement: ShareAcknowledgement, _ offsets: ClosedRange<Int64>, in key: PartitionKey) {
         byOffset[key, default: [:]][offsets.lowerBound] = Batch(offsets: offsets, acknowledgement: acknowledgement)
         if acknowledgement == .standard(.renew) { hasRenewal = true }
-        if acknowledgement == .withdrawal { hasWithdrawal = true }
+        if acknowledgement == .withdrawal || acknowledgement.reason != nil { hasOwnFields = true }
     }
 
     mutating func add(_ type: AcknowledgeType, _ offsets: ClosedRange<Int64>, in key: PartitionKey) {
@@ -129,7 +156,8 @@ extension ShareAcknowledgeRequest {
                     batch.lastOffset = fields.offsets.upperBound
                     batch.acknowledgeTypes = [fields.acknowledgement.typeNumber]
                     batch.isUndelivered = fields.acknowledgement == .withdrawal
-                    if case .delayedRelease(let delay) = fields.acknowledgement { batch.releaseDelayMs = delay }
+                    if case .release(let delay?, _) = fields.acknowledgement { batch.releaseDelayMs = delay }
+                    batch.failureReason = fields.acknowledgement.reason
                     row.acknowledgementBatches.append(batch)
                 }
                 topic.partitions.append(row)

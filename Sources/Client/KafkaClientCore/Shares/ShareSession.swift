@@ -22,12 +22,12 @@ final class ShareSession {
     init(node: Int32, backoff: Backoff) { (self.node, self.backoff) = (node, backoff) }
 
     /// - Returns: false if the record is of an earlier session.
-    func add(_ type: AcknowledgeType, _ receipt: ShareReceipt) -> Bool {
+    func add(_ type: AcknowledgeType, _ receipt: ShareReceipt, reason: String?) -> Bool {
         let key = PartitionKey(topicID: receipt.topicID, partition: receipt.partition.partition)
         guard receipt.session == number else { return false }
         guard held[key]?.contains(receipt.offset) == true else { return true }
         if type != .renew { held[key]?.remove(receipt.offset) }
-        unsent.add(type, receipt.offset...receipt.offset, in: key)
+        unsent.add(ShareAcknowledgement(type, reason: reason), receipt.offset...receipt.offset, in: key)
         return true
     }
 
@@ -56,7 +56,7 @@ final class ShareSession {
         guard onClose != nil || !wanted.isEmpty || !unsent.isEmpty else { return }
         (isBusy, sent, waiters) = (true, exchange(&unsent, with: Acknowledgements()), ([], waiters.unsent))
         // The response to a fetch may wait for records.
-        if wanted.isEmpty || sent.hasRenewal || sent.hasWithdrawal || !waiters.sent.isEmpty {
+        if wanted.isEmpty || sent.hasRenewal || sent.hasOwnFields || !waiters.sent.isEmpty {
             acknowledge(consumer)
         } else {
             fetch(wanted, consumer)

@@ -18,14 +18,19 @@ public struct KafkaShareConsumer: Sendable {
         /// The work is done.
         public func accept() { acknowledge(.accept) }
         /// It is delivered again, perhaps to another member, up to the group's limit.
-        public func release() { acknowledge(.release) }
+        ///
+        /// - Parameter reason: with Martlet, the message of the dead letter if this was the last delivery. Its first 256
+        ///   bytes are kept.
+        public func release(reason: String? = nil) { acknowledge(.release, reason: reason) }
         /// It is not delivered again, and gets a dead letter if the group has a topic for those.
-        public func reject() { acknowledge(.reject) }
+        ///
+        /// - Parameter reason: with Martlet, the message of the dead letter. Its first 256 bytes are kept.
+        public func reject(reason: String? = nil) { acknowledge(.reject, reason: reason) }
         /// The lock starts anew (KIP-1222).
         public func renew() { acknowledge(.renew) }
 
-        private func acknowledge(_ type: AcknowledgeType) {
-            driver.post { [receipt] in $0.consumer.acknowledge(receipt, as: type) }
+        private func acknowledge(_ type: AcknowledgeType, reason: String? = nil) {
+            driver.post { [receipt] in $0.consumer.acknowledge(receipt, as: type, reason: reason) }
         }
     }
 

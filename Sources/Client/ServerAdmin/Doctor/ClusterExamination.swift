@@ -10,6 +10,10 @@ import MartletRuntime
 /// Collects the facts about a cluster for a diagnosis, with one request after another. Facts whose request fails stay
 /// unknown.
 package final class ClusterExamination {
+    private typealias QueueProgress = (group: String, shares: [TopicPartition: ShareProgress])
+
+    private static let concurrentQueues = 8
+
     private let client: Client
     private let loop: any ClientLoop
     private let configuration: ClientConfiguration
@@ -82,7 +86,9 @@ package final class ClusterExamination {
     private func queryQueues() {
         client.admin.groups.listAvailable { result in
             let groups = (try? result.get().items) ?? []
+            var queues: [QueueProgress] = []
             self.client.admin.groups.fetchShares(of: groups, includesDetails: true) { index, progress in
+                queues.append((groups[index].name, progress))
                 self.facts.stalledQueues.append(ClusterFacts.StalledQueue(group: groups[index].name, progress))
                 let details = progress.sorted { $0.key < $1.key }.compactMap(\.value.details)
                 let blocked = details.filter { $0.problem != nil && $0.dying > 0 }
@@ -91,7 +97,22 @@ package final class ClusterExamination {
                     ClusterFacts.BlockedQueue(
                         group: groups[index].name, pendingCount: blocked.sum(\.dying), problem: problem))
             } completion: { _ in
-                self.queryBackup()
+                self.queryRetention(of: queues)
+            }
+        }
+    }
+
+    /// Reads the oldest unfinished jobs of each share group, a few groups at a time.
+    private func queryRetention(of queues: [QueueProgress]) {
+        let batch = queues.suffix(Self.concurrentQueues)
+        guard !batch.isEmpty else { return queryBackup() }
+        let measured = ResultCollector<ClusterFacts.QueueRetention>(count: batch.count) { retentions in
+            self.facts.queueRetentions += retentions
+            self.queryRetention(of: queues.dropLast(batch.count))
+        }
+        for (index, queue) in batch.enumerated() {
+            client.admin.groups.addRetentionWarnings(to: queue.shares) { shares in
+                measured.put(ClusterFacts.QueueRetention(group: queue.group, shares), at: index)
             }
         }
     }

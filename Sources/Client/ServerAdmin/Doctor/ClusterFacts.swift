@@ -91,6 +91,7 @@ package struct ClusterFacts: Sendable {
     var partitions = Partitions()
     var blockedQueues: [BlockedQueue] = []
     var stalledQueues: [StalledQueue] = []
+    var queueRetentions: [QueueRetention] = []
     /// nil for brokers that are not Martlet's, or a user who may not describe the cluster.
     var backup: ManageBackupResponse?
     /// nil in the same cases.

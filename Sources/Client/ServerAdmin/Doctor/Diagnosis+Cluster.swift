@@ -50,6 +50,7 @@ extension Diagnosis {
         examine(cluster.partitions)
         for queue in cluster.blockedQueues.sorted(by: { $0.group < $1.group }) { examine(queue) }
         for queue in cluster.stalledQueues.sorted(by: { $0.group < $1.group }) { examine(queue) }
+        for queue in cluster.queueRetentions.sorted(by: { $0.group < $1.group }) { examineRetention(of: queue) }
         if let skew = cluster.skew { examine(skew) }
     }
 

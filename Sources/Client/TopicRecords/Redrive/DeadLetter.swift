@@ -32,6 +32,10 @@ struct DeadLetter {
     var state = State.needsOriginal
     /// When the letter was written, in milliseconds since 1970.
     let timestamp: Int64
+    /// Why the record has died; empty if the letter does not say.
+    let message: String
+    /// How often the record was delivered.
+    let attempts: Int?
     /// The timestamp of its record, once that has been read from its topic.
     private(set) var originalTimestamp: Int64?
     /// The letter's copy, while the original has to be compared with it.
@@ -58,6 +62,8 @@ struct DeadLetter {
         self.sourceOffset = sourceOffset
         offset = letter.offset
         timestamp = letter.timestamp
+        message = FailureReason.shortened(facts[.message] ?? "")
+        attempts = facts[.deliveryCount].flatMap { Int($0) }
         source = TopicPartition(topic: topic, partition: sourcePartition)
         identity = facts[.topicID]?.split(separator: "/") ?? []
         let hasContent = letter.key != nil || letter.value != nil || letter.headers.count > facts.count
@@ -66,6 +72,8 @@ struct DeadLetter {
 
     /// The record's place, like `topic-0@17`.
     var name: String { "\(source)@\(sourceOffset)" }
+
+    var reason: DeadLetterReason { DeadLetterReason(message: message) }
 
     /// What is to be sent; nil unless the letter is ready.
     var record: ProducerRecord? {

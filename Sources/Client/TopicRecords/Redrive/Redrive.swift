@@ -54,27 +54,25 @@ package final class Redrive {
     /// It begins at the start of each log, since only a record itself shows whether its offset was given out again.
     package private(set) var rest: RecordSelection
     private let client: Client
-    private let group: RedrivenGroup
+    private let source: DeadLetterSource
     private let options: RedriveOptions
-    /// The offsets of the dead-letter topic when the redrive was opened.
-    private let logs: OffsetRanges
     /// The progress after the last step. Only a dry run continues from it.
     private var offsets: [TopicPartition: GroupOffset]
 
-    private init(
-        group: RedrivenGroup, letters: RecordSelection, offsets: [TopicPartition: GroupOffset], options: RedriveOptions,
-        client: Client
-    ) {
-        self.group = group
-        self.offsets = offsets
+    private init(source: DeadLetterSource, options: RedriveOptions, client: Client) {
+        self.source = source
+        offsets = source.offsets
         var options = options
-        if group.blockingOffsets != nil { options.isInPlace = true }
+        if source.group.blockingOffsets != nil { options.isInPlace = true }
         self.options = options
         self.client = client
-        logs = letters.ranges
-        rest = letters
-        rest.ranges = letters.ranges.filter { !$0.value.isEmpty }
+        rest = source.letters
+        rest.ranges = source.letters.ranges.filter { !$0.value.isEmpty }
     }
+
+    private var group: RedrivenGroup { source.group }
+    /// The offsets of the dead-letter topic when the redrive was opened.
+    private var logs: OffsetRanges { source.letters.ranges }
 
     package var isInPlace: Bool { options.isInPlace }
 
@@ -90,61 +88,16 @@ package final class Redrive {
     package static func open(
         _ name: String, _ options: RedriveOptions, client: Client, completion: @escaping AdminCompletion<Redrive>
     ) {
-        let described = orFail(completion) { (group: RedrivenGroup) in
-            let selected = orFail(completion) { (letters: RecordSelection) in
-                if let partition = letters.unavailable.first {
-                    let message = "\(letters.topic)-\(partition) has no leader"
-                    return completion(.failure(ClientError(.leaderUnavailable, message)))
-                }
-                client.committedOffsets(of: group.progressGroup) { result in
-                    completion(
-                        result.map {
-                            Redrive(group: group, letters: letters, offsets: $0, options: options, client: client)
-                        })
-                }
-            }
-            RecordSelection.resolve(
-                PartitionSelection(topic: group.deadLetterTopic, partitions: nil), isolationLevel: .readUncommitted,
-                client: client, completion: selected)
+        DeadLetterSource.find(ofGroup: name, client: client) { result in
+            completion(result.map { Redrive(source: $0, options: options, client: client) })
         }
-        describe(name, client: client, completion: described)
-    }
-
-    private static func describe(_ name: String, client: Client, completion: @escaping AdminCompletion<RedrivenGroup>) {
-        let configured = orFail(completion) { (settings: [DescribedSetting]) in
-            func setting(_ key: String) -> String { settings.first { $0.name == key }?.value?.trimmed ?? "" }
-            let topicKey = "errors.deadletterqueue.topic.name"
-            let topic = setting(topicKey)
-            guard !topic.isEmpty else {
-                let message = "group \(name) has no dead-letter topic: \(topicKey) is not set"
-                return completion(.failure(ClientError(.broker(.invalidConfig), message)))
-            }
-            let copiesRecords = setting("errors.deadletterqueue.copy.record.enable").lowercased() == "true"
-            let blocksKeys =
-                setting("martlet.share.order") == "key" && setting("martlet.share.order.on.dead") == "block"
-            let fixedDelayMs = Int64(setting("martlet.share.delay.ms")) ?? 0
-            let longestDelayMs = Int64(setting("martlet.share.delay.max.ms")) ?? 0
-            let described = orFail(completion) { (shares: [TopicPartition: ShareProgress]) in
-                let group = RedrivenGroup(
-                    name: name, deadLetterTopic: topic, copiesRecords: copiesRecords, fixedDelayMs: fixedDelayMs,
-                    allowsDelayHeaders: longestDelayMs > 0, topics: Set(shares.keys.map(\.topic)),
-                    blockingOffsets: blocksKeys ? shares.mapValues(\.blockingOffsets) : nil)
-                completion(.success(group))
-            }
-            client.admin.groups.progress(ofShareGroup: name, completion: described)
-        }
-        client.admin.settings.describe(of: [.group(name)]) { configured($0[0]) }
     }
 
     /// Continues with the `rest` of an earlier instance.
     ///
     /// - Throws: UNKNOWN_TOPIC_ID if the dead-letter topic is another one now.
     package func resume(at earlier: RecordSelection) throws(ClientError) {
-        guard earlier.topicID == rest.topicID else { throw .topicDeleted(rest.topic) }
-        for (partition, log) in logs {
-            let range = earlier.ranges[partition]?.clamped(to: log)
-            rest.ranges[partition] = range?.isEmpty == false ? range : nil
-        }
+        rest = try source.remainder(of: earlier)
     }
 
     /// What the user has to confirm if stored progress is ignored; nil if none is.
@@ -251,12 +204,5 @@ extension Redrive.Tally {
     /// An error that is in doubt is never replaced by one that is not.
     fileprivate mutating func fail(with error: ClientError) {
         if failure == nil || error.isInDoubt { failure = error }
-    }
-}
-
-extension ShareProgress {
-    fileprivate var blockingOffsets: Set<Int64> {
-        let blockedKeys = details?.deferral?.blockedKeys ?? []
-        return Set(blockedKeys.filter { $0.reason == .dead }.map(\.offset))
     }
 }

@@ -10,6 +10,10 @@ package struct RedriveOptions {
     package var times = Int64.min..<Int64.max
     /// Only the letters of these records; of all, if it is empty.
     package var records: [RecordRange] = []
+    /// Only the letters at these places of the dead-letter topic; all, if it is empty.
+    package var letters: [RecordRange] = []
+    /// Only the letters with this reason.
+    package var reason: DeadLetterReason?
     /// Whether the group gets the originals again, instead of copies at the end of their topics. It is always so for a
     /// group whose dead records block their keys.
     package var isInPlace = false
@@ -22,11 +26,15 @@ package struct RedriveOptions {
 
     package init() {}
 
-    /// Whether the letter has one of the chosen times and records.
+    /// Whether the letter has one of the chosen times, records and places, and the chosen reason.
     func selects(_ letter: DeadLetter) -> Bool {
-        guard times.contains(letter.timestamp) else { return false }
-        return records.isEmpty
-            || records.contains { $0.partition == letter.source && $0.offsets ~= letter.sourceOffset }
+        func allow(_ ranges: [RecordRange], offset: Int64, of partition: TopicPartition) -> Bool {
+            ranges.isEmpty || ranges.contains { $0.partition == partition && $0.offsets ~= offset }
+        }
+        return times.contains(letter.timestamp)
+            && allow(records, offset: letter.sourceOffset, of: letter.source)
+            && allow(letters, offset: letter.offset, of: letter.partition)
+            && (reason == nil || reason == letter.reason)
     }
 }
 

@@ -84,6 +84,9 @@ static const unsigned char pages_access_js[] = {
 static const unsigned char pages_clients_js[] = {
 #embed "web/pages/clients.js"
 };
+static const unsigned char pages_dead_letters_js[] = {
+#embed "web/pages/dead-letters.js"
+};
 static const unsigned char pages_group_changes_js[] = {
 #embed "web/pages/group-changes.js"
 };
@@ -101,6 +104,9 @@ static const unsigned char pages_mirrors_js[] = {
 };
 static const unsigned char pages_overview_js[] = {
 #embed "web/pages/overview.js"
+};
+static const unsigned char pages_queue_changes_js[] = {
+#embed "web/pages/queue-changes.js"
 };
 static const unsigned char pages_queue_js[] = {
 #embed "web/pages/queue.js"
@@ -186,12 +192,14 @@ static const martlet_console_file files[] = {
     FILE_AT("/console/pages/access-changes.js", pages_access_changes_js),
     FILE_AT("/console/pages/access.js", pages_access_js),
     FILE_AT("/console/pages/clients.js", pages_clients_js),
+    FILE_AT("/console/pages/dead-letters.js", pages_dead_letters_js),
     FILE_AT("/console/pages/group-changes.js", pages_group_changes_js),
     FILE_AT("/console/pages/group.js", pages_group_js),
     FILE_AT("/console/pages/groups.js", pages_groups_js),
     FILE_AT("/console/pages/login.js", pages_login_js),
     FILE_AT("/console/pages/mirrors.js", pages_mirrors_js),
     FILE_AT("/console/pages/overview.js", pages_overview_js),
+    FILE_AT("/console/pages/queue-changes.js", pages_queue_changes_js),
     FILE_AT("/console/pages/queue.js", pages_queue_js),
     FILE_AT("/console/pages/schemas.js", pages_schemas_js),
     FILE_AT("/console/pages/settings.js", pages_settings_js),

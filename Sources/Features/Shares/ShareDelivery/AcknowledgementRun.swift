@@ -36,18 +36,24 @@ public struct AcknowledgementRun: Equatable, Sendable {
         let types: [Int8]
         let isUndelivered: Bool
         let releaseDelayMs: Int32
+        let failureReason: String?
 
         /// Makes an unchecked batch for the offsets from `first` through `last`.
         ///
         /// - Parameters:
         ///   - isUndelivered: whether the records that it releases have reached no application.
         ///   - releaseDelayMs: how long the records that it releases wait. A negative number leaves that to the group.
-        public init(first: Int64, last: Int64, types: [Int8], isUndelivered: Bool = false, releaseDelayMs: Int32 = -1) {
+        ///   - failureReason: why the records that it rejects or releases have failed. A long one is shortened.
+        public init(
+            first: Int64, last: Int64, types: [Int8], isUndelivered: Bool = false, releaseDelayMs: Int32 = -1,
+            failureReason: String? = nil
+        ) {
             self.first = first
             self.last = last
             self.types = types
             self.isUndelivered = isUndelivered
             self.releaseDelayMs = releaseDelayMs
+            self.failureReason = failureReason?.isEmpty == true ? nil : failureReason.map(FailureReason.shortened)
         }
 
         /// Returns nil for a type that does not exist.
@@ -66,6 +72,8 @@ public struct AcknowledgementRun: Equatable, Sendable {
 
     var offsets: Range<Int64>
     let action: Action
+    /// The message for the dead letters of the records that die of this acknowledgement.
+    var failureReason: String?
 
     /// The offsets that the run wants to be delivered again; empty for any other action.
     public var redeliveredOffsets: Range<Int64> { action.isRedelivery ? offsets : 0..<0 }
@@ -104,10 +112,12 @@ public struct AcknowledgementRun: Equatable, Sendable {
                         throw ShareError(.invalidRequest)
                     }
                 }
-                if let previous = runs.last, previous.action == action, previous.offsets.upperBound == offset {
+                if let previous = runs.last, previous.action == action, previous.offsets.upperBound == offset,
+                    previous.failureReason == batch.failureReason
+                {
                     runs[runs.count - 1].offsets = previous.offsets.lowerBound..<end
                 } else {
-                    runs.append(Self(offsets: offset..<end, action: action))
+                    runs.append(Self(offsets: offset..<end, action: action, failureReason: batch.failureReason))
                 }
             }
         }

@@ -45,7 +45,7 @@ public struct DeadLetters: Sendable {
     private static let largestCopy = 32 << 20
     /// An upper bound for the bytes that a batch of one letter has beside the copy and the names of the group and the
     /// topic.
-    private static let overhead = 400
+    private static let overhead = 400 + FailureReason.maximumBytes
 
     private let group: Name
     private let source: TopicPartition
@@ -100,7 +100,8 @@ public struct DeadLetters: Sendable {
         return [
             RecordHeader(.topic, source.topic), RecordHeader(.partition, source.partition),
             RecordHeader(.offset, offset), RecordHeader(.group, group),
-            RecordHeader(.deliveryCount, range.deliveries), RecordHeader(.message, reason.message),
+            RecordHeader(.deliveryCount, range.deliveries),
+            RecordHeader(.message, range.failureReason ?? reason.message),
         ]
     }
 

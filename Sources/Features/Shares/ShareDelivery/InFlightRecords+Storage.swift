@@ -7,6 +7,8 @@ extension InFlightRecords {
     /// read it, where it would otherwise take all deferred records for finished. As a varint it is -1, which no range
     /// begins with.
     private static let deferralMarker: UInt8 = 1
+    /// So many ranges are stored with their workers' reasons, which bounds the state while dead letters cannot be written.
+    private static let maximumStoredFailures = 100
 
     /// Loads a stored state. The time since it was written is deducted from its pauses.
     ///
@@ -32,6 +34,11 @@ extension InFlightRecords {
                 ranges.append(try InFlightRange(from: &cursor, within: limits, now: now, elapsed: elapsed))
             }
         }
+        for failure in value.failures where failure.firstOffset < nextOffset {
+            let found = indices(of: failure.firstOffset..<failure.firstOffset + 1)
+            guard let index = found.first, ranges[index].isArchiving else { continue }
+            ranges[index].failureReason = FailureReason.shortened(failure.reason)
+        }
     }
 
     /// Sets the offsets, counts, ranges and timestamp of a value.
@@ -43,11 +50,16 @@ extension InFlightRecords {
             schedule.write(to: &writer)
         }
         var previousEnd: Int64 = 0
+        value.failures = []
         for range in ranges {
             if range.isAcquired, PlantedBug.acquiredRecordsNotStored.isOn { continue }
             if range.isArchiving, PlantedBug.archivingRecordsNotStored.isOn { continue }
             range.write(to: &writer, after: previousEnd, now: now)
             previousEnd = range.offsets.upperBound
+            if let reason = range.failureReason, value.failures.count < Self.maximumStoredFailures {
+                let failure = SharePartitionValue.ShareFailure(firstOffset: range.offsets.lowerBound, reason: reason)
+                value.failures.append(failure)
+            }
         }
         value.ranges = writer.bytes
         value.writeTimestamp = wall

@@ -21,6 +21,8 @@ public struct InFlightRange: Equatable, Sendable {
     public internal(set) var state: State
     /// How many records were first acquired together with these; 0 until they are acquired.
     var firstPortion: Int64
+    /// Why a worker has given the records up, while they wait for their dead letters.
+    var failureReason: String?
 
     /// The member that has the lock, if the records are acquired.
     public var holder: Name? {
@@ -153,15 +155,24 @@ public struct InFlightRecords: Equatable, Sendable {
                 update(run.offsets) { _ in nil }
             case .release(let delayMs):
                 update(run.offsets) { Self.released($0, after: delayMs, now: now, rules: rules) }
+                keepFailureReason(of: run)
             case .withdraw:
                 withdraw(run.offsets, from: member, now: now)
             case .reject:
                 update(run.offsets) { _ in .archiving(.rejected) }
+                keepFailureReason(of: run)
             case .renew:
                 update(run.offsets) { _ in .acquired(by: member, until: now + rules.lockDuration) }
             case .resolve(.redeliver), .resolve(.unblock):
                 for offset in run.offsets.clamped(to: 0..<nextOffset) { redeliver(offset, now: now) }
             }
+        }
+    }
+
+    private mutating func keepFailureReason(of run: AcknowledgementRun) {
+        guard let reason = run.failureReason else { return }
+        for index in indices(of: run.offsets) where ranges[index].isArchiving {
+            ranges[index].failureReason = reason
         }
     }
 
@@ -362,6 +373,7 @@ public struct InFlightRecords: Equatable, Sendable {
             if let before = whole.clamped(to: 0..<offsets.lowerBound) { replacement.append(before) }
             if let state {
                 part.state = state
+                part.failureReason = nil
                 part.deliveries = Int16(clamping: Int(part.deliveries) + change)
                 if part.isAcquired, part.isUndelivered { part.firstPortion = part.offsets.length }
                 replacement.append(part)

@@ -23,6 +23,7 @@ package final class ShareGroupService: ShardService {
     /// The fetches of this shard's connections that a partition may wake, by their numbers.
     var operations: [UInt64: ShareOperation] = [:]
     private var lastFetchNumber: UInt64 = 0
+    private var deletionCheck = DeletionCheck()
 
     package static func makeShared(_: BrokerContext) -> ShareSessionCounts { ShareSessionCounts() }
 
@@ -32,7 +33,10 @@ package final class ShareGroupService: ShardService {
         host = ShareHost(ShareEnvironment(shard: shard, peers: peers))
         sessions = ShareSessions(counts: counts, environment: host.environment)
         shard.environment.closeObservers.append { [sessions] in sessions.connectionClosed($0) }
-        shard.loop.repeat(every: .seconds(10)) { [unowned self] in resumeIdleStates() }
+        shard.loop.repeat(every: .seconds(10)) { [unowned self] in
+            resumeIdleStates()
+            deletionCheck.runRound(over: storedStates, environment: environment)
+        }
     }
 
     package var apis: [ServedApi] {
@@ -112,7 +116,7 @@ package final class ShareGroupService: ShardService {
     }
 
     private func report() -> ShareReport {
-        ShareReport(storedStates, sessions: sessions.count, counts: environment.counts)
+        ShareReport(storedStates, topics: environment.topics, sessions: sessions.count, counts: environment.counts)
     }
 
     /// Has the leaders load the states that need attention although nobody fetches.

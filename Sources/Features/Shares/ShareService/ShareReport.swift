@@ -1,7 +1,10 @@
+import MartletBrokerCore
 import MartletBytes
+import MartletConfiguration
 import MartletGroupCoordinator
 import MartletKafkaMessages
 import MartletMetrics
+import MartletPartitions
 import MartletShareDelivery
 
 /// What the leaders of one shard have done since the start, in records.
@@ -24,16 +27,26 @@ struct ShareCounts {
 struct ShareReport: Sendable {
     /// So many groups have series, first those with the most records that wait for dead letters.
     static let seriesLimit = 1_000
+    /// So many topics of each of these groups have series.
+    static let topicsInGroupLimit = 20
 
     fileprivate let counts: ShareCounts
     fileprivate let sessions: Int
     fileprivate let groups: [GroupTotals]
 
-    init(_ states: [(key: Name, value: ShareStates)], sessions: Int, counts: ShareCounts) {
+    init(_ states: [(key: Name, value: ShareStates)], topics: TopicTable, sessions: Int, counts: ShareCounts) {
         self.counts = counts
         self.sessions = sessions
-        groups = states.map { GroupTotals(name: $0.key, states: $0.value) }
+        groups = states.map { GroupTotals(name: $0.key, states: $0.value, topics: topics) }
     }
+}
+
+/// The limits beyond which a topic deletes records, finished or not. nil is no limit.
+private struct TopicRetention {
+    let topic: String
+    let milliseconds: Int64?
+    /// Of each partition.
+    let bytes: Int64?
 }
 
 /// The sums over the stored states of one group, in records.
@@ -45,8 +58,11 @@ private struct GroupTotals {
     var rewound: Int64 = 0
     var scheduled: Int64 = 0
     var blocking: Int64 = 0
+    var deleted: Int64 = 0
+    /// Of the group's topics that delete old records.
+    var retentions: [TopicRetention] = []
 
-    init(name: Name, states: ShareStates) {
+    init(name: Name, states: ShareStates, topics: TopicTable) {
         self.name = name
         for state in states.values {
             retrying &+= state.retryCount
@@ -55,7 +71,16 @@ private struct GroupTotals {
             rewound &+= state.rewoundCount
             scheduled &+= state.scheduledCount
             blocking &+= state.blockingCount
+            deleted &+= state.deletedCount
         }
+        for id in Set(states.keys.map(\.topic)) {
+            guard let topic = topics[id], topic.configuration.cleanupPolicy.contains(.delete) else { continue }
+            let retention = TopicRetention(
+                topic: topic.name, milliseconds: topic.configuration.retentionMilliseconds,
+                bytes: topic.configuration.retentionBytes)
+            retentions.append(retention)
+        }
+        retentions.sort { $0.topic < $1.topic }
     }
 
     func isListed(before other: GroupTotals) -> Bool {
@@ -102,6 +127,24 @@ extension [ShareReport] {
         writeSamples(of: \.scheduled)
         writer.begin("martlet_sharegroup_blocking_records", .gauge, "Dead records that block their keys.")
         writeSamples(of: \.blocking)
+        writer.begin(
+            "martlet_sharegroup_deleted_records_total", .counter,
+            "Offsets that were deleted from a log before the group had finished them, since its last reset.")
+        writeSamples(of: \.deleted)
+
+        func writeLimits(_ limit: (TopicRetention) -> Int64?) {
+            for group in groups.prefix(ShareReport.seriesLimit) {
+                for retention in group.retentions.prefix(ShareReport.topicsInGroupLimit) {
+                    guard let value = limit(retention) else { continue }
+                    let dimensions = [Dimension("consumergroup", group.name.text), Dimension("topic", retention.topic)]
+                    writer.sample(value, dimensions)
+                }
+            }
+        }
+        writer.begin("martlet_sharegroup_retention_seconds", .gauge, "The retention.ms of a share group's topic.")
+        writeLimits { retention in retention.milliseconds.map { $0 / 1_000 } }
+        writer.begin("martlet_sharegroup_retention_bytes", .gauge, "The retention.bytes of a share group's topic.")
+        writeLimits(\.bytes)
     }
 
     private func total(of count: (ShareCounts) -> Int64) -> Int64 { reduce(0) { $0 + count($1.counts) } }

@@ -132,6 +132,7 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
         public var acknowledgeTypes: [Int8] = []
         public var isUndelivered: Bool = false
         public var releaseDelayMs: Int32 = -1
+        public var failureReason: String? = nil
 
         public init() {}
 
@@ -141,12 +142,14 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
             acknowledgeTypes: [Int8] = [],
             isUndelivered: Bool = false,
             releaseDelayMs: Int32 = -1,
+            failureReason: String? = nil,
         ) {
             self.firstOffset = firstOffset
             self.lastOffset = lastOffset
             self.acknowledgeTypes = acknowledgeTypes
             self.isUndelivered = isUndelivered
             self.releaseDelayMs = releaseDelayMs
+            self.failureReason = failureReason
         }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -157,6 +160,7 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
                 switch tag {
                 case 10000: isUndelivered = try field.bool()
                 case 10001: releaseDelayMs = try field.int32()
+                case 10002: failureReason = try field.nullableString(compact: true)
                 default: return false
                 }
                 return true
@@ -169,7 +173,8 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
             try writer.writeArray(acknowledgeTypes, compact: true)
             let hasIsUndelivered = isUndelivered
             let hasReleaseDelayMs = releaseDelayMs != -1
-            writer.writeTagCount(hasIsUndelivered, hasReleaseDelayMs)
+            let hasFailureReason = failureReason != nil
+            writer.writeTagCount(hasIsUndelivered, hasReleaseDelayMs, hasFailureReason)
             if hasIsUndelivered {
                 let start = writer.beginTaggedField(10000)
                 writer.write(isUndelivered)
@@ -178,6 +183,11 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
             if hasReleaseDelayMs {
                 let start = writer.beginTaggedField(10001)
                 writer.write(releaseDelayMs)
+                writer.insertSize(at: start)
+            }
+            if hasFailureReason {
+                let start = writer.beginTaggedField(10002)
+                try writer.write(failureReason, compact: true)
                 writer.insertSize(at: start)
             }
         }

@@ -386,6 +386,8 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
         public var memberId: String = ""
         public var firstOffset: Int64 = 0
         public var lastOffset: Int64 = 0
+        public var deliveryCount: Int16 = 0
+        public var remainingMs: Int64 = -1
 
         public init() {}
 
@@ -393,24 +395,47 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             memberId: String = "",
             firstOffset: Int64 = 0,
             lastOffset: Int64 = 0,
+            deliveryCount: Int16 = 0,
+            remainingMs: Int64 = -1,
         ) {
             self.memberId = memberId
             self.firstOffset = firstOffset
             self.lastOffset = lastOffset
+            self.deliveryCount = deliveryCount
+            self.remainingMs = remainingMs
         }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             memberId = try cursor.string(compact: true)
             firstOffset = try cursor.int64()
             lastOffset = try cursor.int64()
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 10000: deliveryCount = try field.int16()
+                case 10001: remainingMs = try field.int64()
+                default: return false
+                }
+                return true
+            }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(memberId, compact: true)
             writer.write(firstOffset)
             writer.write(lastOffset)
-            writer.writeUnsignedVarint(0)
+            let hasDeliveryCount = deliveryCount != 0
+            let hasRemainingMs = remainingMs != -1
+            writer.writeTagCount(hasDeliveryCount, hasRemainingMs)
+            if hasDeliveryCount {
+                let start = writer.beginTaggedField(10000)
+                writer.write(deliveryCount)
+                writer.insertSize(at: start)
+            }
+            if hasRemainingMs {
+                let start = writer.beginTaggedField(10001)
+                writer.write(remainingMs)
+                writer.insertSize(at: start)
+            }
         }
 
         package static func minimumSize(version: Int16) -> Int { 18 }

@@ -127,6 +127,7 @@ public struct SharePartitionValue: KafkaMessage {
     public var scheduledCount: Int64 = 0
     public var blockingCount: Int64 = 0
     public var lagStartOffset: Int64 = -1
+    public var failures: [ShareFailure] = []
 
     public init() {}
 
@@ -150,6 +151,7 @@ public struct SharePartitionValue: KafkaMessage {
         scheduledCount: Int64 = 0,
         blockingCount: Int64 = 0,
         lagStartOffset: Int64 = -1,
+        failures: [ShareFailure] = [],
     ) {
         self.claim = claim
         self.sequence = sequence
@@ -170,6 +172,7 @@ public struct SharePartitionValue: KafkaMessage {
         self.scheduledCount = scheduledCount
         self.blockingCount = blockingCount
         self.lagStartOffset = lagStartOffset
+        self.failures = failures
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -195,6 +198,7 @@ public struct SharePartitionValue: KafkaMessage {
             case 4: scheduledCount = try field.int64()
             case 5: blockingCount = try field.int64()
             case 6: lagStartOffset = try field.int64()
+            case 7: failures = try field.array(compact: true, version: version)
             default: return false
             }
             return true
@@ -222,7 +226,8 @@ public struct SharePartitionValue: KafkaMessage {
         let hasScheduledCount = scheduledCount != 0
         let hasBlockingCount = blockingCount != 0
         let hasLagStartOffset = lagStartOffset != -1
-        writer.writeTagCount(hasLogHistory, hasRewoundCount, hasTopicName, hasDeletedCount, hasScheduledCount, hasBlockingCount, hasLagStartOffset)
+        let hasFailures = !failures.isEmpty
+        writer.writeTagCount(hasLogHistory, hasRewoundCount, hasTopicName, hasDeletedCount, hasScheduledCount, hasBlockingCount, hasLagStartOffset, hasFailures)
         if hasLogHistory {
             let start = writer.beginTaggedField(0)
             try writer.writeNullable(logHistory, version: version)
@@ -256,6 +261,11 @@ public struct SharePartitionValue: KafkaMessage {
         if hasLagStartOffset {
             let start = writer.beginTaggedField(6)
             writer.write(lagStartOffset)
+            writer.insertSize(at: start)
+        }
+        if hasFailures {
+            let start = writer.beginTaggedField(7)
+            try writer.writeArray(failures, compact: true, version: version)
             writer.insertSize(at: start)
         }
     }
@@ -321,5 +331,34 @@ public struct SharePartitionValue: KafkaMessage {
         }
 
         package static func minimumSize(version: Int16) -> Int { 13 }
+    }
+
+    public struct ShareFailure: KafkaStructure {
+        public var firstOffset: Int64 = 0
+        public var reason: String = ""
+
+        public init() {}
+
+        public init(
+            firstOffset: Int64 = 0,
+            reason: String = "",
+        ) {
+            self.firstOffset = firstOffset
+            self.reason = reason
+        }
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            firstOffset = try cursor.int64()
+            reason = try cursor.string(compact: true)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(firstOffset)
+            try writer.write(reason, compact: true)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 10 }
     }
 }

@@ -19,7 +19,7 @@ struct GroupCommand: ParsableCommand {
             ],
             subcommands: [
                 GroupListCommand.self, GroupDescribeCommand.self, GroupExplainCommand.self,
-                GroupResetOffsetsCommand.self,
+                GroupResetOffsetsCommand.self, GroupDeadLettersCommand.self,
                 GroupRedriveCommand.self, GroupSkipCommand.self, GroupRedeliverCommand.self, GroupDeleteCommand.self,
                 GroupDeleteOffsetsCommand.self,
             ], seeAlso: ["martlet consume", "martlet topic describe"])

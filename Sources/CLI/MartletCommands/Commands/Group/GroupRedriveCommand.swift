@@ -27,12 +27,13 @@ struct GroupRedriveCommand: ParsableCommand {
             examples: [
                 Example("see what would be sent", "martlet group redrive mailers"),
                 Example("send all back", "martlet group redrive mailers --execute"),
+                Example("one reason", "martlet group redrive mailers --reason 'unknown recipient' --execute"),
                 Example("only some", "martlet group redrive mailers --grep example.org --execute"),
                 Example(
                     "what died in the last hour, for this group alone",
                     "martlet group redrive mailers --from 1h --in-place --execute"),
             ],
-            seeAlso: ["martlet group describe", "martlet group skip", "martlet replay"])
+            seeAlso: ["martlet group dead-letters", "martlet group describe", "martlet group skip", "martlet replay"])
     }
 
     @Argument(valueName: "GROUP", kind: .group, help: "The share group.")
@@ -49,6 +50,10 @@ struct GroupRedriveCommand: ParsableCommand {
     var until: PastTimeArgument?
     @Option(valueName: "RECORDS", help: "Only the letters of these records, like mails-0@17 or mails-0@17-42.")
     var record: [RecordRangeArgument]
+    @Option(valueName: "LETTERS", help: "Only these letters, like dlq.mails-0@3 or dlq.mails-0@3-9.")
+    var letter: [RecordRangeArgument]
+    @Option(valueName: "TEXT", help: "Only letters with this reason, as 'martlet group dead-letters' shows it.")
+    var reason: String?
     @Flag(help: "Have only this group get the originals again, and write nothing to their topics.")
     var inPlace = false
     @Option(valueName: "N", help: "Leave out records that were already written back N times.")
@@ -125,6 +130,8 @@ struct GroupRedriveCommand: ParsableCommand {
         options.maximumRedrives = maxRedrives
         options.includesSent = again
         options.records = record.map(\.range)
+        options.letters = letter.map(\.range)
+        options.reason = reason.map(DeadLetterReason.init)
         options.isInPlace = inPlace
         try ClusterSession.run(connection) { session in
             let now = session.eventLoop.wallClockMs

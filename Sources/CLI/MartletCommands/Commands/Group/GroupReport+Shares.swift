@@ -8,8 +8,8 @@ import MartletPlainText
 extension GroupReport {
     /// The partitions of a share group, who holds what, which keys are blocked, and why records wait.
     var shareText: String {
-        let tables = [sharePartitionTable, holderTable, blockedKeyTable].filter { !$0.isEmpty }
-        let notes = [unshownKeysNote].compactMap(\.self) + rows.flatMap(shareNotes)
+        let tables = [sharePartitionTable, holderTable, jobTable, blockedKeyTable].filter { !$0.isEmpty }
+        let notes = [unshownJobsNote, unshownKeysNote].compactMap(\.self) + rows.flatMap(shareNotes)
         return tables.map(\.fitted).joined() + notes.map { "  \($0)\n" }.joined()
     }
 
@@ -55,6 +55,29 @@ extension GroupReport {
         return table
     }
 
+    /// The jobs whose locks end first come first.
+    private var jobTable: TextTable {
+        var all: [(partition: TopicPartition, job: ShareProgress.Job)] = []
+        for row in rows {
+            for job in row.share?.details?.jobs ?? [] { all.append((row.partition, job)) }
+        }
+        all.sort { $0.job.lock.ends(before: $1.job.lock) }
+        var table = TextTable(["job in flight", "key", "attempt", "time left", "member"], indentation: 2)
+        for (partition, job) in all {
+            let cells = [
+                "\(partition)@\(job.offset)", job.key.map { String(decoding: $0, as: UTF8.self) },
+                job.lock.attempt.map(String.init), job.lock.remainingMs.map(Waiting.text), job.lock.member,
+            ]
+            table.append(cells.map { $0 ?? "-" })
+        }
+        return table
+    }
+
+    private var unshownJobsNote: String? {
+        let count = rows.compactMap(\.share?.details).sum { $0.inFlight &- Int64($0.jobs.count) }
+        return count > 0 ? "and \(counted(count, "more job")) in flight" : nil
+    }
+
     private var blockedKeyTable: TextTable {
         var all: [(partition: TopicPartition, blocked: ShareProgress.BlockedKey)] = []
         for row in rows {
@@ -81,6 +104,7 @@ extension GroupReport {
         if details.rewound > 0 {
             notes.append("the log has lost records, so the group went back by \(counted(details.rewound, "offset"))")
         }
+        if let warning = row.share?.retentionWarning { notes.append(warning) }
         if details.deleted > 0 {
             notes.append("the log has deleted \(counted(details.deleted, "record")) that the group had not finished")
         }

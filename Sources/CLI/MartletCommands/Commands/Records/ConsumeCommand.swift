@@ -62,6 +62,8 @@ struct ConsumeCommand: ParsableCommand {
     var share = false
     @Option(valueName: "TYPE", help: "How --share acknowledges the records that it has printed.")
     var acknowledge: AcknowledgeArgument = .accept
+    @Option(valueName: "TEXT", help: "Why --share rejects or releases the records, for their dead letters.")
+    var reason: String?
     @Option(
         name: .long(short: "f"), valueName: "START",
         help: """
@@ -127,8 +129,8 @@ struct ConsumeCommand: ParsableCommand {
                 let names = Set(partitions.map(\.topic)).sorted()
                 if share {
                     return ShareConsumeRun(
-                        session: session, group: group, topics: names, type: acknowledge.type, limit: count,
-                        output: output
+                        session: session, group: group, topics: names, type: acknowledge.type, reason: reason,
+                        limit: count, output: output
                     ).start()
                 }
                 var membership = GroupConsumerConfiguration(group: group, topics: names)
@@ -149,6 +151,9 @@ struct ConsumeCommand: ParsableCommand {
 
     private func validateSharing() throws {
         if acknowledge != .accept, !share { throw ValidationError("--acknowledge needs --share") }
+        if reason != nil, acknowledge == .accept {
+            throw ValidationError("--reason needs --acknowledge reject or release")
+        }
         if share, group == nil { throw ValidationError("--share needs --group") }
         guard share, from != nil || untilEnd || isolation != .readUncommitted || !filters.isEmpty else { return }
         throw ValidationError(

@@ -27,6 +27,7 @@ export function openDialog({ title, kind, tools }, build) {
  * `read(values)` makes a request of the form's values, or throws. The other functions get that request:
  * - `command(request)` and `needs(request)` give the command line and the permission for it;
  * - `preview(request, { signal, show })`, if there is one, has to return a plan before the change is offered;
+ *   with `previewsAtOnce` it runs when the dialog opens;
  * - `run(request, { signal, show, plan })` makes the change and returns a message. It is never repeated unasked.
  */
 export function changeDialog(change) {
@@ -54,6 +55,7 @@ class ChangeForm {
       change.text && h("p", change.text), this.#fields, this.#output, this.#command, this.#errors,
       h("footer.actions", button("Cancel", dialog.close), this.#previewButton, this.#runButton));
     this.#edited();
+    if (change.previewsAtOnce) this.#submit(valuesOf(this.element), this.#previewButton);
   }
 
   #edited() {

@@ -25,13 +25,13 @@ enum QueueEndpoints {
                 handler: take),
             Endpoint(
                 .post, path: "/topics/{topic}/acknowledgements", kind: .acknowledge,
-                parameters: types.map(\.name) + ["delayMs"],
+                parameters: types.map(\.name) + ["delayMs", "reason"],
                 handler: acknowledge),
             Endpoint(
                 .post, path: "/groups/{group}/redrive",
                 parameters: [
                     "key", "text", "header", "time", "until", "records", "inPlace", "maxRedrives", "again", "dryRun",
-                    "force", "cursor",
+                    "force", "cursor", "reason", "letters",
                 ],
                 handler: RedriveCall.start),
             Endpoint(.post, path: "/groups/{group}/skip", parameters: ["topic", "partition", "offset"], handler: skip),
@@ -100,9 +100,9 @@ enum QueueEndpoints {
         guard delayMs == nil || releases != nil else {
             throw Problem(.badRequest, detail: "'delayMs' needs 'release'; nothing was acknowledged")
         }
+        let reason = try parameters.text("reason")
         for (name, type) in types {
-            var outcome = ShareAcknowledgement.standard(type)
-            if type == .release, let delayMs { outcome = .delayedRelease(milliseconds: delayMs) }
+            let outcome = ShareAcknowledgement(type, delayMs: delayMs, reason: reason)
             let tokens = try parameters.list(name, of: "receipts", atMost: maximumJobs, read: \.stringValue) ?? []
             for token in tokens {
                 guard let receipt = Receipt.verify(token, for: call), byHolder[receipt.holder]?[receipt.offset] == nil

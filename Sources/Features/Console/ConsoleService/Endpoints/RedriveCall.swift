@@ -42,12 +42,19 @@ struct RedriveCall {
         let start = try parameters.time("time", nowMs: nowMs) ?? .min
         let end = try parameters.time("until", nowMs: nowMs) ?? .max
         options.times = start..<max(start, end)
-        let records = try parameters.list("records", of: "records like jobs-0@17 or jobs-0@17-42", atMost: 1_000) {
+        options.records = try recordRanges(named: "records", in: parameters)
+        options.letters = try recordRanges(named: "letters", in: parameters)
+        options.reason = try parameters.text("reason").map(DeadLetterReason.init)
+        return options
+    }
+
+    /// Returns an empty list if the parameter is absent.
+    private static func recordRanges(named name: String, in parameters: Parameters) throws -> [RecordRange] {
+        let ranges = try parameters.list(name, of: "records like jobs-0@17 or jobs-0@17-42", atMost: 1_000) {
             $0.stringValue.flatMap(RecordRange.init)
         }
-        if records?.isEmpty == true { throw Problem(.badRequest, detail: "'records' is empty: leave it out for all") }
-        options.records = records ?? []
-        return options
+        if ranges?.isEmpty == true { throw Problem(.badRequest, detail: "'\(name)' is empty: leave it out for all") }
+        return ranges ?? []
     }
 
     /// Takes the first step of a dry run, which also says what a real run would be refused for.

@@ -89,7 +89,7 @@ enum TopicEndpoints {
     }
 
     /// Reads `config`, in which null stands for a setting's default.
-    private static func settings(_ parameters: Parameters) throws -> [SettingOverride] {
+    static func settings(_ parameters: Parameters) throws -> [SettingOverride] {
         let expected = "an object of at most 100 settings"
         let members = try parameters.value("config", expected: expected) { json -> [JSON.Member]? in
             guard let members = json.members, members.count <= 100 else { return nil }

@@ -34,7 +34,8 @@ enum ShareAcknowledgeHandler {
                 let batches = partition.acknowledgementBatches.map {
                     AcknowledgementRun.Batch(
                         first: $0.firstOffset, last: $0.lastOffset, types: $0.acknowledgeTypes,
-                        isUndelivered: $0.isUndelivered, releaseDelayMs: $0.releaseDelayMs)
+                        isUndelivered: $0.isUndelivered, releaseDelayMs: $0.releaseDelayMs,
+                        failureReason: $0.failureReason)
                 }
                 partitions.append(ShareRequest.Partition(key: key, acknowledgements: batches))
             }

@@ -142,7 +142,9 @@ struct DescribeShareGroupOffsetsHandler {
             details.deliveryProblem = leader.deliveryProblem
             details.deadLetterProblem = leader.deadLetterProblem
             details.holders = leader.holders.map {
-                Response.Holder(memberId: $0.memberId, firstOffset: $0.firstOffset, lastOffset: $0.lastOffset)
+                Response.Holder(
+                    memberId: $0.memberId, firstOffset: $0.firstOffset, lastOffset: $0.lastOffset,
+                    deliveryCount: $0.deliveryCount, remainingMs: $0.remainingMs)
             }
         }
         row.details = details

@@ -69,9 +69,10 @@ final class SharePartition: PartitionSubscriber {
         result.deadLetterProblem = deadLetterWriter.problem
         result.deliveryProblem = deliveryProblem(of: result.state)
         for range in records?.ranges ?? [] {
-            guard let member = range.holder else { continue }
+            guard case .acquired(let member, let lockEnd) = range.state else { continue }
             let holder = ShareStateResponse.Holder(
-                memberId: member.text, firstOffset: range.offsets.lowerBound, lastOffset: range.offsets.upperBound - 1)
+                memberId: member.text, firstOffset: range.offsets.lowerBound, lastOffset: range.offsets.upperBound - 1,
+                deliveryCount: range.deliveries, remainingMs: max(lockEnd - now, 0))
             result.holders.append(holder)
         }
         return result

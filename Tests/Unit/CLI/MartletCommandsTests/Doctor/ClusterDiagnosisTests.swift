@@ -65,6 +65,8 @@ struct ClusterDiagnosisTests {
         ("error queue.blocked", { $0.blockedQueues = [.init(group: "workers", pendingCount: 2, problem: "no topic")] }),
         ("error queue.waiting", { $0.stalledQueues = [.init(group: "workers", problems: ["jobs-0: too many keys"])] }),
         ("warning queue.keys", { $0.stalledQueues = [.init(group: "workers", blockingRecords: ["jobs-0@17"])] }),
+        ("warning queue.retention", { $0.queueRetentions = [.init(group: "workers", warnings: [(orders, "old")])] }),
+        ("warning queue.deleted", { $0.queueRetentions = [.init(group: "workers", deletedCount: 3)] }),
         ("error broker.logs.closed", { $0.nodes[0].replicaCount = 3 }),
         ("error broker.logs.corrupt", { $0.nodes[0].directories[0].corruptOffsets = [(orders, 10...19)] }),
         ("warning broker.logs.uncleanable", { $0.nodes[0].directories[0].uncleanable = [orders] }),

@@ -25,6 +25,28 @@ struct DeadLettersTests {
         return letters.batch(from: original.finish().all.bytes, below: 1, limits: limits, timestamp: 2).bytes.count
     }
 
+    @Test func theReasonsOfWorkersOutlastARestart() throws {
+        let rules = ShareRules()
+        var records = InFlightRecords(startingAt: 0)
+        var acquisition = ShareContenders<Int>().beginAcquisition(
+            by: "a", demand: .init(maxRecords: 3, batchSize: 0, splitsBatches: false), of: records, below: 3, now: 0,
+            rules: rules)
+        records.acquire(0..<3, into: &acquisition, now: 0, rules: rules)
+        let reasons = ["no such user", nil, String(repeating: "한", count: 1_000)]
+        let batches = zip(Int64(0)..., reasons).map { offset, reason in
+            AcknowledgementRun.Batch(
+                first: offset, last: offset, types: [AcknowledgeType.reject.rawValue], failureReason: reason)
+        }
+        let runs = try AcknowledgementRun.runs(of: batches, mayRenew: false, isSessionless: false)
+        try records.acknowledge(runs, by: "a", now: 0, rules: rules)
+
+        var stored = SharePartitionValue()
+        records.store(in: &stored, now: 0, wall: 0)
+        try InFlightRecords(stored, now: 0, wall: 0).store(in: &stored, now: 0, wall: 0)
+        #expect(stored.failures.map(\.firstOffset) == [0, 2])
+        #expect(stored.failures.map(\.reason) == ["no such user", String(repeating: "한", count: 85)])
+    }
+
     @Test(arguments: [(4_000, Int.max), (Int.max, 8_000)])
     func aCopyIsLeftOutIfTheLetterWouldBeRefused(segmentBytes: Int, requestBytes: Int) throws {
         let limits = DeadLetters.Limits(

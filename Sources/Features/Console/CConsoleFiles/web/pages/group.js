@@ -3,10 +3,11 @@ import { chart } from "../charts.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
 import { Poll } from "../poll.js";
-import { address } from "../router.js";
+import { address, param } from "../router.js";
 import { column, localList, numeric, prose, shortTable, sortable, table } from "../table.js";
 import { lagFigure, lagHistory, lagTrend, recordLag } from "../trend.js";
 import { button, detailHeader, empty, link, muted, notice, part, right, section, stateBadge, stats, tabs } from "../widgets.js";
+import { deadLettersPage } from "./dead-letters.js";
 import { deleteGroup, resetGroup } from "./group-changes.js";
 import { queue } from "./queue.js";
 
@@ -46,6 +47,7 @@ const AWAITED = [
 ];
 
 export function groupPage(signal, group) {
+  if (param("tab") === "dead-letters") return deadLettersPage(signal, group);
   const needs = right("describe", "group", group);
   const poll = new Poll(signal, request => api.get(api.path`/groups/${group}`, {}, request));
   poll.watch(({ data, error }) => data && !error && recordLag(data, { isComplete: hasCompleteLag(data) }), signal);

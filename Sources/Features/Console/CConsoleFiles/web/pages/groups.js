@@ -1,9 +1,10 @@
 import { martlet } from "../commands.js";
 import { column, numeric, prose, serverList, sortable } from "../table.js";
 import { lagFigure, lagTrend, recordLag } from "../trend.js";
-import { empty, link, pageHeader, stateBadge, topicLinks } from "../widgets.js";
+import { button, empty, link, pageHeader, stateBadge, topicLinks } from "../widgets.js";
+import { createQueue } from "./queue-changes.js";
 
-export const groupsPage = signal => [pageHeader("Groups"), groupList(signal)];
+export const groupsPage = signal => [pageHeader("Groups", button("Create queue", createQueue)), groupList(signal)];
 
 function hasCompleteLag({ lag, uncommitted, topics }) {
   return topics.length > 0 ? lag != null && uncommitted != null : uncommitted > 0;

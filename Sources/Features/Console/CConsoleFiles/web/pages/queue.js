@@ -5,22 +5,33 @@ import { changeDialog } from "../dialogs.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
 import { checkbox, field, input, row } from "../forms.js";
+import { address } from "../router.js";
 import { actions, column, numeric, prose, shortTable } from "../table.js";
-import { badge, button, link, muted, notice, right, section, stats } from "../widgets.js";
+import { badge, button, muted, notice, right, section, stats } from "../widgets.js";
 
 const COUNTS = { Waiting: "waiting", "In flight": "inFlight", Retrying: "retrying", Dead: "dead" };
 const SHOWN_KEYS = 20;
-const LOCKS = [
-  column("Topic", "topic", topic => link("topics", topic)), numeric("Partition", "partition"), numeric("First", "first"), numeric("Last", "last"),
+const JOBS = [
+  column("Record", "name", (_, job) => recordLink(job)),
+  column("Key", "key", key => (key === null ? format.NONE : h("code", key))),
+  numeric("Attempt", "attempt"),
+  numeric("Time left", "remainingMs", format.duration),
   prose("Held by", "member", (member, { client }) => [h("code", member), client && h("small", client)]),
 ];
 const REASONS = { dead: "Dead", pendingDeadLetter: "Waiting for its dead letter", retrying: "Retrying", scheduled: "Scheduled" };
 
+/** A record's place, as the commands write it: jobs-0@17. */
+export const recordName = ({ topic, partition, offset }) => `${topic}-${partition}@${offset}`;
+
+/** A link that opens a record on the page of its topic. */
+export function recordLink(record) {
+  const { topic, partition, offset } = record;
+  const href = address("topics", topic, { partition, from: offset, record: `${partition}:${offset}` });
+  return h("a", { href }, recordName(record));
+}
+
 export function queue({ group, partitions, members }) {
   const total = name => partitions.reduce((sum, { share }) => sum + (share?.[name] ?? 0), 0);
-  const clients = new Map(members.map(({ member, client, host }) => [member, `${client} · ${host}`]));
-  const locks = partitions.flatMap(({ topic, partition, share }) =>
-    (share?.locks ?? []).map(lock => ({ topic, partition, ...lock, client: clients.get(lock.member) })));
   const problem = partitions.find(({ share }) => share?.problem)?.share.problem;
   const counts = Object.fromEntries(Object.entries(COUNTS).map(([label, name]) => [label, format.number(total(name))]));
   const stalled = partitions.filter(({ share }) => share?.deliveryProblem);
@@ -28,13 +39,40 @@ export function queue({ group, partitions, members }) {
     stats(counts),
     total("scheduled") > 0 && stats({ Scheduled: format.number(total("scheduled")), "Next due": nextDue(partitions) }),
     ...stalled.map(({ topic, partition, share }) => notice("warn", `Later records of ${topic}-${partition} wait: ${share.deliveryProblem}.`)),
-    total("deleted") > 0 && notice("warn", `The log has deleted ${format.count(total("deleted"), "record")} that the group had not finished.`),
+    retentionNotice(partitions),
+    total("deleted") > 0 && notice("bad", `The log has deleted ${format.count(total("deleted"), "record")} that the group had not finished.`),
     problem && notice("warn", `${format.count(total("pendingDeadLetters"), "dead letter")} cannot be written: ${problem}`),
     total("rewound") > 0 && notice("warn", `A log has lost records, so the group went back by ${format.count(total("rewound"), "offset")}.`),
-    h("div", button("Redrive dead letters", () => redrive(group))),
+    h("div.toolbar",
+      h("a.button", { href: address("groups", group, { tab: "dead-letters" }), class: total("dead") > 0 && "primary" },
+        "Show dead letters"),
+      button("Redrive dead letters", () => changeDialog(redriveChange(group)))),
     total("blockedKeyCount") > 0 && section("Blocked keys", blockedKeys(group, partitions, total("blockedKeyCount"))),
-    locks.length > 0 && section("In flight", shortTable("locks", LOCKS, locks)),
+    total("inFlight") > 0 && section("In flight", jobsInFlight(partitions, members, total("inFlight"))),
   ];
+}
+
+function retentionNotice(partitions) {
+  const [first, ...others] = partitions.filter(({ share }) => share?.retentionWarning);
+  return first && notice("warn",
+    `In ${first.topic}-${first.partition}, ${first.share.retentionWarning}. `,
+    others.length > 0 && `Jobs of ${format.topicPartitions(others)} are at risk too. `,
+    "Add workers, or ", h("a", { href: address("topics", first.topic, { tab: "settings" }) }, "raise the limit"), ".");
+}
+
+/** Shows the jobs whose locks end first. */
+function jobsInFlight(partitions, members, count) {
+  const clients = new Map(members.map(({ member, client, host }) => [member, `${client} · ${host}`]));
+  const jobs = partitions.flatMap(({ topic, partition, share }) => (share?.jobs ?? []).map(job => ({
+    ...job,
+    topic,
+    partition,
+    name: recordName({ topic, partition, offset: job.offset }),
+    client: clients.get(job.member),
+  })));
+  jobs.sort((left, right) => left.remainingMs - right.remainingMs);
+  const rest = count - jobs.length;
+  return [shortTable("jobs in flight", JOBS, jobs), rest > 0 && muted(`and ${format.number(rest)} more`)];
 }
 
 function nextDue(partitions) {
@@ -46,7 +84,7 @@ function nextDue(partitions) {
 /** Shows the keys in the order in which the API has read them: dead records first, then the longest queues. */
 function blockedKeys(group, partitions, count) {
   const keys = partitions.flatMap(({ topic, partition, share }) =>
-    (share?.blockedKeys ?? []).map(key => ({ record: `${topic}-${partition}@${key.offset}`, topic, partition, ...key })));
+    (share?.blockedKeys ?? []).map(key => ({ record: recordName({ topic, partition, offset: key.offset }), topic, partition, ...key })));
   keys.sort((left, right) => (right.reason === "dead") - (left.reason === "dead") || right.waiting - left.waiting);
   const shown = keys.slice(0, SHOWN_KEYS);
   const columns = [
@@ -72,21 +110,28 @@ function skip(group, { record, topic, partition, offset }) {
   });
 }
 
-function redrive(group) {
+/** The checkbox for a redrive's parameter `inPlace`. */
+export function inPlaceField() {
+  return checkbox("In place: write nothing, and deliver the originals to this group alone", { name: "inPlace" });
+}
+
+/** Describes a redrive for `changeDialog`. */
+export function redriveChange(group) {
   const route = api.path`/groups/${group}/redrive`;
-  changeDialog({
+  return {
     title: `Redrive the dead letters of ${group}`, verb: "Redrive",
     text: "Delivers their records again. Letters that were sent back before are left out.",
     fields: [
       row(field("Key", input("key", { placeholder: "Any" })), field("Text", input("text", { placeholder: "Any" }))),
       row(field("Died since", input("time", { placeholder: "Any time, or like 15m" })), field("Record", input("record", { placeholder: "Any, or like jobs-0@17" }))),
-      checkbox("In place: write nothing, and deliver the originals to this group alone", { name: "inPlace" }),
+      inPlaceField(),
     ],
     read: ({ key, text, time, record, inPlace }) => ({
       key: key || undefined, text: text || undefined, time: time || undefined, records: record ? [record] : undefined, inPlace: Boolean(inPlace),
     }),
-    command: ({ key, text, time, records, inPlace }) =>
-      commands.martlet("group redrive", [group], { key, grep: text, from: time, record: records, "in-place": inPlace, execute: true }),
+    command: ({ key, text, time, records, letters, reason, inPlace }) => commands.martlet("group redrive", [group], {
+      key, grep: text, from: time, record: records, letter: letters, reason, "in-place": inPlace, execute: true,
+    }),
     needs: () => right("read", "group", `${group}.redrive`),
     async preview(request, { signal, show }) {
       const plan = await steps(cursor => api.post(route, { ...request, cursor, dryRun: true }, signal), signal, show);
@@ -106,7 +151,7 @@ function redrive(group) {
       const sent = `Sent ${format.count(count, "record")} back.`;
       return refused.length > 0 ? `${sent} ${refusals(refused)}` : sent;
     },
-  });
+  };
 }
 
 function refusals(refused) {

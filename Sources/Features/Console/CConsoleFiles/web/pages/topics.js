@@ -2,6 +2,7 @@ import * as format from "../format.js";
 import { martlet } from "../commands.js";
 import { numeric, prose, serverList, sortable } from "../table.js";
 import { badge, button, empty, link, pageHeader } from "../widgets.js";
+import { createQueue } from "./queue-changes.js";
 import { createTopic } from "./topic-changes.js";
 
 const COLUMNS = [
@@ -18,7 +19,7 @@ const COLUMNS = [
 
 export function topicsPage(signal) {
   return [
-    pageHeader("Topics", button("Create topic", createTopic, "primary")),
+    pageHeader("Topics", button("Create queue", createQueue), button("Create topic", createTopic, "primary")),
     serverList(signal, {
       route: "/topics", label: "topics", columns: COLUMNS, toggle: { name: "internal", label: "Show internal topics" },
       whenEmpty: () => empty("No topics", "Create one with the button above, or in a terminal.", martlet("topic create", ["orders"])),

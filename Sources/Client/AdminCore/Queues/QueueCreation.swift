@@ -1,0 +1,180 @@
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletTextFormats
+
+/// Creates the parts of a queue that are missing. Its methods are in the order of its steps.
+///
+/// It looks at all parts before it changes any, and changes nothing if one exists with other properties. Each change is
+/// one request, so an interrupted run leaves only whole parts, and the next run adds the others.
+package final class QueueCreation {
+    private static let prefixSetting = "errors.deadletterqueue.topic.name.prefix"
+    private static let defaultPrefix = "dlq."
+
+    package let queue: NewQueue
+    package private(set) var deadLetterTopic = ""
+    /// After a failure, their states say what was done before it.
+    package private(set) var resources: [QueueResource] = []
+    /// In how many partitions this run has given the group its start offset.
+    package private(set) var startedPartitionCount = 0
+    private let client: Client
+    private var hasWorkers = false
+
+    package init(_ queue: NewQueue, client: Client) {
+        self.queue = queue
+        self.client = client
+    }
+
+    package var hasChangedAnything: Bool { startedPartitionCount > 0 || resources.contains { $0.state == .created } }
+
+    /// - Parameter completion: fails with POLICY_VIOLATION if a part exists with other properties.
+    package func run(completion: @escaping AdminCompletion<Void>) {
+        let steps = [nameResources, examineGroup, examineTopics, refuseDifferences, validateTopics, create, startGroup]
+        client.changeEach(steps, completion: completion) { step, next in step(next) }
+    }
+
+    /// Brokers write dead letters only to topics with their prefix. A user who may not read it gets the default.
+    private func nameResources(completion: @escaping AdminCompletion<Void>) {
+        let described = orFail(completion) { [self] (cluster: ClusterMetadata) in
+            let broker = SettingsOwner.broker(cluster.brokers.keys.min() ?? 0)
+            client.admin.settings.describe(of: [broker], names: [Self.prefixSetting]) { [self] results in
+                let prefix = (try? results[0].get())?.first?.value ?? Self.defaultPrefix
+                deadLetterTopic = (prefix.isEmpty ? Self.defaultPrefix : prefix) + queue.name
+                do throws(ClientError) {
+                    resources = try queue.resources(deadLetterTopic: deadLetterTopic)
+                } catch {
+                    return completion(.failure(error))
+                }
+                completion(.success(()))
+            }
+        }
+        client.describeCluster(topics: [], completion: described)
+    }
+
+    private func examineGroup(completion: @escaping AdminCompletion<Void>) {
+        let found = orFail(completion) { [self] (group: GroupDescription?) in
+            hasWorkers = group?.members.isEmpty == false
+            let described = orFail(completion) { [self] (settings: [DescribedSetting]) in
+                for index in resources.indices where resources[index].kind == .group {
+                    resources[index].compare(with: group, settings: settings)
+                }
+                completion(.success(()))
+            }
+            client.admin.settings.describe(of: [.group(queue.group)]) { described($0[0]) }
+        }
+        client.admin.groups.describe(queue.group) { result in
+            switch result {
+            case .success(let group): found(.success(group))
+            case .failure(let error) where error.code == .broker(.groupIdNotFound): found(.success(nil))
+            case .failure(let error): found(.failure(error))
+            }
+        }
+    }
+
+    private func examineTopics(completion: @escaping AdminCompletion<Void>) {
+        let indices = resources.indices.filter { resources[$0].kind != .group }
+        let found = orFail(completion) { [self] (cluster: ClusterMetadata) in
+            client.changeEach(indices, completion: completion) { [self] index, next in
+                examineTopic(at: index, in: cluster, completion: next)
+            }
+        }
+        client.describeCluster(topics: indices.map { resources[$0].name }, completion: found)
+    }
+
+    private func examineTopic(at index: Int, in cluster: ClusterMetadata, completion: @escaping AdminCompletion<Void>) {
+        let name = resources[index].name
+        // If the topic is hidden from the user or has an invalid name, `validateTopics` says so.
+        guard let topic = cluster.topics[name] else { return completion(.success(())) }
+        let described = orFail(completion) { [self] (settings: [DescribedSetting]) in
+            resources[index].compare(with: topic, settings: settings)
+            completion(.success(()))
+        }
+        client.admin.settings.describe(of: [.topic(name)]) { described($0[0]) }
+    }
+
+    private func refuseDifferences(completion: @escaping AdminCompletion<Void>) {
+        var conflicts: [String] = []
+        for resource in resources {
+            guard case .different(let differences) = resource.state else { continue }
+            conflicts.append("\(resource.owner) exists and differs (\(differences.joined(separator: "; ")))")
+        }
+        guard !conflicts.isEmpty else { return completion(.success(())) }
+        let message = "nothing was changed, because \(conflicts.joined(separator: ", and "))"
+        completion(.failure(ClientError(.broker(.policyViolation), message)))
+    }
+
+    private func validateTopics(completion: @escaping AdminCompletion<Void>) {
+        let missing = resources.filter { $0.kind != .group && $0.state == .missing }
+        // A mistake in the queue's name is reported for the topic that the user has named.
+        client.changeEach(missing.reversed(), completion: completion) { [client] resource, next in
+            client.admin.topics.create([resource.newTopic], validateOnly: true) { next($0[0].result.map { _ in }) }
+        }
+    }
+
+    private func create(completion: @escaping AdminCompletion<Void>) {
+        let missing = resources.indices.filter { resources[$0].state == .missing }
+        client.changeEach(missing, completion: completion) { [self] index, next in
+            let created = orFail(next) { [self] (_: Void) in
+                resources[index].state = .created
+                next(.success(()))
+            }
+            createResource(resources[index], completion: created)
+        }
+    }
+
+    private func createResource(_ resource: QueueResource, completion: @escaping AdminCompletion<Void>) {
+        guard resource.kind != .group else {
+            let changes = resource.sortedSettings.map { SettingOverride(name: $0.key, value: $0.value) }
+            return client.admin.settings.alter(of: resource.owner, changes, completion: completion)
+        }
+        let created = orFail(completion) { [client] (topic: CreatedTopic) in
+            client.admin.topics.awaitPartitions(of: topic.name, count: Int(topic.partitionCount)) {
+                completion(.success(()))
+            }
+        }
+        client.admin.topics.create([resource.newTopic]) { created($0[0].result) }
+    }
+
+    /// Gives the group a position where it has none. Only then do its jobs count as lag, or as deleted, before the first
+    /// worker has come. Workers that run already take their positions themselves.
+    private func startGroup(completion: @escaping AdminCompletion<Void>) {
+        guard !hasWorkers else { return completion(.success(())) }
+        let found = orFail(completion) { [self] (partitions: [TopicPartition]) in
+            let described = orFail(completion) { [self] (progress: [TopicPartition: ShareProgress]) in
+                startAtLogStart(in: partitions.filter { progress[$0] == nil }, completion: completion)
+            }
+            client.admin.groups.progress(ofShareGroup: queue.group, completion: described)
+        }
+        client.admin.topics.find(PartitionSelection(topic: queue.name, partitions: nil), completion: found)
+    }
+
+    private func startAtLogStart(in partitions: [TopicPartition], completion: @escaping AdminCompletion<Void>) {
+        guard !partitions.isEmpty else { return completion(.success(())) }
+        let stored = orFail(completion) { [self] (outcomes: [TopicPartition: Result<Void, ClientError>]) in
+            var failure: ClientError?
+            for outcome in outcomes.values {
+                switch outcome {
+                case .success: startedPartitionCount += 1
+                case .failure(let error): failure = error
+                }
+            }
+            completion(failure.map(Result.failure) ?? .success(()))
+        }
+        let listed = orFail(completion) { [self] (starts: [TopicPartition: Int64]) in
+            client.admin.groups.setStartOffsets(of: queue.group, to: starts, completion: stored)
+        }
+        client.admin.topics.offsets(of: partitions, at: .earliest, completion: listed)
+    }
+}
+
+extension QueueCreation: JSONRepresentable {
+    package var json: JSON {
+        JSON(members: [
+            "queue": .string(queue.name),
+            "group": .string(queue.group),
+            "deadLetterTopic": .string(deadLetterTopic),
+            "resources": .array(resources.map(\.json)),
+            "startedPartitions": .integer(startedPartitionCount),
+        ])
+    }
+}

@@ -1,0 +1,80 @@
+import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletTextFormats
+
+/// Where the dead letters of a share group are, and which of them were sent back.
+struct DeadLetterSource {
+    let group: RedrivenGroup
+    /// All offsets of the dead-letter topic.
+    let letters: RecordSelection
+    /// The stored `RedriveProgress` of each partition.
+    let offsets: [TopicPartition: GroupOffset]
+
+    /// Fails with INVALID_CONFIG if the group has no dead-letter topic.
+    static func find(ofGroup name: String, client: Client, completion: @escaping AdminCompletion<DeadLetterSource>) {
+        let described = orFail(completion) { (group: RedrivenGroup) in
+            let selected = orFail(completion) { (letters: RecordSelection) in
+                if let partition = letters.unavailable.first {
+                    let message = "\(letters.topic)-\(partition) has no leader"
+                    return completion(.failure(ClientError(.leaderUnavailable, message)))
+                }
+                client.committedOffsets(of: group.progressGroup) { result in
+                    completion(result.map { DeadLetterSource(group: group, letters: letters, offsets: $0) })
+                }
+            }
+            RecordSelection.resolve(
+                PartitionSelection(topic: group.deadLetterTopic, partitions: nil), isolationLevel: .readUncommitted,
+                client: client, completion: selected)
+        }
+        describe(name, client: client, completion: described)
+    }
+
+    private static func describe(_ name: String, client: Client, completion: @escaping AdminCompletion<RedrivenGroup>) {
+        let configured = orFail(completion) { (settings: [DescribedSetting]) in
+            func setting(_ key: String) -> String { settings.first { $0.name == key }?.value?.trimmed ?? "" }
+            let topicKey = "errors.deadletterqueue.topic.name"
+            let topic = setting(topicKey)
+            guard !topic.isEmpty else {
+                let message = "group \(name) has no dead-letter topic: \(topicKey) is not set"
+                return completion(.failure(ClientError(.broker(.invalidConfig), message)))
+            }
+            let copiesRecords = setting("errors.deadletterqueue.copy.record.enable").lowercased() == "true"
+            let blocksKeys =
+                setting("martlet.share.order") == "key" && setting("martlet.share.order.on.dead") == "block"
+            let fixedDelayMs = Int64(setting("martlet.share.delay.ms")) ?? 0
+            let longestDelayMs = Int64(setting("martlet.share.delay.max.ms")) ?? 0
+            let described = orFail(completion) { (shares: [TopicPartition: ShareProgress]) in
+                let group = RedrivenGroup(
+                    name: name, deadLetterTopic: topic, copiesRecords: copiesRecords, fixedDelayMs: fixedDelayMs,
+                    allowsDelayHeaders: longestDelayMs > 0, topics: Set(shares.keys.map(\.topic)),
+                    blockingOffsets: blocksKeys ? shares.mapValues(\.blockingOffsets) : nil)
+                completion(.success(group))
+            }
+            client.admin.groups.progress(ofShareGroup: name, completion: described)
+        }
+        client.admin.settings.describe(of: [.group(name)]) { configured($0[0]) }
+    }
+
+    /// Returns what the logs still have of the part of them that an earlier request has left to read.
+    ///
+    /// - Throws: UNKNOWN_TOPIC_ID if the dead-letter topic is another one now.
+    func remainder(of earlier: RecordSelection) throws(ClientError) -> RecordSelection {
+        guard earlier.topicID == letters.topicID else { throw .topicDeleted(letters.topic) }
+        var rest = letters
+        for (partition, log) in letters.ranges {
+            let range = earlier.ranges[partition]?.clamped(to: log)
+            rest.ranges[partition] = range?.isEmpty == false ? range : nil
+        }
+        return rest
+    }
+}
+
+extension ShareProgress {
+    fileprivate var blockingOffsets: Set<Int64> {
+        let blockedKeys = details?.deferral?.blockedKeys ?? []
+        return Set(blockedKeys.filter { $0.reason == .dead }.map(\.offset))
+    }
+}
