@@ -14,6 +14,7 @@ from confluent_kafka import Consumer, Producer, ShareConsumer
 from testkit import cli, consoles, mirrors
 from testkit.backups import TIERED_ARGUMENTS, Backup
 from testkit.consoles import Console, expect
+from testkit.queues import now_ms
 from testkit.secured import AUTHORIZER, Secured, password_of
 from testkit.waiting import wait_until
 
@@ -692,9 +693,10 @@ def test_a_queue_is_created_and_one_reason_is_retried(console, site, name, both_
     console.open("groups")
     console.begin("Create queue", {"Name": name, "Keep jobs for": "3d"})
     console.confirm("Create")
-    site.produce(name, orders(5))
+    two_days_ago = now_ms() - 2 * 86_400_000
+    site.produce(name, [order | {"timestamp": two_days_ago} for order in orders(5)])
     console.open("groups", name)
-    console.inspect("retention.ms may delete it at any moment")  # The orders are of 2020.
+    console.inspect("retention.ms may delete it in 23 h")
     for reason in ("timeout after 3 s", MARKUP, "timeout after 12.5 s", "no such user", "no such user"):
         take(1, "--acknowledge", "reject", "--reason", reason)
     expect(console.stat("Dead")).to_have_text("5")

@@ -7,7 +7,9 @@ import { checkbox } from "../forms.js";
 import { ONCE, Poll } from "../poll.js";
 import { address, addressWith, param } from "../router.js";
 import { actions, column, numeric, prose, table } from "../table.js";
-import { badge, button, detailHeader, empty, failure, link, loading, muted, notice, right, section } from "../widgets.js";
+import {
+  badge, button, detailHeader, empty, failure, link, loading, muted, notice, right, section,
+} from "../widgets.js";
 import { inPlaceField, recordLink, recordName, redriveChange } from "./queue.js";
 
 const MAXIMUM_REASONS = 1000;
@@ -85,7 +87,8 @@ function content(group, found, selection) {
     return [coverage, empty("No dead letters", "A job appears here when a worker rejects it, or it fails too often.")];
   }
   return [
-    h("p.muted", `These jobs were rejected, or have failed too often. They stay in ${found.topic} until its retention ends.`),
+    h("p.muted",
+      `These jobs were rejected, or have failed too often. They stay in ${found.topic} until its retention ends.`),
     coverage,
     section("By reason", reasonTable(group, found)),
     section("Newest letters", letterList(group, found, selection)),
@@ -94,6 +97,9 @@ function content(group, found, selection) {
 
 function reasonTable(group, { reasons, ungrouped }) {
   const sorted = [...reasons.values()].sort((left, right) => notRetried(right) - notRetried(left));
+  function retryButton(entry) {
+    return notRetried(entry) > 0 && button("Retry these", () => retryReason(group, entry.reason), "small");
+  }
   const columns = [
     prose("Reason", "reason", (reason, { lastTimestamp }) => [
       h("a", { href: addressWith({ reason }), title: "List the letters with this reason" }, reason),
@@ -103,7 +109,7 @@ function reasonTable(group, { reasons, ungrouped }) {
       format.number(count),
       retried > 0 && h("small", retried === count ? "all retried" : `${format.number(retried)} retried`),
     ]),
-    actions(entry => notRetried(entry) > 0 && button("Retry these", () => retryReason(group, entry.reason))),
+    actions(retryButton),
   ];
   const hasPlaceholders = sorted.some(({ reason }) => reason.includes("#"));
   return [

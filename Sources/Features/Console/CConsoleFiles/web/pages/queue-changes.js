@@ -17,7 +17,7 @@ export function createQueue() {
     fields: [
       row(
         field("Name", input("queue", { required: true, maxlength: 245 }), "The topic to which you write jobs."),
-        field("Group", input("group", { placeholder: "The same as the name" }), "The group id of the workers.")),
+        field("Group", input("group", { placeholder: "Same as the name" }), "The group id of the workers.")),
       row(field("Partitions", input("partitions", optionalCount)), field("Replicas", input("replicas", optionalCount))),
       field("Keep jobs for", input("retention", { placeholder: "14d" }),
         "Older jobs are deleted, finished or not. You are warned at half that age. Dead letters stay twice as long."),
