@@ -307,7 +307,7 @@ import Testing
             "transaction.partition.verification.enable": "false", "martlet.remote.url": "file://\(bucket.path)",
             "martlet.remote.interval.ms": "500",
         ])
-        try broker.client.createTopic("t", partitions: 2)
+        try broker.client.createTopic("t", partitions: 2, settings: ["retention.bytes": "1000000000"])
         _ = try broker.client.produce([1], to: "t")
         _ = try broker.client.fetch("t", from: 0)
         try broker.client.findCoordinator(of: "g")
