@@ -508,7 +508,7 @@ let clientTargets: [Target] = [
         "Client/TopicRecords",
         [
             "AdminCore", "AvroSchemas", "Bytes", "CMartletLinux", "KafkaClientCore", "KafkaConnections",
-            "KafkaMessages",
+            "KafkaMessages", "PlainText",
             "KafkaProtocol", "ProtobufSchemas", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaCore",
             "SchemaRegistry", "TextFormats",
         ]),

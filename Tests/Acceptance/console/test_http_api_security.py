@@ -72,6 +72,7 @@ WITHOUT_RIGHTS = {
             "readRecords",
             "followRecords",
             "searchRecords",
+            "analyzeTopic",
             "getGroup",
             "deleteGroup",
             "getGroupHistory",
@@ -280,7 +281,7 @@ def test_each_right_to_a_topic_opens_only_its_operations(api, admin, name):
         "describe": {"getTopic"},
         "write": {"getTopic", "produce"},
         "describe-configs": {"listTopicSettings"},
-        "read": {"getTopic", "readRecords", "searchRecords", "followRecords"},
+        "read": {"getTopic", "readRecords", "searchRecords", "followRecords", "analyzeTopic"},
     }.items():
         rule = grant(admin, name, right, name)
         results = {each: attempt(api.basic(name), each, name) for each in operations}

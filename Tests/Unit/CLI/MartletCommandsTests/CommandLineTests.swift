@@ -27,7 +27,7 @@ struct CommandLineTests {
         ["txn", "-h"], ["txn", "list", "-h"], ["txn", "describe", "-h"], ["txn", "abort", "-h"],
         ["txn", "find-hanging", "-h"], ["help", "completion"], ["help", "manual"], ["top", "-h"], ["get", "-h"],
         ["replay", "-h"], ["topic", "trim", "-h"], ["cluster", "clients", "-h"], ["remote", "-h"],
-        ["remote", "check", "-h"],
+        ["remote", "check", "-h"], ["topic", "analyze", "-h"],
     ])
     func helpTeaches(arguments: [String]) throws {
         let outcome = try Program.run(arguments)

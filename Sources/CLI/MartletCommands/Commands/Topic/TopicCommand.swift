@@ -3,7 +3,7 @@ import MartletArgumentParsing
 struct TopicCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "topic", abstract: "Create, list, describe, alter, trim and delete topics",
+            commandName: "topic", abstract: "Create, list, describe, analyze, alter, trim and delete topics",
             examples: [
                 Example("create a topic with three partitions", "martlet topic create orders --partitions 3"),
                 Example("list all topics", "martlet topic list"),
@@ -11,8 +11,8 @@ struct TopicCommand: ParsableCommand {
                 Example("add partitions", "martlet topic alter orders --partitions 12"),
             ],
             subcommands: [
-                TopicCreateCommand.self, TopicListCommand.self, TopicDescribeCommand.self, TopicAlterCommand.self,
-                TopicTrimCommand.self, TopicDeleteCommand.self,
+                TopicCreateCommand.self, TopicListCommand.self, TopicDescribeCommand.self, TopicAnalyzeCommand.self,
+                TopicAlterCommand.self, TopicTrimCommand.self, TopicDeleteCommand.self,
             ], seeAlso: ["martlet produce", "martlet consume"])
     }
 }

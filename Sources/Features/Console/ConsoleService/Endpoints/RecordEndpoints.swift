@@ -35,6 +35,7 @@ enum RecordEndpoints {
                 .post, path: "/topics/{topic}/replay", kind: .read,
                 parameters: range + filter + ["positions", "target", "dryRun"],
                 handler: replay),
+            AnalysisEndpoint.endpoint,
         ]
     }
 

@@ -15,6 +15,7 @@ struct TokenSigner: Sendable, Equatable {
     enum Purpose: String {
         case session = "session."
         case cursor = "cursor."
+        case analysis = "analysis."
         case receipt = "job."
         case impersonation = "user."
     }

@@ -1,0 +1,77 @@
+import MartletAdminCore
+import MartletBytes
+import MartletHTTPServer
+import MartletKafkaClientCore
+import MartletTextFormats
+import MartletTopicRecords
+
+/// Analyzes a topic in steps. The cursor has all that was counted, so any broker can take the next step.
+enum AnalysisEndpoint {
+    /// A cursor has to fit into the body of a request.
+    private static let maximumPartitions = 4_096
+    private static let cursorLifetimeMs: Int64 = 3_600_000
+
+    static var endpoint: Endpoint {
+        Endpoint(
+            .post, path: "/topics/{topic}/analysis", kind: .read, parameters: ["partition", "sample", "all", "cursor"],
+            handler: analyze)
+    }
+
+    private static func analyze(_ call: APICall, parameters: Parameters) throws {
+        let partitions = try parameters.partitions(of: call[path: "topic"])
+        let sampleSize = try sampleSize(from: parameters)
+        if let cursor = try parameters.text("cursor") {
+            let analysis = try decode(cursor, topic: partitions.topic, call: call)
+            let query = try RecordQuery(call, parameters: parameters)
+            query.resume(analysis.rest) { _ in takeStep(of: analysis, call: call) }
+            return
+        }
+        let begun = call.onSuccess { (analysis: TopicAnalysis) in
+            guard analysis.partitions.count + analysis.rest.unavailable.count <= maximumPartitions else {
+                let advice = "choose at most \(maximumPartitions) partitions, or use 'martlet topic analyze'"
+                throw Problem(.badRequest, detail: advice)
+            }
+            takeStep(of: analysis, call: call)
+        }
+        TopicAnalysis.begin(partitions, sampleSize: sampleSize, client: call.client, completion: begun)
+    }
+
+    /// Returns nil if all records are to be read.
+    private static func sampleSize(from parameters: Parameters) throws -> Int64? {
+        let given = try parameters.integer("sample", in: 1...Int64.max)
+        guard try parameters.flag("all") else { return given ?? TopicAnalysis.defaultSampleSize }
+        guard given == nil else { throw Problem(.badRequest, detail: "give either 'sample' or 'all'") }
+        return nil
+    }
+
+    private static func takeStep(of analysis: TopicAnalysis, call: APICall) {
+        let respond = call.responding { (next: TopicAnalysis) in
+            let cursor: JSON = next.isFinished ? .null : .string(encode(next, call: call))
+            return next.json.merging(JSON(members: ["cursor": cursor]))
+        }
+        analysis.step(client: call.client, completion: respond)
+    }
+
+    /// Signs the size of the rest's bytes, those bytes, and the figures.
+    private static func encode(_ analysis: TopicAnalysis, call: APICall) -> String {
+        let rest = analysis.rest.encoded
+        var writer = ByteWriter()
+        writer.write(Int32(rest.count))
+        writer.write(rest)
+        analysis.write(to: &writer)
+        return call.caller.signer.sign(writer.bytes, for: .analysis, until: call.nowMs + cursorLifetimeMs)
+    }
+
+    private static func decode(_ cursor: String, topic: String, call: APICall) throws -> TopicAnalysis {
+        let signed = call.caller.signer.verify(cursor, for: .analysis, nowMs: call.nowMs)
+        let analysis = try? signed?.content.withUnsafeBytes { bytes -> TopicAnalysis? in
+            var content = ByteCursor(bytes)
+            let restSize = try content.int32()
+            let restBytes = try content.take(Int(restSize))
+            guard let rest = RecordSelection.decode(Array(restBytes), topic: topic) else { return nil }
+            return try TopicAnalysis(from: &content, rest: rest)
+        }
+        guard let analysis else { throw Problem(.badRequest, detail: "the cursor is not valid, or has expired") }
+        return analysis
+    }
+}
