@@ -205,6 +205,9 @@ class Console:
     def follow(self, name):
         self.main.get_by_role("link", name=name, exact=True).click()
 
+    def unfold_filters(self):
+        self.main.get_by_role("button", name="Filters", expanded=False).click()
+
     def begin(self, name, values=None):
         """Opens a dialog by its button, and fills it in."""
         self.click(name)

@@ -330,6 +330,7 @@ def test_records_are_paged_and_found_by_offset_and_time(console, site, name):
     expect(console.records.first).to_contain_text("k69")
     console.click("Load more")
     expect(console.records).to_have_count(70)
+    console.unfold_filters()
     for values, offsets in (
         ({"From": "68"}, ["68", "69"]),
         ({"From": "2020-01-01 09:10", "Until": "2020-01-01T00:12Z"}, ["10", "11"]),
@@ -351,6 +352,7 @@ def test_search(console, site, name):
         ({"JSON field": "user.id=3", "Header": "parity=odd"}, "30 records"),
     ):
         console.open("topics", name)
+        console.unfold_filters()
         console.fill(values)
         console.click("Search")
         console.shows(f"Finished: {found} found", "Searched 304 records", "in 3 partitions")
@@ -452,6 +454,7 @@ def test_the_console_works_under_the_path_of_a_proxy(browser, site, name, tmp_pa
 def test_a_shown_time_means_the_same_to_commands_and_in_links(console, site, name):
     site.create(name, orders(3))
     console.open("topics", name)
+    console.unfold_filters()
     console.fill({"From": "2020-01-01 09:01"})
     console.click("Search")
     expect(console.records).to_have_count(2)
@@ -729,6 +732,7 @@ def test_a_transaction_is_aborted(console, site, name, both_ways):
     assert producer.flush(60) == 0
     console.open("topics", name)
     console.shows("No records")
+    console.unfold_filters()
     console.main.get_by_label("Uncommitted").check()
     console.shows("undecided")
     console.open("transactions", filter=name)

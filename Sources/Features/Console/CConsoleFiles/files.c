@@ -123,6 +123,12 @@ static const unsigned char pages_topics_js[] = {
 static const unsigned char pages_transactions_js[] = {
 #embed "web/pages/transactions.js"
 };
+static const unsigned char records_analysis_js[] = {
+#embed "web/records/analysis.js"
+};
+static const unsigned char records_columns_js[] = {
+#embed "web/records/columns.js"
+};
 static const unsigned char records_coverage_js[] = {
 #embed "web/records/coverage.js"
 };
@@ -131,6 +137,18 @@ static const unsigned char records_detail_js[] = {
 };
 static const unsigned char records_download_js[] = {
 #embed "web/records/download.js"
+};
+static const unsigned char records_edit_js[] = {
+#embed "web/records/edit.js"
+};
+static const unsigned char records_expression_js[] = {
+#embed "web/records/expression.js"
+};
+static const unsigned char records_fields_js[] = {
+#embed "web/records/fields.js"
+};
+static const unsigned char records_filters_js[] = {
+#embed "web/records/filters.js"
 };
 static const unsigned char records_list_js[] = {
 #embed "web/records/list.js"
@@ -199,9 +217,15 @@ static const martlet_console_file files[] = {
     FILE_AT("/console/pages/topic.js", pages_topic_js),
     FILE_AT("/console/pages/topics.js", pages_topics_js),
     FILE_AT("/console/pages/transactions.js", pages_transactions_js),
+    FILE_AT("/console/records/analysis.js", records_analysis_js),
+    FILE_AT("/console/records/columns.js", records_columns_js),
     FILE_AT("/console/records/coverage.js", records_coverage_js),
     FILE_AT("/console/records/detail.js", records_detail_js),
     FILE_AT("/console/records/download.js", records_download_js),
+    FILE_AT("/console/records/edit.js", records_edit_js),
+    FILE_AT("/console/records/expression.js", records_expression_js),
+    FILE_AT("/console/records/fields.js", records_fields_js),
+    FILE_AT("/console/records/filters.js", records_filters_js),
     FILE_AT("/console/records/list.js", records_list_js),
     FILE_AT("/console/records/panel.js", records_panel_js),
     FILE_AT("/console/records/records.css", records_records_css),

@@ -9,9 +9,10 @@ const UNREACHABLE = 0;
 export const session = {};
 
 export class Problem extends Error {
-  constructor({ status, detail }) {
+  constructor({ status, detail, position }) {
     super(detail);
     this.status = status;
+    this.position = position;
   }
 
   /** A proxy responds with 502 or 504 while the broker is unreachable. */

@@ -40,11 +40,35 @@ export function produce(topic, record, subjects) {
   return `printf '%s\\n' ${quote(JSON.stringify(record))} | ${martlet("produce", [topic], options)}`;
 }
 
-export function replay(topic, { target, positions, partition, offset, time, until, key, text, header, where, isolation }) {
+/** Prints the records that a search finds, in the order of their offsets. */
+export function consume(topic, search) {
+  const isolation = `read_${search.isolation ?? "committed"}`;
+  return martlet("consume", [topic], { "until-end": !search.until, ...searchOptions(search), isolation });
+}
+
+export function replay(topic, { target, positions, isolation, ...search }) {
   return martlet("replay", [topic, target || "TARGET"], {
-    partition, from: offset ?? time, until, key, grep: text, header, where, isolation: isolation && `read_${isolation}`,
-    record: positions?.map(({ partition, offset }) => `${partition}:${offset}`), execute: true,
+    ...searchOptions(search),
+    isolation: isolation && `read_${isolation}`,
+    record: positions?.map(({ partition, offset }) => `${partition}:${offset}`),
+    execute: true,
   });
+}
+
+function searchOptions(search) {
+  return {
+    partition: search.partition,
+    from: search.offset ?? search.time,
+    until: search.until,
+    key: search.key,
+    grep: search.text,
+    "ignore-case": search.ignoreCase,
+    header: search.header,
+    where: search.where,
+    filter: search.filter,
+    "key-format": search.keyFormat,
+    "value-format": search.valueFormat,
+  };
 }
 
 export function resetGroup(group, { to, offset, shift, time, topic, partition }) {

@@ -10,6 +10,8 @@ const PATHS = {
   clients: "M2 3h12v8H2zM5.5 14h5M8 11v3",
   access: "M8 1.5l5.5 2V8c0 3-2.5 5.5-5.5 6.5C5 13.5 2.5 11 2.5 8V3.5zM6 8l1.5 1.5L10.5 6",
   search: "M11.5 7a4.5 4.5 0 1 1-9 0 4.5 4.5 0 0 1 9 0zM10.5 10.5L14 14",
+  filter: "M2.5 3h11L9.5 8.5V13l-3-1.5v-3z",
+  columns: "M2.5 3h11v10h-11zM6.2 3v10M9.8 3v10",
   copy: "M5.5 5.5h8v8h-8zM2.5 10.5v-8h8",
   check: "M3 8.5l3.5 3.5L13 4.5",
   close: "M4 4l8 8M12 4l-8 8",

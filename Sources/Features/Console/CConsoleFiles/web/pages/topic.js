@@ -1,6 +1,7 @@
 import * as api from "../api.js";
 import * as format from "../format.js";
 import { Poll } from "../poll.js";
+import { analysisPanel } from "../records/analysis.js";
 import { recordsPanel } from "../records/panel.js";
 import { writeRecord } from "../records/write.js";
 import { h } from "../dom.js";
@@ -24,10 +25,11 @@ export function topicPage(signal, topic) {
     detailHeader("topics", topic,
       button("Trim", () => trimTopic(topic)), button("Delete", () => deleteTopic(topic)),
       button("Write record", () => writeRecord(signal, topic), "primary")),
-    part(signal, poll, summary, right("describe", "topic", topic)),
+    h("div.topic-summary", part(signal, poll, summary, right("describe", "topic", topic))),
     tabs(signal, {
       Records: tab => recordsPanel(tab, topic),
       Partitions: tab => partitionList(tab, poll, topic),
+      Analysis: tab => analysisPanel(tab, topic),
       Groups: tab => groupList(tab, topic),
       Clients: tab => clientList(tab, topic),
       Settings: tab => topicSettings(tab, topic),

@@ -2,7 +2,7 @@ import { h } from "../dom.js";
 import * as format from "../format.js";
 import { address } from "../router.js";
 import { column, numeric, shortTable } from "../table.js";
-import { notice } from "../widgets.js";
+import { commandLine, notice } from "../widgets.js";
 
 const RANGES = [column("Partition", "partition"), numeric("From offset", "from"), numeric("Before offset", "to")];
 
@@ -17,7 +17,7 @@ export function heldBack(ranges = []) {
   const starts = ranges.map(({ partition, from }) => `partition ${partition} from offset ${format.number(from)}`);
   return notice("info",
     "An ", h("a", { href: address("transactions", null, { open: true }) }, "open transaction"),
-    ` holds back up to ${format.count(count, "record")}: ${format.some(starts)}. Tick “Uncommitted” to include them.`);
+    ` holds back up to ${format.count(count, "record")}: ${format.some(starts)}. Tick “Uncommitted” under “Filters” to include them.`);
 }
 
 /** What the responses of a search or a replay have covered together. */
@@ -28,23 +28,32 @@ export class Coverage {
   #offsets = 0;
   #remaining;
   #heldBack;
+  /** The fields that no compared record has had; undefined before the first record. */
+  #missingFields;
 
   add(coverage) {
     for (const name in this.#sums) this.#sums[name] += coverage[name];
     for (const partition of coverage.unavailable) this.#unavailable.add(partition);
     for (const { partition, from, to } of coverage.scanned) {
-      this.#ranges.set(partition, { partition, from: this.#ranges.get(partition)?.from ?? from, to });
+      // A search grows each range upwards or downwards, by its order.
+      const known = this.#ranges.get(partition) ?? { from, to };
+      this.#ranges.set(partition, { partition, from: from < known.from ? from : known.from, to: to > known.to ? to : known.to });
       this.#offsets += to - from;
     }
     this.#remaining = coverage.remaining;
     this.#heldBack ??= coverage.heldBack;
+    if (coverage.records > 0) {
+      const missing = coverage.missingFields ?? [];
+      this.#missingFields = (this.#missingFields ?? missing).filter(name => missing.includes(name));
+    }
   }
 
   progress() {
     return h("progress", { "aria-label": "Progress", value: this.#offsets / (this.#offsets + this.#remaining) || 0 });
   }
 
-  statement() {
+  /** `command` finds the same records in a terminal. */
+  statement(command) {
     if (this.#remaining == null) return null;
     const { records, bytes } = this.#sums;
     const ranges = [...this.#ranges.values()].sort((a, b) => a.partition - b.partition);
@@ -53,9 +62,16 @@ export class Coverage {
         h("summary",
           `Searched ${format.count(records, "record")} (${format.bytes(bytes)}) in ${format.count(ranges.length, "partition")}`,
           this.#remaining > 0 ? `; up to ${format.number(this.#remaining)} are left.` : "."),
-        shortTable("searched ranges", RANGES, ranges)),
+        shortTable("searched ranges", RANGES, ranges),
+        commandLine(command)),
       this.gaps(),
     ];
+  }
+
+  missingFields() {
+    const names = this.#missingFields ?? [];
+    if (names.length === 0) return null;
+    return notice("warn", `No record had the ${names.length > 1 ? "fields" : "field"} ${format.some(names, 10)}.`);
   }
 
   gaps() {

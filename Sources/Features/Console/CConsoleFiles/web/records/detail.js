@@ -4,42 +4,192 @@ import { openDialog } from "../dialogs.js";
 import { h, patch, slot } from "../dom.js";
 import * as format from "../format.js";
 import { param, remember } from "../router.js";
-import { badge, copyButton, empty, facts, failure, iconButton, loading, muted, right, section, stats } from "../widgets.js";
+import { badge, button, copyButton, empty, facts, failure, iconButton, loading, muted, right, section, stats } from "../widgets.js";
+import { editRecord } from "./edit.js";
+import { fieldName } from "./fields.js";
+import { formatsOfAddress } from "./filters.js";
 import { excerpt, fromBase64, headerValue, hexView, inSteps, isNull, structureOf, textOf, textView, treeView } from "./values.js";
 
-/** Shows the record PARTITION:OFFSET. `neighbors` are the records of the list, to step through. */
-export function showRecord(topic, id, neighbors = []) {
-  const body = h("div");
-  let show;
+const STEP_KEYS = { j: 1, ArrowRight: 1, k: -1, ArrowLeft: -1 };
+/** The format that is offered for bytes that do not look like text, by their number. */
+const LIKELY_FORMATS = { 2: "short", 4: "int", 8: "long" };
 
-  function open(next) {
-    if (!next) return;
-    id = next;
+/** Shows the record PARTITION:OFFSET. With a `RecordsView`, the user can step through its list and add columns to it. */
+export function showRecord(topic, id, view) {
+  new RecordPanel(topic, view).show(id);
+}
+
+class RecordPanel {
+  #topic;
+  #view;
+  #id;
+  #dialog;
+  #showContent;
+  #place = h("small.place");
+  #previous = iconButton("up", "Previous record", () => this.#step(-1));
+  #next = iconButton("down", "Next record", () => this.#step(1));
+
+  constructor(topic, view) {
+    this.#topic = topic;
+    this.#view = view;
+    this.#previous.title += " (k or ←)";
+    this.#next.title += " (j or →)";
+    const tools = [view && [this.#place, this.#previous, this.#next], copyButton("Copy link", () => location.href)];
+    const element = openDialog({ title: `Record of ${topic}`, kind: "drawer", tools }, dialog => this.#build(dialog));
+    element.setAttribute("closedby", "any");
+  }
+
+  #build(dialog) {
+    const { signal } = dialog;
+    const body = h("div");
+    this.#dialog = dialog;
+    this.#showContent = slot(body, signal);
+    // The focus leaves the dialog when the element that has it is replaced, so the keys are taken from the window.
+    addEventListener("keydown", event => this.#keyPressed(event), { signal });
+    this.#view?.addEventListener("change", () => this.#updateSteps(), { signal });
+    signal.addEventListener("abort", () => param("record") === this.#id && remember({ record: null }));
+    return body;
+  }
+
+  show(id) {
+    this.#id = id;
     remember({ record: id });
-    show(signal => {
-      const read = encoding => readRecord(signal, topic, id, encoding);
-      return whenLoaded(read().then(record => recordView(record, () => read("base64"))), topic);
+    this.#updateSteps();
+    this.#showContent(signal => {
+      const readRaw = () => readRecord(signal, this.#topic, id, { encoding: "base64" });
+      const read = readRecord(signal, this.#topic, id, formatsOfAddress());
+      return whenLoaded(read.then(record => this.#recordView(record, readRaw)), this.#topic);
     });
   }
 
-  const step = distance => () => open(neighbors[neighbors.indexOf(id) + distance]);
-  const tools = [
-    neighbors.length > 1 && [iconButton("up", "Previous record", step(-1)), iconButton("down", "Next record", step(1))],
-    copyButton("Copy link", () => location.href),
-  ];
-  const dialog = openDialog({ title: `Record of ${topic}`, kind: "drawer", tools }, ({ signal }) => {
-    show = slot(body, signal);
-    signal.addEventListener("abort", () => param("record") === id && remember({ record: null }));
-    return body;
-  });
-  dialog.setAttribute("closedby", "any");
-  dialog.onkeydown = ({ key }) => ({ j: step(1), k: step(-1) })[key]?.();
-  open(id);
+  // Stepping through the list
+
+  #keyPressed(event) {
+    const distance = STEP_KEYS[event.key];
+    const hasModifier = event.altKey || event.ctrlKey || event.metaKey || event.shiftKey;
+    const scrollsSideways = event.key.startsWith("Arrow") && event.target.matches(".hex");
+    if (distance && !hasModifier && !scrollsSideways) this.#step(distance);
+  }
+
+  #neighbor(distance) {
+    const ids = this.#view?.list?.ids ?? [];
+    const index = ids.indexOf(this.#id);
+    return index < 0 ? undefined : ids[index + distance];
+  }
+
+  #canLoadNext() {
+    const list = this.#view?.list;
+    return Boolean(list?.loadMore) && list.ids.at(-1) === this.#id;
+  }
+
+  async #step(distance) {
+    const origin = this.#id;
+    if (distance > 0 && this.#canLoadNext()) await this.#view.list.loadMore();
+    const neighbor = this.#neighbor(distance);
+    if (neighbor && this.#id === origin && !this.#dialog.signal.aborted) this.show(neighbor);
+  }
+
+  #updateSteps() {
+    const list = this.#view?.list;
+    if (!list) return;
+    const index = list.ids.indexOf(this.#id);
+    patch(this.#place, index >= 0 && `${index + 1} of ${list.ids.length}${list.loadMore ? "+" : ""}`);
+    // A button that is really disabled would lose the focus.
+    this.#previous.ariaDisabled = String(!this.#neighbor(-1));
+    this.#next.ariaDisabled = String(!this.#neighbor(1) && !this.#canLoadNext());
+    list.markCurrent(this.#id);
+  }
+
+  // The content
+
+  #recordView(record, readRaw) {
+    const { topic, partition, offset, timestamp, headers, omitted } = record;
+    if (omitted) {
+      return empty(`Too large to show: ${format.bytes(omitted)}`, "Read this record in a terminal.",
+        martlet("consume", [topic], { partition, from: offset, count: 1, json: true }));
+    }
+    const headerFact = header => [
+      format.shorten(header.key, 1000),
+      [headerValue(header), this.#columnToggle(["headers", header.key])],
+    ];
+    const headerList = some => facts(some.map(headerFact));
+    return [
+      stats({ Partition: partition, Offset: offset, Time: format.time(timestamp), Timestamp: timestamp }),
+      this.#partView(record, "key", readRaw),
+      this.#partView(record, "value", readRaw),
+      section("Headers", headers.length > 0 ? h("div.code", inSteps(headers, 100, headerList)) : muted("None")),
+      h("footer.actions", button("Edit and send again", () => this.#edit(record, readRaw))),
+    ];
+  }
+
+  async #edit(record, readRaw) {
+    try {
+      const raw = await readRaw();
+      this.#dialog.close();
+      editRecord(record, raw);
+    } catch (error) {
+      if (error.name !== "AbortError") this.#showContent(() => failure(error, { retry: () => this.show(this.#id) }));
+    }
+  }
+
+  #partView(record, part, readRaw) {
+    const title = format.capitalized(part);
+    if (isNull(record, part)) return section(title, h("p", excerpt(record, part)));
+    const text = textOf(record, part);
+    const structure = structureOf(record, part);
+    const schema = record[`${part}Schema`];
+    const decoding = schema ? `Schema ${schema}` : record[`${part}Format`];
+    const bytes = decoding ? null : bytesOf(record, part);
+    const storedHex = () => whenLoaded(readRaw().then(raw => hexView(bytesOf(raw, part))), record.topic);
+    const { switcher, body } = segments({
+      Tree: structure && (() => treeView(structure, path => this.#columnToggle([part, ...path]))),
+      Text: text != null && (() => textView(text)),
+      Hex: bytes ? () => hexView(bytes) : storedHex,
+    });
+    return h("section.section", { "aria-label": title },
+      h("div.toolbar",
+        h("h2", title),
+        bytes ? [muted(format.bytes(bytes.length)), this.#formatOffer(part, bytes, text)] : badge(decoding, "info"),
+        record[`${part}Message`] && muted(record[`${part}Message`]),
+        switcher,
+        copyButton(`Copy ${part}${text == null ? " as base64" : ""}`, () => text ?? record[`${part}Base64`])),
+      body);
+  }
+
+  #formatOffer(part, bytes, text) {
+    const likely = LIKELY_FORMATS[bytes.length];
+    if (!this.#view || !likely || (text != null && !text.includes("\0"))) return null;
+    const apply = () => {
+      this.#view.setFormat(part, likely);
+      this.show(this.#id);
+    };
+    return button(`Show as ${likely}`, apply, "small");
+  }
+
+  /** A button that adds a field's column to the list, or removes it. */
+  #columnToggle(path) {
+    const view = this.#view;
+    if (!view) return null;
+    const name = fieldName(path);
+    const toggle = iconButton("columns", `Show ${format.shorten(name, 100)} as a column`, () => {
+      const others = view.columns.filter(column => column !== name);
+      try {
+        view.setColumns(view.columns.includes(name) ? others : [...others, name]);
+      } catch (error) {
+        toggle.after(muted(` ${error.message}`));
+      }
+      toggle.ariaPressed = String(view.columns.includes(name));
+    });
+    toggle.classList.add("column-toggle");
+    toggle.ariaPressed = String(view.columns.includes(name));
+    return toggle;
+  }
 }
 
-async function readRecord(signal, topic, id, encoding) {
+/** `shape` has the parameters that say how the record is decoded. */
+async function readRecord(signal, topic, id, shape) {
   const [partition, offset] = id.split(":");
-  const query = { partition, offset, encoding, limit: 1, isolation: "uncommitted" };
+  const query = { partition, offset, ...shape, limit: 1, isolation: "uncommitted" };
   const read = () => api.get(api.path`/topics/${topic}/records`, query, signal);
   const { records: [record], unavailable } = await api.retrying(read, signal);
   if (unavailable.length > 0) throw new Error(`Partition ${partition} has no leader.`);
@@ -53,32 +203,16 @@ function whenLoaded(content, topic) {
   return element;
 }
 
-function recordView(record, readBytes) {
-  const { topic, partition, offset, timestamp, headers, omitted } = record;
-  if (omitted) {
-    return empty(`Too large to show: ${format.bytes(omitted)}`, "Read this record in a terminal.",
-      martlet("consume", [topic], { partition, from: offset, count: 1, json: true }));
-  }
-  const headerList = some => facts(some.map(header => [format.shorten(header.key, 1000), headerValue(header)]));
-  return [
-    stats({ Partition: partition, Offset: offset, Time: format.time(timestamp), Timestamp: timestamp }),
-    partView(record, "key", readBytes),
-    partView(record, "value", readBytes),
-    section("Headers", headers.length > 0 ? h("div.code", inSteps(headers, 100, headerList)) : muted("None")),
-  ];
+function bytesOf(record, part) {
+  const base64 = record[`${part}Base64`];
+  return base64 == null ? new TextEncoder().encode(record[part]) : fromBase64(base64);
 }
 
-function partView(record, part, readBytes) {
-  const title = format.capitalized(part);
-  if (isNull(record, part)) return section(title, h("p", excerpt(record, part)));
-  const [text, structure, schema] = [textOf(record, part), structureOf(record, part), record[`${part}Schema`]];
-  const bytesOf = raw => raw[`${part}Base64`] == null ? new TextEncoder().encode(raw[part]) : fromBase64(raw[`${part}Base64`]);
-  const views = Object.entries({
-    Tree: structure && (() => treeView(structure)),
-    Text: text != null && (() => textView(text)),
-    Hex: () => schema ? whenLoaded(readBytes().then(bytesOf).then(hexView), record.topic) : hexView(bytesOf(record)),
-  }).filter(([, view]) => view);
-  const [switcher, body] = [h("div.segments"), h("div")];
+/** Buttons that choose what `body` shows. `choices` maps labels to functions; other values are left out. */
+function segments(choices) {
+  const views = Object.entries(choices).filter(([, view]) => view);
+  const switcher = h("div.segments");
+  const body = h("div");
   const show = slot(body);
 
   function choose(chosen) {
@@ -88,9 +222,5 @@ function partView(record, part, readBytes) {
   }
 
   choose(views[0][1]);
-  return h("section.section", { "aria-label": title },
-    h("div.toolbar", h("h2", title), schema ? badge(`Schema ${schema}`, "info") : muted(format.bytes(bytesOf(record).length)),
-      record[`${part}Message`] && muted(record[`${part}Message`]),
-      switcher, copyButton(`Copy ${part}${text == null ? " as base64" : ""}`, () => text ?? record[`${part}Base64`])),
-    body);
+  return { switcher, body };
 }

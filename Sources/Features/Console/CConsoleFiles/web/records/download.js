@@ -2,9 +2,7 @@ import * as api from "../api.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
 import { toast } from "../widgets.js";
-import { fromBase64 } from "./values.js";
-
-const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+import { asText } from "./values.js";
 
 /** Saves records as lines that `martlet produce --json` writes back with the same bytes. */
 export async function download(signal, topic, positions) {
@@ -28,19 +26,8 @@ export async function download(signal, topic, positions) {
 }
 
 function line(record) {
-  const { topic, partition, offset, omitted } = record;
+  const { partition, offset, omitted } = record;
   if (omitted) throw new Error(`record ${partition}:${offset} is too large. Leave it out, or use martlet consume --json.`);
   const timestamp = record.timestamp < 0 ? null : record.timestamp;
-  const content = { ...readable(record, "key"), ...readable(record, "value") };
-  const headers = record.headers.map(header => ({ key: header.key, ...readable(header, "value") }));
-  return `${JSON.stringify({ topic, partition, offset, timestamp, ...content, headers })}\n`;
-}
-
-function readable(holder, part) {
-  const base64 = holder[`${part}Base64`];
-  try {
-    return { [part]: base64 == null ? holder[part] ?? null : utf8.decode(fromBase64(base64)) };
-  } catch {
-    return { [`${part}Base64`]: base64 };
-  }
+  return `${JSON.stringify(asText({ ...record, timestamp }))}\n`;
 }

@@ -1,88 +1,101 @@
 import { h, slot } from "../dom.js";
-import { checkbox, field, form, input, row, searchBox, select, submitButton } from "../forms.js";
-import * as parse from "../parse.js";
-import { address, param, params, push } from "../router.js";
-import { button, failure, iconButton } from "../widgets.js";
+import { address, param, params, push, remember } from "../router.js";
+import { failure } from "../widgets.js";
 import { showRecord } from "./detail.js";
+import { fieldName, fieldPath } from "./fields.js";
+import { FilterForm, isLive, queryOfAddress } from "./filters.js";
 import { RecordList } from "./list.js";
 import { browse, search } from "./search.js";
 import { tail } from "./tail.js";
 
-export function recordsPanel(signal, topic) {
-  const results = h("div.stack");
-  const show = slot(results, signal);
-  const isLive = () => param("live") === "true";
-  const live = button([h("span.dot"), "Live tail"], () => apply(!isLive()));
-  const filters = form(() => apply(isLive()),
-    h("div.toolbar.wide", searchBox("text", "Search keys, values and headers", { value: param("text") }),
-      submitButton("Search", null), live),
-    filterFields());
+const MAXIMUM_COLUMNS = 12;
 
-  function apply(follows) {
-    for (const control of [filters.elements.from, filters.elements.until]) control.value = parse.withZone(control.value);
-    const data = new FormData(filters);
-    const state = Object.fromEntries([...data.keys()].map(name => [name, data.getAll(name)]));
-    push(address("topics", topic, { ...state, live: follows || null }));
-    load();
+/** The tab with the records of a topic. */
+export function recordsPanel(signal, topic) {
+  const view = new RecordsView(signal, topic);
+  if (param("record")) showRecord(topic, param("record"), view);
+  return [view.filters.element, view.results];
+}
+
+/** The filters, and the list that they lead to. Its state is in the address. It has the event "change" when the list has one. */
+class RecordsView extends EventTarget {
+  /** Null while the address is malformed. */
+  list = null;
+  results = h("div.stack");
+  #show;
+  /** The fields of the last records that were shown, so that a search without a match still has some to suggest. */
+  #earlierFields = [];
+
+  constructor(signal, topic) {
+    super();
+    this.topic = topic;
+    this.#show = slot(this.results, signal);
+    this.filters = new FilterForm({
+      apply: follows => this.#apply(follows),
+      knownFields: () => this.#knownFields,
+    });
+    this.#load();
   }
 
-  function load() {
-    live.ariaPressed = String(isLive());
-    filters.elements.until.disabled = isLive();
-    show(shown => {
+  /** The names of the fields that have a column. Names in the address that are malformed are left out. */
+  get columns() {
+    const names = params("column").flatMap(name => {
       try {
-        return start(new RecordList(shown, topic, queryOfAddress(), isLive()));
+        return fieldName(fieldPath(name));
+      } catch {
+        return [];
+      }
+    });
+    return [...new Set(names)].slice(0, MAXIMUM_COLUMNS);
+  }
+
+  /** Throws if there are too many. */
+  setColumns(names) {
+    const column = [...new Set(names)];
+    if (column.length > MAXIMUM_COLUMNS) throw new Error(`At most ${MAXIMUM_COLUMNS} fields can be columns.`);
+    remember({ column });
+    if (this.list?.hasAllRecords) this.list.redraw();
+    else this.#load();
+  }
+
+  /** Shows all keys or all values in one of Java's formats. */
+  setFormat(part, name) {
+    this.filters.setFormat(part, name);
+    remember({ [`${part}Format`]: name });
+    this.#load();
+  }
+
+  get #knownFields() {
+    const fields = this.list?.fields ?? [];
+    return fields.length > 0 ? fields : this.#earlierFields;
+  }
+
+  #apply(follows) {
+    const state = { ...this.filters.readState(), column: this.columns, live: follows || null };
+    push(address("topics", this.topic, state));
+    this.#load();
+  }
+
+  #load() {
+    this.#earlierFields = this.#knownFields;
+    this.list = null;
+    this.filters.update();
+    this.#show(signal => {
+      try {
+        this.list = new RecordList(signal, this, queryOfAddress(), isLive());
       } catch (error) {
         return failure(error);
       }
+      this.#read(this.list);
+      return this.list.element;
     });
   }
 
-  function start(list) {
-    const { key, text, header, where } = list.query;
-    const read = isLive() ? tail : (key ?? text ?? header ?? where) ? search : browse;
-    const order = param("order") || (param("from") ? "oldest" : "newest");
-    filters.elements.order.disabled = read !== browse;
-    if (read === browse) addEventListener("datachange", load, { signal: list.signal });
-    read(list, order);
-    return list.element;
+  #read(list) {
+    const { key, text, header, where, filter } = list.query;
+    if (list.isLive) return tail(list);
+    if (key ?? text ?? header ?? where ?? filter) return search(list, param("order") || "newest");
+    addEventListener("datachange", () => this.#load(), { signal: list.signal });
+    browse(list, param("order") || (param("from") ? "oldest" : "newest"));
   }
-
-  filters.onchange = ({ target }) => target.matches("select, [type=checkbox]") && apply(isLive());
-  load();
-  if (param("record")) showRecord(topic, param("record"));
-  return [filters, results];
-}
-
-function filterFields() {
-  const text = (label, name, placeholder, title) => field(label, input(name, { value: param(name), placeholder, title }));
-  return row(
-    text("Key", "key", "The whole key"),
-    repeatable("JSON field", "where", "user.id=7"),
-    repeatable("Header", "header", "name=value"),
-    text("Partitions", "partition", "All"),
-    text("From", "from", "Offset or time", `An offset, or a time. ${parse.TIME_HINT}`),
-    text("Until", "until", "Now", parse.TIME_HINT),
-    field("Order", select("order", { "": "Automatic", newest: "Newest first", oldest: "Oldest first" }, param("order"))),
-    checkbox("Uncommitted", { name: "isolation", value: "uncommitted", checked: param("isolation") === "uncommitted" }));
-}
-
-function repeatable(label, name, placeholder) {
-  const [first, ...others] = params(name);
-  const another = value => input(name, { value, placeholder, "aria-label": label });
-  const element = field(label, input(name, { value: first, placeholder }));
-  const add = () => element.appendChild(another()).focus();
-  element.append(...others.map(another), iconButton("plus", `Add a ${label} condition`, add));
-  return element;
-}
-
-function queryOfAddress() {
-  const one = name => param(name) || undefined;
-  const all = name => one(name) && params(name);
-  const from = param("from").replaceAll(",", "").trim();
-  return {
-    ...(/^\d+$/.test(from) ? { offset: parse.integer(from) } : { time: parse.time(from) }),
-    until: parse.time(param("until")), partition: parse.partitions(param("partition")), isolation: one("isolation"),
-    key: one("key"), text: one("text"), header: all("header"), where: all("where"),
-  };
 }

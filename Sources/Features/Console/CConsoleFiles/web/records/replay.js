@@ -24,7 +24,8 @@ export function replay(topic, selection) {
     : `all records of ${topic} that meet the current conditions, also those that are not shown`;
   changeDialog({
     title: "Replay records", verb: "Replay",
-    text: `Copies ${what}. The copies have the same keys, values and headers, and a new time.`,
+    text: `Copies ${what}. The copies are written in the order of their offsets, with the same keys, values and headers, `
+      + "and a new time.",
     fields: topicField("Target topic", "target"),
     read: ({ target }) => ({ ...selection, target }),
     command: request => commands.replay(topic, request),
@@ -47,6 +48,7 @@ async function preview(route, request, { signal, show }) {
   }
   show(
     notice("info", `${format.count(plan.count, "record")} will be written to ${request.target}.`), coverage.gaps(),
+    plan.count === 0 && coverage.missingFields(),
     sample.length > 0 && table("first records", SAMPLE, sample));
   return plan.count > 0 && plan;
 }

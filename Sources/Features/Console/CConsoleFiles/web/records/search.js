@@ -1,7 +1,8 @@
 import * as api from "../api.js";
-import { martlet } from "../commands.js";
-import { patch } from "../dom.js";
-import { button, empty, failure, loading, muted } from "../widgets.js";
+import * as commands from "../commands.js";
+import { h, patch } from "../dom.js";
+import { addressWith } from "../router.js";
+import { button, empty, loading, muted } from "../widgets.js";
 import { Coverage, heldBack, leaderless } from "./coverage.js";
 
 const PAGE_SIZE = 50;
@@ -9,7 +10,7 @@ const MATCHES_BEFORE_PAUSE = 100;
 
 /** Reads a page of records at a time. */
 export function browse(list, order) {
-  const { signal, topic, query, needs } = list;
+  const { signal, topic, query } = list;
   let cursor;
   let heldRanges;
   let isLoading = false;
@@ -28,9 +29,10 @@ export function browse(list, order) {
       list.append(page.records);
       patch(list.status, list.total > 0 && muted(`${list.tally}, ${order} first`));
       patch(list.notes, leaderless(page.unavailable), heldBack(heldRanges));
-      patch(list.footer, cursor ? button("Load more", more) : list.total === 0 && noRecords(topic, query, heldRanges));
+      list.offerMore("Load more", cursor && more);
+      if (list.total === 0) patch(list.footer, noRecords(topic, query, heldRanges));
     } catch (error) {
-      patch(list.footer, failure(error, { needs, retry: more }));
+      patch(list.footer, list.failure(error, more));
     }
     isLoading = false;
   }
@@ -42,27 +44,33 @@ export function browse(list, order) {
 function noRecords(topic, { offset, time, until, partition }, heldRanges) {
   if (heldRanges?.length > 0) return empty("No records before the open transaction");
   if ((offset ?? time ?? until ?? partition) != null) return empty("No records in this range", "Widen it, or follow the live tail.");
-  return empty("No records", "Write one with the button above, or in a terminal.", `echo hello | ${martlet("produce", [topic])}`);
+  return empty("No records", "Write one with the button above, or in a terminal.", `echo hello | ${commands.martlet("produce", [topic])}`);
 }
 
 /** Searches until the end, a page of matches, or the user's stop. It can be continued from each. */
-export function search(list) {
-  const { topic, query, needs } = list;
+export function search(list, order) {
+  const { topic, query } = list;
+  const route = api.path`/topics/${topic}/search`;
+  const command = commands.consume(topic, query);
   const coverage = new Coverage();
   let cursor;
 
   function report(state, action, error) {
-    patch(list.status, `${state}: ${list.tally} found`, cursor !== null && coverage.progress(), action);
-    patch(list.notes, error && failure(error, { needs }), coverage.statement());
+    patch(list.status,
+      `${state}: ${list.tally} found`,
+      list.total > 1 && muted(`${order} first`),
+      cursor !== null && coverage.progress(),
+      action);
+    patch(list.notes, error && list.failure(error), coverage.statement(command), list.total === 0 && coverage.missingFields());
   }
 
   async function proceed() {
     const stop = new AbortController();
     const signal = AbortSignal.any([list.signal, stop.signal]);
     const enough = list.total + MATCHES_BEFORE_PAUSE;
-    const step = () => api.post(api.path`/topics/${topic}/search`, { ...query, cursor, limit: enough - list.total }, signal);
+    const step = () => api.post(route, { ...query, order, cursor, limit: enough - list.total }, signal);
     const continueButton = button("Continue", proceed, "small");
-    patch(list.footer);
+    list.offerMore();
     try {
       while (cursor !== null && list.total < enough) {
         report("Searching", button("Stop", () => stop.abort(), "small"));
@@ -72,12 +80,21 @@ export function search(list) {
         list.append(page.records);
       }
     } catch (error) {
-      return report("Stopped", continueButton, !signal.aborted && error);
+      if (!error.position) return report("Stopped", continueButton, !signal.aborted && error);
+      patch(list.status);
+      return patch(list.notes, list.failure(error));
     }
     report(cursor ? "Paused" : "Finished", cursor && continueButton);
-    if (cursor) patch(list.footer, button("Find more", proceed));
-    if (list.total === 0) patch(list.footer, empty("No record matches", "A record has to meet all conditions, and case matters."));
+    list.offerMore("Find more", cursor && proceed);
+    if (list.total === 0) patch(list.footer, noMatches(query));
   }
 
   proceed();
+}
+
+function noMatches({ text, filter }) {
+  const looksLikeFilter = !filter && /[<>]|[=!]=|&&/.test(text ?? "");
+  if (!looksLikeFilter) return empty("No record matches", "A record has to meet all conditions. In keys and fields, case matters.");
+  const asFilter = h("a", { href: addressWith({ text: null, filter: text }) }, "Use it as a filter");
+  return empty("No record matches", ["No record contains this text. ", asFilter]);
 }

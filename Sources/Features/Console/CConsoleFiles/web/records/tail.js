@@ -2,7 +2,7 @@ import * as api from "../api.js";
 import { patch } from "../dom.js";
 import { count } from "../format.js";
 import { Poll, sleep } from "../poll.js";
-import { badge, button, empty, failure, muted, notice } from "../widgets.js";
+import { badge, button, empty, muted, notice } from "../widgets.js";
 import { heldBack } from "./coverage.js";
 import { MAXIMUM_ROWS } from "./list.js";
 
@@ -12,7 +12,7 @@ const TONES = { Live: "good", Reconnecting: "warn" };
 
 /** Follows a topic. A browser has six connections for all its tabs, so a hidden tab gives up its own, and resumes later. */
 export function tail(list) {
-  const { topic, needs, query: { until, ...query } } = list;
+  const { topic, query: { until, ...query } } = list;
   let connection, lastId, timer, state, lastError, heldRanges;
   let isPaused = false;
   let deleted = 0;
@@ -31,7 +31,7 @@ export function tail(list) {
   function enter(next, error) {
     state = next;
     lastError = error;
-    patch(list.notes, error && failure(error, { needs }), heldBack(heldRanges),
+    patch(list.notes, error && list.failure(error), heldBack(heldRanges),
       deleted > 0 && notice("warn", `Deleted before they could be shown: ${count(deleted, "record")}.`));
     draw();
   }

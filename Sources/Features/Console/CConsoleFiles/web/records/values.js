@@ -11,10 +11,31 @@ const HEX_STEP = 4096;
 const MEMBER_STEP = 100;
 const UNFOLDED_LINES = 200;
 
-const hex = bytes => Array.from(bytes, byte => byte.toString(16).padStart(2, "0")).join(" ");
-const isContainer = value => typeof value === "object" && value !== null && !(value instanceof parse.ExactNumber);
+const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+export const hex = bytes => Array.from(bytes, byte => byte.toString(16).padStart(2, "0")).join(" ");
+export const isContainer = value => typeof value === "object" && value !== null && !(value instanceof parse.ExactNumber);
 export const fromBase64 = text => Uint8Array.from(atob(text), character => character.charCodeAt(0));
 export const isNull = (record, part) => record[part] == null && record[`${part}Base64`] == null && !record[`${part}Schema`];
+
+/** The UTF-8 of a text, as base64. */
+export function toBase64(text) {
+  return btoa(Array.from(new TextEncoder().encode(text), byte => String.fromCharCode(byte)).join(""));
+}
+
+/** A record or a header in which base64 that is valid UTF-8 has become text. `martlet produce --json` writes the same bytes. */
+export function asText(holder) {
+  const members = Object.entries(holder).map(([name, content]) => {
+    if (name === "headers") return [name, content.map(asText)];
+    if (!name.endsWith("Base64")) return [name, content];
+    try {
+      return [name.replace("Base64", ""), utf8.decode(fromBase64(content))];
+    } catch {
+      return [name, content];
+    }
+  });
+  return Object.fromEntries(members);
+}
 
 /** Undefined for bytes that are not text. */
 export const textOf = (record, part) => typeof record[part] === "string" ? record[part] : JSON.stringify(record[part]);
@@ -36,11 +57,17 @@ export function excerpt(record, part, sought) {
   const base64 = record[`${part}Base64`];
   if (base64 != null) return [badge("Bytes"), " ", h("code", hex(fromBase64(base64.slice(0, 64))), base64.length > 64 && "…")];
   const text = textOf(record, part);
-  const found = sought ? text.indexOf(sought) : -1;
+  const found = sought ? indexIgnoringCase(text, sought) : -1;
   if (found < 0) return text ? h("code", format.shorten(text, EXCERPT_LENGTH)) : muted("empty");
   const start = Math.max(0, found - 32);
   const rest = format.shorten(text.slice(found + sought.length), EXCERPT_LENGTH);
-  return h("code", start > 0 && "…", text.slice(start, found), h("mark", sought), rest);
+  return h("code", start > 0 && "…", text.slice(start, found), h("mark", text.slice(found, found + sought.length)), rest);
+}
+
+/** Prefers an occurrence in the same case. */
+function indexIgnoringCase(text, sought) {
+  const exact = text.indexOf(sought);
+  return exact >= 0 ? exact : text.search(new RegExp(sought.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "iu"));
 }
 
 /** Shows `step` items of a string or a list, and a button for the next ones. */
@@ -56,7 +83,11 @@ export function inSteps(items, step, render = slice => slice, start = 0) {
 
 export const textView = text => h("pre.code", text ? inSteps(text, TEXT_STEP) : muted("empty"));
 export const hexView = bytes => h("pre.code.hex", { tabindex: 0 }, inSteps(bytes, HEX_STEP, hexLines));
-export const treeView = value => h("div.code.tree", treeNode(null, value, { lines: UNFOLDED_LINES }));
+
+/** `tool(path)` returns what is shown beside the field with this list of names and indexes. */
+export function treeView(value, tool = () => null) {
+  return h("div.code.tree", treeNode(value, [], { lines: UNFOLDED_LINES, tool }));
+}
 
 export function headerValue({ value, valueBase64 }) {
   if (valueBase64 != null) return [badge("Bytes"), " ", inSteps(fromBase64(valueBase64), STRING_STEP, bytes => `${hex(bytes)} `)];
@@ -71,20 +102,28 @@ function hexLines(bytes, start) {
   });
 }
 
-/** Nodes are unfolded while the budget lasts. The others get their children when they are opened. */
-function treeNode(name, value, budget) {
-  const label = name != null && [h("bdi.member", format.shorten(name, STRING_STEP)), ": "];
-  if (typeof value === "string") return h("div", label, h("bdi.string", { dir: "ltr" }, inSteps(JSON.stringify(value), STRING_STEP)));
-  if (!isContainer(value)) return h("div", label, h("span.literal", String(value)));
-  const names = Object.keys(value);
+/**
+ * Nodes are unfolded while `tree.lines` lasts. The others get their children when they are opened.
+ * `path` has the names and indexes that lead to the node.
+ */
+function treeNode(value, path, tree) {
+  const label = path.length > 0 && [h("bdi.member", format.shorten(String(path.at(-1)), STRING_STEP)), ": "];
+  if (!isContainer(value)) return h("div.leaf", label, literal(value), tree.tool(path));
+  const names = Array.isArray(value) ? [...value.keys()] : Object.keys(value);
   const size = Array.isArray(value) ? `[${format.count(names.length, "item")}]` : `{${format.count(names.length, "field")}}`;
-  const node = h("details", { open: budget.lines > 0 }, h("summary", label, muted(size)));
+  const node = h("details", { open: tree.lines > 0 }, h("summary", label, muted(size)));
+  const child = name => treeNode(value[name], [...path, name], tree);
   const unfold = () => {
     node.ontoggle = null;
-    budget.lines -= Math.min(names.length, MEMBER_STEP);
-    node.append(h("div.members", inSteps(names, MEMBER_STEP, some => some.map(each => treeNode(each, value[each], budget)))));
+    tree.lines -= Math.min(names.length, MEMBER_STEP);
+    node.append(h("div.members", inSteps(names, MEMBER_STEP, some => some.map(child))));
   };
   if (node.open) unfold();
   else node.ontoggle = unfold;
   return node;
+}
+
+function literal(value) {
+  if (typeof value !== "string") return h("span.literal", String(value));
+  return h("bdi.string", { dir: "ltr" }, inSteps(JSON.stringify(value), STRING_STEP));
 }
