@@ -45,6 +45,8 @@ def test_keys_sizes_and_skew_are_counted(cli):
     text = cli.run(f"topic analyze {topic}").stdout
     for expected in ("the whole of 3 partitions", "partition 0 has 74.4 % of them", "Partition 2 is empty", "0xff00"):
         assert expected in text
+    (as_numbers,) = cli.objects(f"topic analyze {topic} --key-format short")
+    assert [each["key"] for each in as_numbers["keys"]["frequent"]] == ["hot", -256]
 
 
 def test_a_sample_is_the_newest_part_and_keeps_the_skew(cli):

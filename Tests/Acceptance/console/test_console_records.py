@@ -251,3 +251,11 @@ def test_the_analysis_names_the_skew_and_leads_to_its_key(console, site, name):
     console.click("Analyze all records")
     console.shows("the whole of 2 partitions", f"martlet topic analyze {name} --all")
     expect(console.page).to_have_url(re.compile("all=true"))
+
+
+def test_the_analysis_shows_keys_as_numbers(console, site, name):
+    site.create(name, [{"keyBase64": encoded(struct.pack(">i", 4711)), "value": "v"}] * 2)
+    console.open("topics", name, tab="analysis")
+    console.main.get_by_label("Key format").select_option(label="Integer")
+    console.follow("4711")
+    console.shows("Finished: 2 records found")

@@ -36,8 +36,9 @@ extension TopicAnalysis {
     }
 }
 
-extension TopicAnalysis: JSONRepresentable {
-    package var json: JSON {
+extension TopicAnalysis {
+    /// - Parameter keyFormat: how the frequent keys are shown, as far as they fit it.
+    package func json(keyFormat: BinaryFormat?) -> JSON {
         let skew = PartitionSkew(self)
         let sizes = JSON(members: ["key": keySizes.json, "value": valueSizes.json, "record": recordSizes.json])
         let partitionList = partitions.sorted { $0.key < $1.key }.map { $0.value.json(number: $0.key, skew: skew) }
@@ -47,7 +48,7 @@ extension TopicAnalysis: JSONRepresentable {
             "bytes": .integer(recordSizes.sum),
             "nullKeys": .integer(nullKeys),
             "tombstones": .integer(tombstones),
-            "keys": keysJSON,
+            "keys": keysJSON(format: keyFormat),
             "sizes": sizes,
             "partitions": .array(partitionList),
             "skew": JSON(members: ["even": .bool(skew.isEven), "summary": .string(skew.summary)]),
@@ -55,11 +56,11 @@ extension TopicAnalysis: JSONRepresentable {
         ])
     }
 
-    private var keysJSON: JSON {
+    private func keysJSON(format: BinaryFormat?) -> JSON {
         JSON(members: [
             "distinct": .integer(distinctKeys.count),
             "distinctIsExact": .bool(distinctKeys.isExact),
-            "frequent": .array(frequentKeys.top.map(\.json)),
+            "frequent": .array(frequentKeys.top.map { $0.json(format: format) }),
             "othersAtMost": .integer(frequentKeys.maximumCountOfOthers),
         ])
     }
@@ -100,10 +101,17 @@ extension FrequentKeys.Counter {
         return (0...droppable).lazy.compactMap { String(validating: prefix.dropLast($0), as: UTF8.self) }.first
     }
 
-    fileprivate var json: JSON {
-        JSON(members: [
-            "key": text.map(JSON.string),
-            "keyBase64": text == nil ? .string(Base64.encode(prefix)) : nil,
+    /// Returns nil without a format, or if the key does not fit it.
+    package func decoded(as format: BinaryFormat?) -> JSON? { prefix.withUnsafeBytes { format?.decode($0) } }
+
+    fileprivate func json(format: BinaryFormat?) -> JSON {
+        let decoded = decoded(as: format)
+        let readable = decoded ?? text.map(JSON.string)
+        let formatName = decoded == nil ? nil : format?.rawValue
+        return JSON(members: [
+            "key": readable,
+            "keyFormat": formatName.map(JSON.string),
+            "keyBase64": readable == nil ? .string(Base64.encode(prefix)) : nil,
             "truncated": .bool(prefix.count < keySize),
             "records": .integer(count),
             "recordsAtMost": .integer(maximumCount),

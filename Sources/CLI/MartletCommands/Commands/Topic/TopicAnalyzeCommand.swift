@@ -29,6 +29,8 @@ struct TopicAnalyzeCommand: ParsableCommand {
     var all = false
     @Option(name: .long(short: "p"), valueName: "N", help: "A partition to read. (default: all)")
     var partition: [Int32]
+    @Option(valueName: "FORMAT", help: "Read keys as Java's serializers write numbers, or as UUIDs of 16 bytes.")
+    var keyFormat: BinaryFormat?
     @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -53,7 +55,8 @@ struct TopicAnalyzeCommand: ParsableCommand {
     private func proceed(with analysis: TopicAnalysis, progress: ProgressLine, session: ClusterSession) {
         func finish(_ status: ExitCode) {
             progress.clear()
-            session.write(output.json ? analysis.jsonLine : report(on: analysis, style: session.terminal.outputStyle))
+            let text = report(on: analysis, style: session.terminal.outputStyle)
+            session.write(output.choose(text, object: analysis.json(keyFormat: keyFormat)))
             session.finish(status)
         }
         guard !analysis.isFinished else { return finish(.success) }
@@ -105,10 +108,9 @@ struct TopicAnalyzeCommand: ParsableCommand {
         text += "; \(counted(analysis.nullKeys, "record")) without a key.\n"
         var table = TextTable(["key", "records", "share", "partition"], indentation: 2)
         for key in analysis.frequentKeys.top {
-            let start = key.text ?? "0x\(Hexadecimal.encode(key.prefix))"
             let upperLimit = key.maximumCount > key.count ? " to \(grouped(key.maximumCount))" : ""
             table.append([
-                key.prefix.count < key.keySize ? "\(start)…" : start,
+                name(of: key),
                 grouped(key.count) + upperLimit,
                 percentText(Double(key.count) / Double(analysis.records)),
                 key.isInOnePartition ? "\(key.partition)" : "several",
@@ -120,6 +122,12 @@ struct TopicAnalyzeCommand: ParsableCommand {
             text += "  No \(table.isEmpty ? "" : "other ")key has more than \(counted(others, "record")).\n"
         }
         return text
+    }
+
+    private func name(of key: FrequentKeys.Counter) -> String {
+        if let decoded = key.decoded(as: keyFormat) { return decoded.stringValue ?? decoded.description }
+        let start = key.text ?? "0x\(Hexadecimal.encode(key.prefix))"
+        return key.prefix.count < key.keySize ? "\(start)…" : start
     }
 
     private func sizeSection(_ analysis: TopicAnalysis) -> String {

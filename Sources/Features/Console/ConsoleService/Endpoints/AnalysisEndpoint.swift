@@ -13,17 +13,19 @@ enum AnalysisEndpoint {
 
     static var endpoint: Endpoint {
         Endpoint(
-            .post, path: "/topics/{topic}/analysis", kind: .read, parameters: ["partition", "sample", "all", "cursor"],
+            .post, path: "/topics/{topic}/analysis", kind: .read,
+            parameters: ["partition", "sample", "all", "keyFormat", "cursor"],
             handler: analyze)
     }
 
     private static func analyze(_ call: APICall, parameters: Parameters) throws {
         let partitions = try parameters.partitions(of: call[path: "topic"])
         let sampleSize = try sampleSize(from: parameters)
+        let keyFormat = try parameters.binaryFormats().key
         if let cursor = try parameters.text("cursor") {
             let analysis = try decode(cursor, topic: partitions.topic, call: call)
             let query = try RecordQuery(call, parameters: parameters)
-            query.resume(analysis.rest) { _ in takeStep(of: analysis, call: call) }
+            query.resume(analysis.rest) { _ in takeStep(of: analysis, keyFormat: keyFormat, call: call) }
             return
         }
         let begun = call.onSuccess { (analysis: TopicAnalysis) in
@@ -31,7 +33,7 @@ enum AnalysisEndpoint {
                 let advice = "choose at most \(maximumPartitions) partitions, or use 'martlet topic analyze'"
                 throw Problem(.badRequest, detail: advice)
             }
-            takeStep(of: analysis, call: call)
+            takeStep(of: analysis, keyFormat: keyFormat, call: call)
         }
         TopicAnalysis.begin(partitions, sampleSize: sampleSize, client: call.client, completion: begun)
     }
@@ -44,10 +46,10 @@ enum AnalysisEndpoint {
         return nil
     }
 
-    private static func takeStep(of analysis: TopicAnalysis, call: APICall) {
+    private static func takeStep(of analysis: TopicAnalysis, keyFormat: BinaryFormat?, call: APICall) {
         let respond = call.responding { (next: TopicAnalysis) in
             let cursor: JSON = next.isFinished ? .null : .string(encode(next, call: call))
-            return next.json.merging(JSON(members: ["cursor": cursor]))
+            return next.json(keyFormat: keyFormat).merging(JSON(members: ["cursor": cursor]))
         }
         analysis.step(client: call.client, completion: respond)
     }

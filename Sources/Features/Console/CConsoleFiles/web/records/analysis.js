@@ -2,9 +2,11 @@ import * as api from "../api.js";
 import { martlet } from "../commands.js";
 import { h, patch, slot } from "../dom.js";
 import * as format from "../format.js";
+import { select } from "../forms.js";
 import { address, param, remember } from "../router.js";
 import { column, numeric, shortTable, table } from "../table.js";
 import { button, commandLine, empty, failure, loading, muted, notice, right, section, stats } from "../widgets.js";
+import { FORMATS } from "./filters.js";
 import { excerpt } from "./values.js";
 
 const percent = share => share == null ? format.NONE : `${(share * 100).toFixed(1)} %`;
@@ -23,17 +25,19 @@ export function analysisPanel(signal, topic) {
   const element = h("div.stack.analysis");
   const show = slot(element, signal);
 
-  function start(readsAll) {
-    remember({ all: readsAll || null });
-    show(shown => analyze(shown, topic, readsAll, start));
+  function start(changes) {
+    remember(changes);
+    show(shown => analyze(shown, topic, start));
   }
 
-  start(param("all") === "true");
+  start({});
   return element;
 }
 
-/** Takes steps until the end or the user's stop, and shows the figures after each. `restart(readsAll)` begins anew. */
-function analyze(lifetime, topic, readsAll, restart) {
+/** Takes steps until the end or the user's stop, and shows the figures after each. `restart` takes changes of the address. */
+function analyze(lifetime, topic, restart) {
+  const all = param("all") === "true";
+  const keyFormat = param("keyFormat") || undefined;
   const status = h("div.status");
   const errors = h("div.stack");
   const figures = h("div.stack", loading());
@@ -42,7 +46,7 @@ function analyze(lifetime, topic, readsAll, restart) {
 
   function report(...controls) {
     patch(status, analysis && muted(analysis.coverage.summary), controls);
-    if (analysis) patch(figures, analysisView(topic, analysis));
+    if (analysis) patch(figures, analysisView(topic, analysis, restart));
   }
 
   function progress() {
@@ -53,7 +57,7 @@ function analyze(lifetime, topic, readsAll, restart) {
   async function proceed() {
     const stop = new AbortController();
     const signal = AbortSignal.any([lifetime, stop.signal]);
-    const step = () => api.post(route, { all: readsAll, cursor: analysis?.cursor }, signal);
+    const step = () => api.post(route, { all, keyFormat, cursor: analysis?.cursor }, signal);
     patch(errors);
     try {
       do {
@@ -67,15 +71,15 @@ function analyze(lifetime, topic, readsAll, restart) {
     }
     const { scanned, offsets } = analysis.coverage;
     report(
-      scanned < offsets && button("Analyze all records", () => restart(true), "small"),
-      button("Refresh", () => restart(readsAll), "small"));
+      scanned < offsets && button("Analyze all records", () => restart({ all: true }), "small"),
+      button("Refresh", () => restart({}), "small"));
   }
 
   proceed();
-  return [status, errors, figures, commandLine(martlet("topic analyze", [topic], { all: readsAll }))];
+  return [status, errors, figures, commandLine(martlet("topic analyze", [topic], { all, "key-format": keyFormat }))];
 }
 
-function analysisView(topic, analysis) {
+function analysisView(topic, analysis, restart) {
   const { records, keys, skew } = analysis;
   if (records === 0) return empty("No records", "Keys, sizes and the skew between partitions are shown here.");
   return [
@@ -85,7 +89,7 @@ function analysisView(topic, analysis) {
       Tombstones: format.number(analysis.tombstones),
     }),
     section("Partitions", skew.even ? h("p", skew.summary) : notice("warn", skew.summary), partitionTable(topic, analysis)),
-    section("Frequent keys", keyTable(topic, analysis), otherKeys(keys)),
+    section("Frequent keys", formatChoice(keys, restart), keyTable(topic, analysis), otherKeys(keys)),
     section("Sizes without compression", sizeTable(analysis.sizes)),
   ];
 }
@@ -125,11 +129,23 @@ function keyTable(topic, { keys, records }) {
   return table("frequent keys", columns, keys.frequent, { key: ({ example }) => `${example.partition}:${example.offset}` });
 }
 
+/** The choice of a format, where there are keys that do not look like text. */
+function formatChoice({ frequent }, restart) {
+  if (!param("keyFormat") && frequent.every(isReadable)) return null;
+  const choice = select("keyFormat", FORMATS, param("keyFormat"));
+  choice.onchange = ({ target }) => restart({ keyFormat: target.value });
+  return h("label.key-format", muted("Key format"), choice);
+}
+
+function isReadable({ key }) {
+  return key != null && !/\p{Cc}/u.test(key);
+}
+
 /** Leads to the key's records, or to one of them if the key cannot be typed into the search. */
 function keyLink(topic, frequent) {
-  const { key, truncated, example } = frequent;
-  const isSearchable = key && !truncated && !/\p{Cc}/u.test(key);
-  const state = isSearchable ? { key } : { record: `${example.partition}:${example.offset}` };
+  const { key, keyFormat, truncated, example } = frequent;
+  const isSearchable = isReadable(frequent) && key !== "" && !truncated;
+  const state = isSearchable ? { key, keyFormat } : { record: `${example.partition}:${example.offset}` };
   return h("a", { href: address("topics", topic, state) }, excerpt(frequent, "key"), truncated && "…");
 }
 

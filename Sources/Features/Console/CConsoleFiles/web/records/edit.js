@@ -52,9 +52,8 @@ export function editRecord(shown, raw) {
 class Editor {
   #initialText;
 
-  constructor(name, text, maximumRows) {
-    const lineCount = text.split("\n", maximumRows).length + Math.floor(text.length / 200);
-    this.control = textarea(name, { rows: Math.min(lineCount + (name === "key" ? 0 : 2), maximumRows) });
+  constructor(name, text, { rows }) {
+    this.control = textarea(name, { rows });
     this.control.value = text;
     this.#initialText = this.control.value;
   }
@@ -71,7 +70,7 @@ class PartEditor extends Editor {
 
   constructor(part, shown, raw) {
     const { text, hint, encode } = editableForm(part, shown);
-    super(part, text, part === "key" ? 3 : 10);
+    super(part, text, { rows: part === "key" ? 1 : 7 });
     this.wasNull = raw[`${part}Base64`] == null;
     this.#original = { [`${part}Base64`]: raw[`${part}Base64`] ?? "" };
     this.#encode = encode;
@@ -135,7 +134,7 @@ class HeaderEditor extends Editor {
   #originals;
 
   constructor(headers) {
-    super("headers", headers.map(headerLine).join("\n"), 6);
+    super("headers", headers.map(headerLine).join("\n"), { rows: 2 });
     this.#originals = headers;
     this.field = field("Headers", this.control, "One NAME=VALUE on each line.");
   }

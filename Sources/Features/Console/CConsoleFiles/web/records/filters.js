@@ -7,7 +7,15 @@ import { ExpressionField } from "./expression.js";
 
 const ORDERS = { "": "Automatic", newest: "Newest first", oldest: "Oldest first" };
 /** What Java's serializers for numbers and UUIDs write. */
-const FORMATS = { "": "Automatic", short: "Short", int: "Integer", long: "Long", float: "Float", double: "Double", uuid: "UUID" };
+export const FORMATS = {
+  "": "Automatic",
+  short: "Short",
+  int: "Integer",
+  long: "Long",
+  float: "Float",
+  double: "Double",
+  uuid: "UUID (16 bytes)",
+};
 
 /** The form above the records. Its values come from the address. All but the text and the expression fold away. */
 export class FilterForm {
