@@ -512,7 +512,7 @@ let clientTargets: [Target] = [
         "Client/TopicRecords",
         [
             "AdminCore", "AvroSchemas", "Bytes", "FilterLanguage", "KafkaClientCore", "KafkaConnections",
-            "KafkaMessages",
+            "KafkaMessages", "PlainText",
             "KafkaProtocol", "ProtobufSchemas", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaCore",
             "SchemaRegistry", "TextFormats",
         ]),
