@@ -328,8 +328,8 @@ let featuresTargets: [Target] = [
             "AdminCore", "Authorization", "BrokerCore", "Bytes", "CConsoleFiles", "Controller", "Cryptography",
             "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections",
             "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Records", "RegistryProtocol",
-            "RegistryService", "Runtime", "SASL", "SchemaClient", "SchemaRegistry", "ServerAdmin", "TextFormats",
-            "TopicRecords",
+            "RegistryService", "Runtime", "SASL", "SchemaClient", "SchemaCore", "SchemaRegistry", "ServerAdmin",
+            "TextFormats", "TopicRecords",
         ]),
     tests("Features/Console/ConsoleService", ["Bytes", "HTTPServer", "TextFormats", "TopicRecords"]),
     library(

@@ -40,10 +40,19 @@ extension RegistryClient {
         try send("GET", ["subjects", subject, "versions"]).elements?.map(\.description) ?? []
     }
 
+    /// The latest version of a subject; nil if there is no such subject.
+    package func latestSchema(of subject: String) throws -> RegisteredSchema? {
+        do {
+            return try schema(subject, "latest")
+        } catch let failure as SchemaFailure where failure.code == .subjectNotFound {
+            return nil
+        }
+    }
+
     package func register(_ schema: JSON, in subject: String, normalize: Bool) throws -> SchemaRegistration {
         let query = ["normalize": "\(normalize)"]
         if let known = try find(schema, in: subject, query) { return .alreadyRegistered(known) }
-        try send("POST", ["subjects", subject, "versions"], query, body: schema)
+        try apply(.register(schema, in: subject), query: query)
         // Older registries respond to a registration with the id alone.
         return .registered(try find(schema, in: subject, query))
     }
@@ -52,7 +61,7 @@ extension RegistryClient {
     package func id(of schema: JSON, in subject: String, registering: Bool) throws -> Int32? {
         if let known = try find(schema, in: subject) { return known.id }
         guard registering else { return nil }
-        return try send("POST", ["subjects", subject, "versions"], body: schema)["id"]?.int32Value
+        return try apply(.register(schema, in: subject))["id"]?.int32Value
     }
 
     package func check(_ schema: JSON, in subject: String, allowsNewSubject: Bool) throws -> SchemaCheck {
@@ -67,12 +76,6 @@ extension RegistryClient {
         let level = try compatibility(of: subject)
         if response["is_compatible"] == .bool(true) { return .compatible(level: level) }
         return .incompatible(level: level, reasons: (response["messages"]?.elements ?? []).compactMap(\.stringValue))
-    }
-
-    /// - Parameter subject: nil for the level of the whole registry.
-    package func setCompatibility(_ level: CompatibilityLevel, of subject: String?) throws {
-        let body = JSON(members: ["compatibility": .string(level.rawValue)])
-        try send("PUT", ["config", subject].compactMap(\.self), body: body)
     }
 
     /// Deletes one version, or with nil the whole subject.

@@ -82,6 +82,11 @@ package struct RegistryClient {
     @discardableResult
     func send(_ method: String, _ path: [String], _ query: [String: String] = [:], body: JSON? = nil) throws -> JSON {
         let (status, json) = try transport(method, path, query, body)
+        return try Self.successfulBody(status: status, json: json)
+    }
+
+    /// Returns the body of a response, or throws the `SchemaFailure` that it describes.
+    package static func successfulBody(status: Int, json: JSON) throws -> JSON {
         guard status == 200 else {
             let code = json["error_code"]?.integerValue.flatMap(RegistryError.Code.init)
             let lines = (json["message"]?.stringValue ?? "status \(status)").split(separator: "\n")
@@ -162,5 +167,10 @@ extension RegistryClient {
     package func compatibility(of subject: String?) throws -> String {
         let response = try send("GET", ["config", subject].compactMap(\.self), ["defaultToGlobal": "true"])
         return response["compatibilityLevel"]?.stringValue?.printable ?? "unknown"
+    }
+
+    /// The mode that applies to a subject, such as `READWRITE`.
+    package func mode(of subject: String) throws -> String {
+        try send("GET", ["mode", subject], ["defaultToGlobal": "true"])["mode"]?.stringValue ?? "unknown"
     }
 }

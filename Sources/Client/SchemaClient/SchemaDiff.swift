@@ -64,9 +64,12 @@ package struct SchemaDiff {
     }
 }
 
+/// A schema's text with line breaks, if it is JSON. It is the same schema, so it can be edited and registered.
+package func indented(schema text: String) -> String { (try? JSON(Array(text.utf8)))?.indented(width: 100) ?? text }
+
 /// A schema's text as it would stand in a file.
 package func laidOut(schema text: String) -> String {
-    let text = (try? JSON(Array(text.utf8)))?.indented(width: 100) ?? text
+    let text = indented(schema: text)
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast(text.hasSuffix("\n") ? 1 : 0)
     return lines.map { $0.replacing("\t", with: "  ").printable + "\n" }.joined()
 }

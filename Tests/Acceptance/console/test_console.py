@@ -720,6 +720,80 @@ def test_schemas_with_versions_and_a_diff(console, site, name):
     console.inspect("New readers can read old records")
 
 
+def test_a_schema_is_registered_gets_a_field_and_gives_a_sample(console, site, name, both_ways):
+    site.create(name)
+    console.open("schemas")
+    console.begin("Register schema", {"Subject": f"{name}-value"})
+    expect(console.button("Register")).to_be_disabled()
+    console.click("Check")
+    console.inspect("will begin a new subject")
+    console.confirm("Register")
+
+    console.open("schemas", f"{name}-value")
+    console.begin("New version")
+    schema = json.loads(console.dialog.get_by_label("Schema", exact=True).input_value())
+    schema["fields"].append({"name": "total", "type": "long", "doc": MARKUP})
+    console.fill({"Schema": json.dumps(schema, indent=2)})
+    console.click("Check")
+    console.inspect("cannot be registered", "Order.total", "To fix it")
+    expect(console.dialog.locator("ins", has_text="total")).to_be_visible()
+    expect(console.button("Register")).to_be_disabled()
+    schema["fields"][-1]["default"] = 0
+    console.fill({"Schema": json.dumps(schema, indent=2)})
+    console.click("Check")
+    console.confirm("Register")
+    expect(console.stat("Version")).to_have_text("2")
+
+    console.open("topics", name)
+    console.begin("Write record")
+    console.confirm("Write")
+    assert site.call("consume", name, "--from", "beginning", "--until-end", "--decode") == '{"id":"text","total":1}\n'
+
+
+@on_one
+def test_a_new_version_keeps_the_references_and_a_draft_is_marked(console, site, name):
+    site.create(name)
+    sku = {"type": "string", "pattern": "^A-7$"}
+    order = {"type": "object", "properties": {"sku": {"$ref": "sku.json"}}, "required": ["sku"]}
+    for subject, schema, references in (
+        (f"{name}-sku", sku, ""),
+        (f"{name}-key", {"type": "integer", "minimum": 5}, ""),
+        (f"{name}-value", order, f"sku.json={name}-sku"),
+    ):
+        console.open("schemas")
+        values = {"Subject": subject, "Type": "JSON Schema", "Schema": json.dumps(schema), "References": references}
+        console.begin("Register schema", values)
+        console.click("Check")
+        console.confirm("Register")
+        expect(console.main.locator("h1")).to_have_text(subject)
+    console.inspect("References", f"{name}-sku, version 1")
+    console.begin("New version")
+    console.click("Check")
+    console.shows(f"--reference sku.json={name}-sku@1", "This schema is version 1 already")
+    console.open("topics", name)
+    console.begin("Write record")
+    expect(console.dialog.get_by_label("Key", exact=True)).to_have_value("5")
+    console.inspect("No valid sample of the value", "^A-7$")
+
+
+def test_compatibility_levels_are_set_and_reset(console, site, name, both_ways):
+    def choose(dialog, level):
+        console.begin(dialog, {"Level": level})
+        console.confirm("Save")
+
+    site.register(name, {"name": "total", "type": "long"})
+    console.open("schemas")
+    choose("Default compatibility", "Forward")
+    console.open("schemas", name)
+    choose("Compatibility", "Full transitive")
+    expect(console.stat("Compatibility")).to_have_text("Full transitive")
+    choose("Compatibility", "Default")
+    expect(console.stat("Compatibility")).to_have_text("Forward")
+    console.open("schemas")
+    choose("Default compatibility", "Default")
+    assert site.call("schema", "compatibility", name) == "BACKWARD\n"
+
+
 def test_a_transaction_is_aborted(console, site, name, both_ways):
     site.create(name)
     producer = Producer(site.client | {"transactional.id": name + MARKUP, "transaction.timeout.ms": 600_000})

@@ -21,6 +21,7 @@ MEANINGFUL = {
     **dict.fromkeys(["topic", "target"], ["real", "typed"]),
     **dict.fromkeys(["time", "until"], ["0", "15m", str(2**63 - 1)]),
     "subject": ["typed-value"],
+    "schema": ['"int"', avro(page="string")["schema"]],
     "broker": [1],
     "partition": [0, 1],
     "where": ["page=home"],

@@ -57,6 +57,8 @@ WITHOUT_RIGHTS = {
     "skipRecord": ({"topic": "jobs", "partition": 0, "offset": 0}, 403),
     "resetGroup": ({"to": "earliest"}, 403),
     "diffSchemas": ({"from": 1, "to": 1}, 403),
+    **dict.fromkeys(["checkSchema", "registerSchema"], ({"type": "AVRO", "schema": '"int"'}, 403)),
+    **dict.fromkeys(["setSubjectCompatibility", "setDefaultCompatibility"], ({"compatibility": "NONE"}, 403)),
     "setPassword": ({"password": "new"}, 403),
     "createAcl": (RULE | {"principal": "User:nobody"}, 403),
     "deleteAcl": (RULE, 403),
@@ -76,6 +78,11 @@ WITHOUT_RIGHTS = {
             "deleteGroup",
             "getGroupHistory",
             "getSchema",
+            "getSchemaSample",
+            "getSubjectCompatibility",
+            "resetSubjectCompatibility",
+            "getDefaultCompatibility",
+            "resetDefaultCompatibility",
             "abortTransaction",
             "listMirrors",
             "pauseMirror",
@@ -208,6 +215,7 @@ def state(admin):
         admin.items("/groups"),
         column(admin.items("/transactions"), "state", "producerEpoch"),
         column(admin.items("/mirrors"), "state"),
+        admin.get("/schemas/hidden"),
         admin.basic("hidden").get("/session"),
     ]
 
@@ -338,6 +346,24 @@ def test_lists_have_only_what_the_user_may_describe(api, admin, name):
     assert {topic for each in user.items("/clients", internal="true") for topic in each["reads"] + each["writes"]} == {
         name
     }
+
+
+def test_changes_of_schemas_need_the_registrys_permissions_and_are_audited(api, admin, name):
+    user, path, schema = api.basic(name), f"/schemas/{name}-value", {"type": "AVRO", "schema": '"int"'}
+    grant(admin, name, "read", name)
+    assert user.post(f"{path}/check", **schema)["result"] == "compatible"
+    assert refusal(user.post, f"{path}/versions", **schema) == 403
+    grant(admin, name, "write", name)
+    for operation in ("check", "versions"):
+        references = [{"name": "hidden", "subject": "hidden"}]
+        assert refusal(user.post, f"{path}/{operation}", **schema, references=references) == 403
+    user.post(f"{path}/versions", **schema)
+    assert refusal(user.call, "PUT", f"{path}/compatibility", compatibility="NONE") == 403
+    grant(admin, name, "alter-configs", name)
+    user.call("PUT", f"{path}/compatibility", compatibility="NONE")
+    assert refusal(user.call, "PUT", "/registry/compatibility", compatibility="NONE") == 403
+    await_audit([api.broker], "refused", name, request="registry", listener="console")
+    await_audit([api.broker], "changed", name, request="registry", listener="console")
 
 
 def test_a_record_does_not_reveal_a_schema_that_the_user_may_not_read(api, admin, name):
@@ -713,6 +739,23 @@ def test_every_broker_refuses_a_user_without_rights(cluster):
         served = other_outcomes(Api(broker).basic("nobody"), 403)
         assert set(served) == {operation for operation, (_, expected) in WITHOUT_RIGHTS.items() if expected != 403}
         assert not re.search(f"User:(admin|broker)|{broker.directory.parent}", str(served))
+
+
+@nightly
+def test_every_broker_takes_changes_of_schemas_and_audits_them(cluster):
+    """Two of them do not lead the topic _schemas."""
+    grant(Api(cluster[0]).basic("admin"), "alice", "all", "forwarded", type="subject")
+    path = "/schemas/forwarded"
+    for version, broker in enumerate(cluster, start=1):
+        alice = Api(broker).basic("alice")
+        wait_until(lambda alice=alice: refusal(alice.get, f"{path}/compatibility") is None)
+        schema = {"type": "AVRO", "schema": avro(**{f"field{version}": ("int", 0)})["schema"]}
+        assert alice.post(f"{path}/check", **schema)["result"] == "compatible"
+        assert alice.post(f"{path}/versions", **schema)["version"] == version
+        alice.call("PUT", f"{path}/compatibility", compatibility="FULL")
+        alice.delete(f"{path}/compatibility")
+        assert alice.get(f"{path}/compatibility")["default"]
+        await_audit([broker], "changed", "alice", request="registry", listener="console")
 
 
 @nightly

@@ -40,6 +40,9 @@ package struct SchemaEncoder: Sendable {
 
     func writes(_ registered: RegisteredSchema) -> Bool { identifier == .id(registered.id) }
 
+    /// A value that this encoder takes, or the reason why none was found.
+    package func sample() -> SchemaSample { schema.sample(messageIndexes: chosenMessage ?? [0]) }
+
     /// - Parameter text: JSON, or a string without its quotes.
     package func encode(text: [UInt8], as part: RecordPart) throws(PayloadError) -> [UInt8] {
         do {

@@ -156,6 +156,18 @@ static const unsigned char records_values_js[] = {
 static const unsigned char records_write_js[] = {
 #embed "web/records/write.js"
 };
+static const unsigned char schemas_compatibility_js[] = {
+#embed "web/schemas/compatibility.js"
+};
+static const unsigned char schemas_diff_js[] = {
+#embed "web/schemas/diff.js"
+};
+static const unsigned char schemas_register_js[] = {
+#embed "web/schemas/register.js"
+};
+static const unsigned char schemas_samples_js[] = {
+#embed "web/schemas/samples.js"
+};
 
 #define FILE_AT(path, bytes) {path, bytes, sizeof bytes}
 
@@ -210,6 +222,10 @@ static const martlet_console_file files[] = {
     FILE_AT("/console/records/tail.js", records_tail_js),
     FILE_AT("/console/records/values.js", records_values_js),
     FILE_AT("/console/records/write.js", records_write_js),
+    FILE_AT("/console/schemas/compatibility.js", schemas_compatibility_js),
+    FILE_AT("/console/schemas/diff.js", schemas_diff_js),
+    FILE_AT("/console/schemas/register.js", schemas_register_js),
+    FILE_AT("/console/schemas/samples.js", schemas_samples_js),
 };
 
 const martlet_console_file *martlet_console_file_at(size_t index) {

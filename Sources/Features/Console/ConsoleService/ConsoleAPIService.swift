@@ -10,6 +10,7 @@ import MartletMetadata
 import MartletRegistryService
 import MartletRuntime
 import MartletSASL
+import MartletSchemaRegistry
 
 /// Admits the requests of the HTTP API on shard 0, and hands them to worker threads, which start at their first use.
 ///
@@ -200,6 +201,27 @@ package final class ConsoleAPIService: ShardService {
             guard case .success(let advanced) = outcome, !advanced.isComplete else { return completion(outcome) }
             complete(advanced, until: deadline, completion: completion)
         }
+    }
+
+    /// Runs work with schemas on the registry's threads, and counts its time against the caller's quota.
+    func runOnRegistryThread<Value: Sendable>(
+        for caller: Caller, completion: @escaping (Result<Value, Problem>) -> Void,
+        work: @escaping @Sendable () throws -> Value
+    ) {
+        let job = { @Sendable () -> Result<Value, Problem> in Result { try work() }.mapError { Problem($0) } }
+        shard.service(SchemaRegistryService.self).workers.run(
+            on: shard.loop, job: job, charge: charging(caller), completion: completion)
+    }
+
+    /// Has the registry serve a request of the caller, and counts the time of its decision against the caller's quota.
+    func serve(_ operation: RegistryOperation, for caller: Caller, completion: @escaping (RegistryResponse) -> Void) {
+        let user = RegistryUser(requester: caller.requester, client: caller.audited)
+        shard.service(SchemaRegistryService.self).serve(
+            operation, as: user, charge: charging(caller), completion: completion)
+    }
+
+    private func charging(_ caller: Caller) -> RegistryServer.Charge {
+        { [self] time in charge([caller.login.principal: time]) }
     }
 
     /// Writes a refusal of `Caller.require` to the audit log.

@@ -76,4 +76,9 @@ public struct AvroSchema: ParsedSchema {
         var encoder = PayloadEncoder(graph)
         do { return try encoder.encode(value) } catch { throw error.located(in: graph) }
     }
+
+    public func proposeSample(_ extent: SampleExtent, messageIndexes: [Int]) -> JSON? {
+        var sampler = Sampler(graph, extent: extent)
+        return sampler.sample()
+    }
 }

@@ -22,7 +22,8 @@ public struct JSONSchema: ParsedSchema {
         title = document["title"]?.stringValue
         let compiler = try Compiler(document, dependencies: dependencies)
         graph = try compiler.compile()
-        estimatedMemoryBytes = 4 * text.utf8.count + 256 * graph.nodes.count + compiler.patterns.usedMemory
+        let graphBytes = 256 * (graph.nodes.count + graph.sampleHints.count)
+        estimatedMemoryBytes = 4 * text.utf8.count + graphBytes + compiler.patterns.usedMemory
     }
 
     public func incompatibilities(withWriter writer: JSONSchema) -> [Incompatibility] {
@@ -59,5 +60,10 @@ public struct JSONSchema: ParsedSchema {
         var validator = Validator(graph: graph, instance: try Instance(payload))
         try validator.run()
         return payload
+    }
+
+    public func proposeSample(_ extent: SampleExtent, messageIndexes: [Int]) -> JSON? {
+        var sampler = Sampler(graph, extent: extent)
+        return sampler.sample()
     }
 }

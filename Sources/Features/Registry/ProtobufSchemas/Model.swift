@@ -88,6 +88,8 @@ struct Field {
     let message: Int?
     /// An index into `oneofNames`.
     let oneof: Int?
+    /// The name of the first value of an enum.
+    let firstEnumValue: String?
 }
 
 /// The raw values are those of `FieldDescriptorProto.Type`.

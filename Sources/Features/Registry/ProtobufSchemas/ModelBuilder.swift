@@ -29,8 +29,12 @@ struct Descriptor<Key: RawRepresentable<Int>> {
 /// Makes a `Model` of linked file descriptors.
 struct ModelBuilder {
     enum FileSetKey: Int { case file = 1 }
-    private enum FileKey: Int { case package = 2, message = 4, syntax = 12 }
-    private enum MessageKey: Int { case name = 1, field = 2, nested = 3, options = 7, oneof = 8, reserved = 9 }
+    private enum FileKey: Int { case package = 2, message = 4, enumeration = 5, syntax = 12 }
+    private enum MessageKey: Int {
+        case name = 1, field = 2, nested = 3, enumeration = 4, options = 7, oneof = 8, reserved = 9
+    }
+    private enum EnumKey: Int { case name = 1, value = 2 }
+    private enum EnumValueKey: Int { case name = 1 }
     private enum MessageOptionKey: Int { case mapEntry = 7 }
     private enum OneofKey: Int { case name = 1 }
     private enum RangeKey: Int { case start = 1, end = 2 }
@@ -54,6 +58,8 @@ struct ModelBuilder {
 
     private var declarations: [String: Declaration] = [:]
     private var used: [Declaration] = []
+    /// The name of each enum's first value, by the enum's full name.
+    private var firstEnumValues: [String: String] = [:]
 
     /// The last of `files` is the schema's own.
     static func model(of files: [UnsafeRawBufferPointer]) throws(WireError) -> Model {
@@ -62,6 +68,7 @@ struct ModelBuilder {
         for bytes in files {
             let file = try Descriptor<FileKey>(bytes)
             package = file.string(.package)
+            try builder.declare(enums: file.all(.enumeration), in: package)
             names = try builder.declare(
                 file.all(.message), in: package, of: (package, file.string(.syntax) == "proto3"))
         }
@@ -82,9 +89,21 @@ struct ModelBuilder {
                 throw WireError("the name \(name.prefix(40))... is longer than \(Self.maximumNameLength) bytes")
             }
             guard declarations[name] == nil else { throw WireError("\"\(name)\" is defined in two files") }
+            try declare(enums: descriptor.all(.enumeration), in: name)
             let nested = try declare(descriptor.all(.nested), in: name, of: file)
             declarations[name] = Declaration(fullName: name, file: file, descriptor: descriptor, nested: nested)
             return name
+        }
+    }
+
+    private mutating func declare(enums: [UnsafeRawBufferPointer], in scope: String) throws(WireError) {
+        // Each full name copies its scope, which only the names of messages would limit otherwise.
+        guard scope.utf8.count <= Self.maximumNameLength else { return }
+        for bytes in enums {
+            let descriptor = try Descriptor<EnumKey>(bytes)
+            guard let first = descriptor.all(.value).first else { continue }
+            let name = (scope.isEmpty ? "" : scope + ".") + descriptor.string(.name)
+            firstEnumValues[name] = try Descriptor<EnumValueKey>(first).string(.name)
         }
     }
 
@@ -132,8 +151,10 @@ struct ModelBuilder {
         else { throw WireError("the descriptor of the field \(descriptor.string(.name)) is incomplete") }
         let hasLabel = label != .optional || (isProto3 ? isProto3Optional : oneof == nil)
         let hasMessage = type == .message || type == .group
+        let typeName = String(descriptor.string(.typeName).dropFirst())
         return Field(
             name: descriptor.string(.name), number: number, type: type, label: hasLabel ? label : nil,
-            message: hasMessage ? try use(String(descriptor.string(.typeName).dropFirst())) : nil, oneof: oneof)
+            message: hasMessage ? try use(typeName) : nil, oneof: oneof,
+            firstEnumValue: type == .enum ? firstEnumValues[typeName] : nil)
     }
 }

@@ -103,6 +103,12 @@ public struct ProtobufSchema: ParsedSchema {
         try converter.payload(of: value.serialized, as: model.messages[convertiblePosition(at: messageIndexes)])
     }
 
+    public func proposeSample(_ extent: SampleExtent, messageIndexes: [Int]) -> JSON? {
+        guard let position = model.position(ofMessageAt: messageIndexes) else { return nil }
+        var sampler = Sampler(model, extent: extent)
+        return sampler.sample(ofMessageAt: position)
+    }
+
     /// libprotobuf 3.21 leaves groups out of JSON, and encodes them without their end.
     private func convertiblePosition(at indexes: [Int]) throws(PayloadError) -> Int {
         let position = try position(at: indexes)

@@ -52,16 +52,10 @@ final class RegistryAuthenticator {
             switch outcome {
             case .failure(let error): completion(RegistryResponse(error))
             case .success(let login):
-                var operation = operation
-                let client = logins.client(login.principal, at: caller.peer)
-                operation.rights = CallerRights(login.requester(at: caller.peer), client, access, post: post)
-                let changed = { [audit = access.audit] (change: String, isConfirmed: Bool) in
-                    guard audit.isComplete else { return }
-                    audit.write(
-                        [.changed(change, request: "registry", [], isConfirmed: isConfirmed)],
-                        by: client)
-                }
-                service.serve(operation, changed: changed, completion: completion)
+                let user = RegistryUser(
+                    requester: login.requester(at: caller.peer), client: logins.client(login.principal, at: caller.peer)
+                )
+                service.serve(operation, as: user, access: access, post: post, completion: completion)
             }
         }
     }

@@ -31,14 +31,25 @@ package final class RegistryServer {
     /// Called for a change that was made, or may have been.
     package typealias Changed = (_ summary: String, _ isConfirmed: Bool) -> Void
 
+    /// Called with the time that a worker thread has spent on deciding a request.
+    package typealias Charge = (Interval) -> Void
+
+    /// What the sender of a request is told before the response.
+    private struct Callbacks {
+        let changed: Changed
+        let charge: Charge
+    }
+
     /// Serves a request of a client.
     package func serve(
-        _ operation: RegistryOperation, changed: @escaping Changed, completion: @escaping (RegistryResponse) -> Void
+        _ operation: RegistryOperation, changed: @escaping Changed, charge: @escaping Charge = { _ in },
+        completion: @escaping (RegistryResponse) -> Void
     ) {
+        let callbacks = Callbacks(changed: changed, charge: charge)
         admit(operation, completion: { if let response = $0 { completion(response) } }) { [self] respond in
             reader.catchUp(within: .seconds(isBehind ? 0 : 1)) { [self] isCurrent in
-                guard !isCurrent else { return decide(operation, changed, respond) }
-                respondFromOldImage(operation, changed, respond)
+                guard !isCurrent else { return decide(operation, callbacks, respond) }
+                respondFromOldImage(operation, callbacks, respond)
             }
         }
     }
@@ -67,18 +78,18 @@ package final class RegistryServer {
 
     /// Without the leader, clients get what this broker knows. A refusal waits for the leader, because it may be wrong.
     private func respondFromOldImage(
-        _ operation: RegistryOperation, _ changed: @escaping Changed, _ respond: @escaping Respond
+        _ operation: RegistryOperation, _ callbacks: Callbacks, _ respond: @escaping Respond
     ) {
         let awaitLeader = { [self] in
             reader.catchUp(within: .seconds(8)) { [self] isCurrent in
-                guard !isCurrent else { return decide(operation, changed, respond) }
+                guard !isCurrent else { return decide(operation, callbacks, respond) }
                 let reason = reader.obstacle ?? "its leader does not respond, or it is still being loaded"
                 respond(
                     RegistryResponse(RegistryError(.unknownLeader, "The topic _schemas cannot be read: \(reason).")))
             }
         }
         guard let image = reader.replay?.image, operation.kind != .check else { return awaitLeader() }
-        workers.decide(operation, over: image, on: loop) { decision in
+        workers.decide(operation, over: image, on: loop, charge: callbacks.charge) { decision in
             if decision.response.isSuccess, decision.records.isEmpty {
                 respond(decision.response)
             } else {
@@ -89,17 +100,17 @@ package final class RegistryServer {
 
     /// The broker that got a request decides on it, with the sender's rights. If it leads, this decision is stored. Otherwise the leader
     /// has to decide over its own image.
-    private func decide(_ operation: RegistryOperation, _ changed: @escaping Changed, _ respond: @escaping Respond) {
+    private func decide(_ operation: RegistryOperation, _ callbacks: Callbacks, _ respond: @escaping Respond) {
         guard let replay = reader.replay else { preconditionFailure("a complete round leaves an image") }
         let (leader, offset) = (reader.leader, replay.nextOffset)
-        workers.decide(operation, over: replay.image, on: loop) { [self] decision in
+        workers.decide(operation, over: replay.image, on: loop, charge: callbacks.charge) { [self] decision in
             if decision.records.isEmpty {
                 respond(decision.response)
             } else {
                 let decided = RegistryWriter.Decided(decision: decision, offset: offset, leader: leader)
                 write(operation, decided, mayForward: true) { response in
                     if let response, response.isSuccess || response.status >= 500 {
-                        changed(decision.summary, response.isSuccess)
+                        callbacks.changed(decision.summary, response.isSuccess)
                     }
                     respond(response)
                 }

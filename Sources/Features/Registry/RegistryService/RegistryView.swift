@@ -8,14 +8,24 @@ package struct RegistryView: Sendable {
     let rights: CallerRights?
     /// False if the registry cannot be read. It looks empty then.
     package let isAvailable: Bool
+    /// Whether it has all that was committed before the view was requested.
+    package let isCurrent: Bool
 
     package var isEmpty: Bool { image.schemaCount == 0 }
 
-    /// Serves a GET of the REST API. It may parse schemas, so no shard calls it.
-    package func get(_ path: [String], _ query: [String: String]) -> RegistryResponse {
+    /// Whether a subject, or with nil the registry, has a compatibility level of its own. No permission is checked.
+    package func setsCompatibility(of subject: String?) -> Bool {
+        image.setsCompatibility(of: SubjectName(subject ?? ""))
+    }
+
+    /// Serves a request of the REST API that changes nothing. It may parse schemas, so no shard calls it.
+    package func serve(_ request: RegistryRequest) -> RegistryResponse {
         do throws(RegistryError) {
-            var operation = try RegistryOperation(
-                RegistryRequest(method: "GET", segments: path, query: query.map { ($0, $1) }, body: []))
+            var operation = try RegistryOperation(request)
+            guard operation.kind != .write else { throw RegistryError(.methodNotAllowed, "A view changes nothing.") }
+            guard operation.kind != .check || isCurrent else {
+                throw RegistryError(.unknownLeader, "The leader of the topic _schemas does not respond.")
+            }
             operation.rights = rights
             return operation.decide(over: image, parser).response
         } catch {

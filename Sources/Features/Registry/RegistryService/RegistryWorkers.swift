@@ -16,10 +16,27 @@ package struct RegistryWorkers: Sendable {
 
     func decide(
         _ operation: RegistryOperation, over image: RegistryImage, on loop: EventLoop,
-        completion: @escaping (RegistryDecision) -> Void
+        charge: @escaping RegistryServer.Charge = { _ in }, completion: @escaping (RegistryDecision) -> Void
     ) {
-        loop.run(
-            patientlyOn: requests, job: { [parser] in operation.decide(over: image, parser) }, completion: completion)
+        run(
+            on: loop, job: { [parser] in operation.decide(over: image, parser) }, charge: charge, completion: completion
+        )
+    }
+
+    /// Runs a job of a user, and tells `charge` its time. That is elapsed time, since another process parses Protobuf.
+    package func run<Value: Sendable>(
+        on loop: EventLoop, job: @escaping @Sendable () -> Value, charge: @escaping RegistryServer.Charge,
+        completion: @escaping (Value) -> Void
+    ) {
+        let timedJob = { @Sendable () -> (value: Value, time: Interval) in
+            let start = MonotonicTime.current()
+            let value = job()
+            return (value, MonotonicTime.current() - start)
+        }
+        run(on: loop, timedJob) { outcome in
+            charge(outcome.time)
+            completion(outcome.value)
+        }
     }
 
     /// For other work on whole images.

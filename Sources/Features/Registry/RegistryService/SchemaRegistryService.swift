@@ -82,14 +82,26 @@ package final class SchemaRegistryService: ShardService {
     /// Catches up with the leader for at most a second. Only for shard 0.
     package func view(for requester: Requester, _ client: AuditedClient, completion: @escaping (RegistryView) -> Void) {
         let rights = CallerRights(requester, client, access, post: peers.map { $0.access }.sender(0))
-        let finish = { [parser = workers.parser] (image: RegistryImage?) in
-            completion(
-                RegistryView(image: image ?? RegistryImage(), parser: parser, rights: rights, isAvailable: image != nil)
-            )
+        let finish = { [parser = workers.parser] (image: RegistryImage?, isCurrent: Bool) in
+            let view = RegistryView(
+                image: image ?? RegistryImage(), parser: parser, rights: rights, isAvailable: image != nil,
+                isCurrent: isCurrent)
+            completion(view)
         }
-        guard host.topics[TopicName.schemas] != nil else { return finish(RegistryImage()) }
+        guard host.topics[TopicName.schemas] != nil else { return finish(RegistryImage(), true) }
         let reader = registry.reader
-        reader.catchUp(within: .seconds(registry.isBehind ? 0 : 1)) { _ in finish(reader.replay?.image) }
+        reader.catchUp(within: .seconds(registry.isBehind ? 0 : 1)) { isCurrent in
+            finish(reader.replay?.image, isCurrent)
+        }
+    }
+
+    /// Serves a request of a user who has logged in elsewhere, as the registry's own API would. Only for shard 0.
+    package func serve(
+        _ operation: RegistryOperation, as user: RegistryUser, charge: @escaping RegistryServer.Charge,
+        completion: @escaping (RegistryResponse) -> Void
+    ) {
+        let post = peers.map { $0.access }.sender(0)
+        registry.serve(operation, as: user, access: access, post: post, charge: charge, completion: completion)
     }
 
     /// As `RegistryServer.serve(forwarded:then:)`, from any shard.

@@ -38,6 +38,9 @@ public protocol ParsedSchema: Sendable {
 
     /// The payload for a value that a person wrote.
     func encode(_ value: JSON, messageIndexes: [Int]) throws(PayloadError) -> [UInt8]
+
+    /// A value for `sample(messageIndexes:)`, which checks it; nil if none was found within a `SampleBudget`.
+    func proposeSample(_ extent: SampleExtent, messageIndexes: [Int]) -> JSON?
 }
 
 extension ParsedSchema {

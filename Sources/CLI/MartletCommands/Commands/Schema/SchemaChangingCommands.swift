@@ -103,6 +103,7 @@ struct SchemaCompatibilityCommand: ParsableCommand {
             examples: [
                 Example("the default of all subjects", "martlet schema compatibility"),
                 Example("protect old and new readers", "martlet schema compatibility views-value --set FULL"),
+                Example("follow the default again", "martlet schema compatibility views-value --reset"),
             ], seeAlso: ["martlet schema check"])
     }
 
@@ -110,13 +111,20 @@ struct SchemaCompatibilityCommand: ParsableCommand {
     var subject: String?
     @Option(valueName: "LEVEL", help: "The level from now on.")
     var set: CompatibilityLevel?
+    @Flag(help: "Remove the level that was set, so that the default applies again.")
+    var reset = false
     @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
+    func validate() throws {
+        guard set == nil || !reset else { throw ValidationError("give either --set or --reset") }
+    }
+
     func run() throws {
         let client = try registry.client(connection)
-        if let set { try client.setCompatibility(set, of: subject) }
+        if let set { try client.apply(.setCompatibility(set, of: subject)) }
+        if reset, let change = try client.compatibilityReset(of: subject) { try client.apply(change) }
         if let subject, (try? client.versions(of: subject)) == nil {
             Terminal.current().writeError("\(subject) has no schema yet; 'martlet schema list' shows the subjects.\n")
         }

@@ -17,7 +17,8 @@ struct SchemaCommand: ParsableCommand {
             ],
             subcommands: [
                 SchemaListCommand.self, SchemaShowCommand.self, SchemaRegisterCommand.self, SchemaCheckCommand.self,
-                SchemaDiffCommand.self, SchemaCompatibilityCommand.self, SchemaDeleteCommand.self,
+                SchemaDiffCommand.self, SchemaSampleCommand.self, SchemaCompatibilityCommand.self,
+                SchemaDeleteCommand.self,
             ], seeAlso: ["martlet produce", "martlet consume"])
     }
 }

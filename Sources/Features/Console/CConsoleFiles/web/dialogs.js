@@ -26,7 +26,8 @@ export function openDialog({ title, kind, tools }, build) {
  *
  * `read(values)` makes a request of the form's values, or throws. The other functions get that request:
  * - `command(request)` and `needs(request)` give the command line and the permission for it;
- * - `preview(request, { signal, show })`, if there is one, has to return a plan before the change is offered;
+ * - `preview(request, { signal, show })`, if there is one, has to return a plan before the change is offered.
+ *   `previewVerb` labels its button;
  * - `run(request, { signal, show, plan })` makes the change and returns a message. It is never repeated unasked.
  */
 export function changeDialog(change) {
@@ -48,7 +49,7 @@ class ChangeForm {
     this.#change = { read: values => values, ...change };
     this.#dialog = dialog;
     this.#fields = h("fieldset.stack", { oninput: () => this.#edited() }, change.fields);
-    this.#previewButton = change.preview && submitButton("Preview", null);
+    this.#previewButton = change.preview && submitButton(change.previewVerb ?? "Preview", null);
     this.#runButton = submitButton(change.verb, change.isDestructive ? "destructive" : "primary");
     this.element = form((values, submitter) => this.#submit(values, submitter),
       change.text && h("p", change.text), this.#fields, this.#output, this.#command, this.#errors,

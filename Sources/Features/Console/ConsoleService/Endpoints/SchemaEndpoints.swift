@@ -2,16 +2,21 @@ import MartletAdminCore
 import MartletHTTPServer
 import MartletRegistryProtocol
 import MartletSchemaClient
+import MartletSchemaCore
 import MartletSchemaRegistry
 import MartletTextFormats
+import MartletTopicRecords
 
-/// Subjects and their versions. They are only read here; the registry's own API changes them.
+/// Subjects and their versions. `SchemaChangeEndpoints` changes them.
 enum SchemaEndpoints {
     static var all: [Endpoint] {
         [
             Endpoint(.get, path: "/schemas", kind: .schemas, parameters: listParameters, handler: list),
             Endpoint(.get, path: "/schemas/{subject}", kind: .schemas, parameters: ["version"], handler: show),
             Endpoint(.get, path: "/schemas/{subject}/diff", kind: .schemas, parameters: ["from", "to"], handler: diff),
+            Endpoint(
+                .get, path: "/schemas/{subject}/sample", kind: .schemas, parameters: ["version", "message"],
+                handler: sample),
         ]
     }
 
@@ -38,6 +43,8 @@ enum SchemaEndpoints {
         let schema = try registry.schema(subject, version?.description ?? "latest")
         let details = try JSON(members: [
             "schema": .string(laidOut(schema: schema.content.text)),
+            "source": .string(indented(schema: schema.content.text)),
+            "references": .array(schema.content.references.map(\.json)),
             "compatibility": .string(registry.compatibility(of: subject)),
             "versions": .array(registry.versions(of: subject).map(JSON.number)),
         ])
@@ -56,7 +63,19 @@ enum SchemaEndpoints {
         call.respond(HTTPResponse(diff.json))
     }
 
-    private static func summary(_ schema: RegisteredSchema) -> JSON {
+    private static func sample(_ call: APICall, parameters: Parameters) throws {
+        let subject = try call.subject()
+        let version = try parameters.integer("version", in: 1...Int32.max)
+        let message = try parameters.text("message")
+        call.respondFromRegistryThread { registry in
+            let schema = try registry.schema(subject, version?.description ?? "latest")
+            let sample = try SchemaEncoder(schema, message: message, registry).sample()
+            let details = JSON(members: ["value": sample.value, "problem": sample.problem.map(JSON.string)])
+            return summary(schema).merging(details)
+        }
+    }
+
+    static func summary(_ schema: RegisteredSchema) -> JSON {
         JSON(members: [
             "subject": .string(schema.subject), "version": .integer(schema.version), "id": .integer(schema.id),
             "type": .string(schema.content.type.rawValue),

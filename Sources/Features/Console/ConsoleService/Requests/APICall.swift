@@ -39,7 +39,7 @@ final class APICall {
     var nowMs: Int64 { worker.loop.wallClockMs }
     /// Whether the HTTP client still waits for a response.
     var isAwaited: Bool { responder.isAwaited }
-    private var hasEnded: Bool { release == nil }
+    var hasEnded: Bool { release == nil }
 
     /// The part of the request's path that stands for `{name}` in the endpoint's.
     subscript(path name: String) -> String { request.http.parameters[name] ?? "" }

@@ -56,7 +56,7 @@ struct Endpoint: Sendable {
     static var all: [Endpoint] {
         [
             SessionEndpoints.all, ClusterEndpoints.all, TopicEndpoints.all, RecordEndpoints.all, GroupEndpoints.all,
-            QueueEndpoints.all, SchemaEndpoints.all, AccessEndpoints.all,
+            QueueEndpoints.all, SchemaEndpoints.all, SchemaChangeEndpoints.all, AccessEndpoints.all,
         ].flatMap(\.self)
     }
 

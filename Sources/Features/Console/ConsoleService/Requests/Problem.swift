@@ -35,9 +35,9 @@ struct Problem: Error {
             self.init(error.status, detail: error.message + doubt)
             if case .broker(let code) = error.code { self.code = code }
         case let failure as SchemaFailure:
-            // Further lines are advice for the command line.
-            let firstLine = failure.description.prefix { $0 != "\n" }
-            self.init(failure.status, detail: String(firstLine))
+            let lines = failure.message.split(separator: "\n").map { line in line.drop { $0 == " " } }
+            self.init(failure.status, detail: lines.joined(separator: " "))
+        case let error as RegistryError: self.init(SchemaFailure(error.message, code: error.code))
         default: self.init(.internalServerError, detail: "\(error)")
         }
     }
@@ -65,6 +65,7 @@ struct Problem: Error {
 extension SchemaFailure {
     fileprivate var status: HTTPStatus {
         guard let number = code?.rawValue else { return .notFound }
+        if code == .incompatibleSchema || code == .notPermitted { return .conflict }
         // A registry's code is an HTTP status, often with two more digits, as in 40401.
         let registryStatus = HTTPStatus(rawValue: UInt16(number < 1_000 ? number : number / 100))
         if registryStatus == .forbidden || registryStatus == .notFound { return registryStatus }

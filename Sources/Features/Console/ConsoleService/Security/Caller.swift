@@ -46,8 +46,10 @@ struct Caller: Sendable {
     /// A client that reads from `registry`, without I/O. It finds no schema while the registry is unavailable.
     var schemas: RegistryClient {
         guard let registry else { preconditionFailure("the kind of an endpoint says whether it uses schemas") }
-        return RegistryClient { _, path, query, _ in
-            let response = registry.get(path, query)
+        return RegistryClient { method, path, query, body in
+            let request = RegistryRequest(
+                method: method, segments: path, query: query.map { ($0, $1) }, body: body?.serialized ?? [])
+            let response = registry.serve(request)
             return (Int(response.status), try JSON(response.body))
         }
     }

@@ -24,7 +24,9 @@ final class Compiler {
             guard locations.count <= Compiler.maximumNodes else {
                 throw SchemaError("the schema has more than \(Compiler.maximumNodes) subschemas")
             }
-            let node = try compile(locations[graph.nodes.count])
+            let location = locations[graph.nodes.count]
+            let node = try compile(location)
+            graph.sampleHints[graph.nodes.count] = SampleHints(location.value)
             graph.nodes.append(node)
         }
         try refuseEndlessLoops()

@@ -8,6 +8,8 @@ struct SchemaGraph {
     var nodes: [Node] = []
     /// For each schema resource that has dynamic anchors, their nodes by the number of their name.
     var dynamicAnchors: [[Int: NodeIndex]] = []
+    /// They are kept apart from the nodes, which validation copies.
+    var sampleHints: [NodeIndex: SampleHints] = [:]
 }
 
 /// One subschema.

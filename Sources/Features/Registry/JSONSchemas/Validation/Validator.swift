@@ -29,7 +29,7 @@ struct Validator {
 
     let instance: Instance
     private let graph: SchemaGraph
-    private var remainingSteps: Int
+    private(set) var remainingSteps: Int
     private var depth = 0
     /// The entered resources that have dynamic anchors, the outermost first.
     private var dynamicScopes: [Int] = []

@@ -180,6 +180,11 @@ public struct RegistryImage: Sendable {
             .reduce(SubjectConfiguration()) { $0.overridden(by: $1) }
     }
 
+    /// Whether a subject or a context has a compatibility level of its own.
+    package func setsCompatibility(of scope: SubjectName) -> Bool {
+        configurations[scope]?.json[SubjectConfiguration.levelName] != nil
+    }
+
     func resolvingAlias(_ subject: SubjectName) -> SubjectName {
         guard let alias = configurations[subject]?.alias, !alias.isEmpty else { return subject }
         return SubjectName(alias, in: subject.context)

@@ -6,8 +6,13 @@ import { field, select } from "../forms.js";
 import * as parse from "../parse.js";
 import { ONCE, Poll } from "../poll.js";
 import { param, remember } from "../router.js";
+import { configureCompatibility, levelName } from "../schemas/compatibility.js";
+import { allLines } from "../schemas/diff.js";
+import { registerSubject, registerVersion } from "../schemas/register.js";
 import { column, numeric, prose, serverList, sortable } from "../table.js";
-import { badge, copyButton, detailHeader, empty, link, notice, pageHeader, part, right, stats } from "../widgets.js";
+import {
+  badge, button, commandLine, copyButton, detailHeader, empty, facts, link, notice, pageHeader, part, right, section, stats,
+} from "../widgets.js";
 
 const COLUMNS = [
   prose("Subject", "subject", subject => link("schemas", subject)), column("Type", "type", type => badge(type)),
@@ -16,7 +21,9 @@ const COLUMNS = [
 
 export function schemasPage(signal) {
   return [
-    pageHeader("Schemas"),
+    pageHeader("Schemas",
+      button("Default compatibility", () => configureCompatibility(signal)),
+      button("Register schema", registerSubject, "primary")),
     serverList(signal, {
       route: "/schemas", label: "subjects", columns: COLUMNS,
       whenEmpty: () => empty("No schemas", "Register an Avro, Protobuf or JSON schema, and its records are shown decoded.",
@@ -39,16 +46,20 @@ export function schemaPage(signal, subject) {
   poll.watch(({ data }) => {
     if (data) patch(choices, versionChoices(data));
     show(shown => {
-      if (!data || !param("compare")) return data && definition(data.schema);
+      if (!data || !param("compare")) return data && [definition(data.schema), referenceList(data)];
       const [from, to] = [Number(param("compare")), data.version].sort((a, b) => a - b);
-      return part(shown, new Poll(shown, request => api.get(`${route}/diff`, { from, to }, request), ONCE), difference, needs);
+      const diff = new Poll(shown, request => api.get(`${route}/diff`, { from, to }, request), ONCE);
+      return [part(shown, diff, difference, needs), commandLine(martlet("schema diff", [subject, `${from}`, `${to}`]))];
     });
   }, signal);
-  return [detailHeader("schemas", subject), part(signal, poll, summary, needs), choices, body];
+  const header = detailHeader("schemas", subject,
+    button("Compatibility", () => configureCompatibility(signal, subject)),
+    button("New version", () => registerVersion(signal, subject), "primary"));
+  return [header, part(signal, poll, summary, needs), choices, body];
 }
 
 function summary({ type, version, id, compatibility }) {
-  return stats({ Type: type, Version: version, "Schema id": id, Compatibility: format.capitalized(format.words(compatibility)) });
+  return stats({ Type: type, Version: version, "Schema id": id, Compatibility: levelName(compatibility) });
 }
 
 function versionChoices({ versions, version }) {
@@ -63,6 +74,17 @@ function definition(schema) {
   return h("div.listing", h("pre.code", indented(schema)), copyButton("Copy schema", () => schema));
 }
 
+function referenceList({ subject: referrer, references }) {
+  if (references.length === 0) return null;
+  // A subject that names no context is in that of the referring subject.
+  const [context = ""] = referrer.match(/^:\.[^:]*:/) ?? [];
+  const target = ({ subject, version }) => {
+    const qualified = subject.startsWith(":.") ? subject : context + subject;
+    return [link("schemas", qualified, { version }), `, version ${version}`];
+  };
+  return section("References", facts(references.map(reference => [reference.name, target(reference)])));
+}
+
 function indented(schema) {
   try {
     return JSON.stringify(parse.json(schema), null, 2);
@@ -75,9 +97,8 @@ function difference({ lines, backward, forward }) {
   const verdict = (readers, records, reasons) => reasons.length === 0
     ? notice("good", `${readers} readers can read ${records} records.`)
     : notice("warn", h("strong", `${readers} readers cannot read ${records} records.`), reasons.map(reason => h("p", reason)));
-  const tags = { kept: "span", added: "ins", removed: "del" };
   return [
     verdict("New", "old", backward), verdict("Old", "new", forward),
-    h("pre.code.diff", lines.map(({ change, text }) => h(tags[change], text))),
+    allLines(lines),
   ];
 }

@@ -3,10 +3,12 @@ import * as commands from "../commands.js";
 import { changeDialog } from "../dialogs.js";
 import { field, input, row, select, textarea, when } from "../forms.js";
 import * as parse from "../parse.js";
+import { loadSamples, showSamples } from "../schemas/samples.js";
 import { right } from "../widgets.js";
 
 export async function writeRecord(signal, topic) {
   const [key, value] = await Promise.all(["key", "value"].map(part => existingSubject(signal, `${topic}-${part}`)));
+  const samples = await loadSamples(signal, { key, value });
   if (signal.aborted || document.querySelector("dialog")) return;
   const subjects = { key, value };
   const hint = subject => subject && `JSON, written with the latest schema of ${subject}.`;
@@ -28,6 +30,7 @@ export async function writeRecord(signal, topic) {
       return `Written to partition ${written.partition} at offset ${written.offset}.`;
     },
   });
+  showSamples(samples);
 }
 
 async function existingSubject(signal, subject) {
