@@ -10,7 +10,6 @@ import pytest
 from testkit import brokers, cli
 from testkit.http_api import SETTINGS, Api, problem, refusal, values
 from testkit.registries import PROTO_FILES, Registry, avro, json_schema
-from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 NUMBERS = itertools.count()
@@ -83,6 +82,12 @@ def test_bad_requests_are_refused(api, name, operation):
     assert "'absent'" in problem(api.post, f"/schemas/{name}/{operation}", **good, references=missing)["detail"]
 
 
+@pytest.mark.parametrize("kind", ["AVRO", "JSON"])
+def test_a_missing_comma_is_located(api, name, kind):
+    refused = problem(api.post, f"/schemas/{name}/check", type=kind, schema='{\n  "type": "string"\n  "doc": ""\n}')
+    assert refused["detail"].endswith("at line 3, column 3")
+
+
 @pytest.mark.parametrize("mode", ["READONLY", "IMPORT"])
 def test_modes_apply_and_a_check_names_them(api, name, mode):
     Registry(api.broker).call("PUT", f"/mode/{name}", {"mode": mode})
@@ -148,10 +153,13 @@ def test_a_sample_that_cannot_be_valid_says_why(api, name):
     assert json.loads(done.stdout) == sample["value"] and sample["problem"] in done.stderr
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("operation", ["check", "versions"])
 def test_the_registrys_work_counts_for_the_request_quota(make_broker, operation):
-    """The quota allows 50 ms in its window. The schema is large when it is parsed, not when it is received."""
+    """The quota allows 50 ms in its window. The request is small, so only parsing its reference can use that up."""
     api = Api(make_broker(settings=SETTINGS).start())
+    Registry(api.broker).register("large", json_schema(allOf=[{}] * 50_000))
     cli.call(api.broker, "quota", "set", "--client-id", "martlet-console", "request_percentage=0.5")
-    api.post(f"/schemas/costly/{operation}", **body(json_schema(allOf=[{}] * 100_000)))
-    wait_until(lambda: refusal(api.post, f"/schemas/cheap/{operation}", **body(avro())) == 429, 5)
+    referring = body(json_schema(**{"$ref": "large.json"}))
+    api.post(f"/schemas/small/{operation}", **referring, references=[{"name": "large.json", "subject": "large"}])
+    assert refusal(api.post, f"/schemas/other/{operation}", **body(avro())) == 429

@@ -6,7 +6,7 @@ extension JSON {
     /// Parses the text of a schema, which may have comments.
     init(schemaText text: String) throws(SchemaError) {
         do { try self.init(Self.blankingComments(Array(text.utf8))) } catch {
-            throw SchemaError("the schema is not JSON: \(error)")
+            throw SchemaError("the schema is not JSON: \(error.description(in: text))")
         }
     }
 

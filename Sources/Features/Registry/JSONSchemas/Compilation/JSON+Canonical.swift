@@ -6,7 +6,7 @@ extension JSON {
     /// Parses a text into its canonical form. `subject` names it in the error.
     init(schemaText: String, subject: String) throws(SchemaError) {
         do { self = try JSON(Array(schemaText.utf8)).canonical } catch {
-            throw SchemaError("\(subject) is not JSON: \(error)")
+            throw SchemaError("\(subject) is not JSON: \(error.description(in: schemaText))")
         }
     }
 

@@ -12,7 +12,7 @@ import { changedLines } from "./diff.js";
 const TYPES = {
   AVRO: {
     label: "Avro",
-    advice: "To add a field, put it into “fields” with a default, so that old records stay readable: ",
+    advice: "To add a field, put it into “fields” with a default, so that old records stay readable:",
     newField: `{"name": "note", "type": ["null", "string"], "default": null}`,
     template: `{
   "type": "record",
@@ -25,7 +25,7 @@ const TYPES = {
   },
   PROTOBUF: {
     label: "Protobuf",
-    advice: "To add a field, put it into its message with a number that was never used there: ",
+    advice: "To add a field, put it into its message with a number that was never used there:",
     newField: "string note = 15;",
     template: `syntax = "proto3";
 
@@ -36,7 +36,7 @@ message Order {
   },
   JSON: {
     label: "JSON Schema",
-    advice: "To add a field, put it into “properties” of an object whose “additionalProperties” is false: ",
+    advice: "To add a field, put it into “properties” of an object whose “additionalProperties” is false:",
     newField: `"note": {"type": "string"}`,
     template: `{
   "type": "object",
@@ -121,7 +121,7 @@ function editorOf(text) {
 
 function adviceOnFields(type) {
   const { advice, newField } = TYPES[type];
-  return [advice, h("code", newField)];
+  return [advice, h("br"), h("code", newField)];
 }
 
 function referencesField(references) {

@@ -4,7 +4,7 @@ import { h } from "../dom.js";
 import { notice } from "../widgets.js";
 
 const INDENTS = { key: 0, value: 2 };
-const MAXIMUM_ROWS = 14;
+const MAXIMUM_ROWS = 10;
 
 /**
  * Loads a sample for each part of a record that has a schema. `subjects` maps "key" and "value" to their subjects.
