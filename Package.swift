@@ -41,7 +41,7 @@ let optimizedForSize: Set = [
     "AdminCore", "AvroSchemas", "BalancerService", "Balancing", "ConsoleService", "ControlPlane", "Controller",
     "EmbeddedStore", "EtcdStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages", "Metadata",
     "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryProtocol", "RegistryService", "RemoteStorage",
-    "SchemaRegistry", "ServerAdmin",
+    "SchemaRegistry", "ServerAdmin", "LagHistory", "LagHistoryService",
 ]
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
 let openSSL = [":libssl.a", ":libcrypto.a"]
@@ -304,7 +304,8 @@ let serverTargets: [Target] = [
             "BalancerService", "BrokerCore", "Bytes", "ConsoleService", "ControlPlane", "DiskScheduler",
             "EmbeddedStore", "EtcdGateway",
             "EtcdStore",
-            "Files", "GroupService", "HTTPServer", "LogStorage", "MartletConfiguration", "MartletLogging",
+            "Files", "GroupService", "HTTPServer", "LagHistoryService", "LogStorage", "MartletConfiguration",
+            "MartletLogging",
             "MartletMetrics", "Metadata", "MirrorService", "Partitions", "RegistryService", "RemoteService",
             "Replication", "Runtime",
             "SASL", "SchemaRegistry", "ShareService", "TLS", "TransactionService",
@@ -335,8 +336,8 @@ let featuresTargets: [Target] = [
     library(
         "Features/Groups/GroupCoordinator",
         [
-            "BugInjection", "Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "MartletConfiguration", "Metadata", "TextFormats",
+            "BugInjection", "Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "LagHistory",
+            "MartletCollections", "MartletConfiguration", "Metadata", "TextFormats",
         ]),
     tests(
         "Features/Groups/GroupCoordinator",
@@ -350,6 +351,14 @@ let featuresTargets: [Target] = [
             "Authorization", "BrokerCore", "Bytes", "Controller", "Coordination", "GroupCoordinator", "KafkaMessages",
             "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
             "Partitions", "RegularExpressions", "Replication", "Runtime",
+        ]),
+    library("Features/LagHistory/LagHistory", ["Bytes"]),
+    tests("Features/LagHistory/LagHistory", ["Bytes"]),
+    library(
+        "Features/LagHistory/LagHistoryService",
+        [
+            "Authorization", "BrokerCore", "Bytes", "Coordination", "GroupCoordinator", "GroupService", "KafkaMessages",
+            "KafkaProtocol", "LagHistory", "MartletConfiguration", "Metadata", "Partitions", "Replication", "Runtime",
         ]),
     library(
         "Features/Shares/ShareDelivery",
@@ -643,7 +652,7 @@ let package = Package(
 let fuzzed: [String] = [
     "Bytes", "CertificatePrincipals", "MartletConfiguration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files",
     "HTTPClient",
-    "KafkaProtocol",
+    "KafkaProtocol", "LagHistory",
     "LogStorage", "MessageCodecs", "Metadata", "ObjectStorage", "Records", "RemoteStorage", "SASL", "SimulatedDisk",
     "TLS", "TextFormats",
     "WriteAheadLog",

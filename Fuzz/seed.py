@@ -211,6 +211,18 @@ def bucket_objects(seeds):
                     seeds.add("bucket", bytes([choices[piece[:5]]]) + piece[5:-4])
 
 
+def lag_chunks(seeds):
+    """Chunks of one topic, with an interval of 10 ms. Their numbers are zigzag varints, and so is the interval."""
+
+    def chunk(number, entries):
+        return part(b"\0\0" + bytes([2 * 10, 2 * number]) + b"\x02\x07orders" + bytes(entries))
+
+    flat = chunk(30, [2] * 12)
+    rising = chunk(31, [2, 0, 1, 12, 50, 120, 90, 0, 3, 2, 0, 0])
+    for content in (flat, flat + rising + chunk(32, [2] * 12), rising + chunk(56, [9] * 12) + flat):
+        seeds.add("lag", content)
+
+
 def main():
     seeds = Seeds(sys.argv[1])
     messages(seeds)
@@ -218,6 +230,7 @@ def main():
     names(seeds)
     write_ahead_logs(seeds)
     bucket_objects(seeds)
+    lag_chunks(seeds)
     for files in archives(FIXTURES):
         logs(seeds, files)
         metadata(seeds, files)

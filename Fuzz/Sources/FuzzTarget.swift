@@ -24,6 +24,7 @@ enum FuzzTarget: String, CaseIterable {
     case properties
     case etcd
     case bucket
+    case lag
 
     func run(_ bytes: UnsafeRawBufferPointer) {
         var input = FuzzInput(bytes)
@@ -50,6 +51,7 @@ enum FuzzTarget: String, CaseIterable {
         case .properties: Properties.run(&input)
         case .etcd: EtcdResponses.run(&input)
         case .bucket: BucketObjects.run(&input)
+        case .lag: LagChunks.run(&input)
         }
     }
 }

@@ -16,7 +16,25 @@ extension BrokerSetting<[String]> {
                 """))
 }
 
+extension BrokerSetting<String> {
+    public static let clusterName = Self(
+        string(
+            "martlet.cluster.name", "", update: .clusterWide,
+            about: "Name of the cluster in the console, also on its login page and in the title of its tab."))
+
+    public static let clusterColor = Self(
+        string(
+            "martlet.cluster.color", "none",
+            .oneOf(["none", "red", "orange", "yellow", "green", "blue", "purple", "gray"]), update: .clusterWide,
+            about: "Colour that marks the cluster in the console, so that production does not look like staging."))
+}
+
 extension BrokerSetting<Bool> {
+    public static let lagHistoryEnable = Self(
+        boolean(
+            "martlet.lag.history.enable", true, update: .clusterWide,
+            about: "Whether coordinators keep a history of the lag of their groups."))
+
     public static let consoleEnable = Self(
         boolean(
             "martlet.console.enable", true, about: "Whether martlet.http.listeners serve the console and the HTTP API.")
@@ -32,6 +50,11 @@ extension BrokerSetting<Bool> {
 }
 
 extension BrokerSetting<Int64> {
+    public static let lagHistoryIntervalMs = Self(
+        int(
+            "martlet.lag.history.interval.ms", 300_000, .between(10, 86_400_000), update: .clusterWide,
+            about: "Milliseconds between two of the 288 samples in a group's lag history; a change clears it."))
+
     public static let metricsTopics = Self(
         int(
             "martlet.metrics.topics", 1_000, .atLeast(0),
@@ -54,5 +77,5 @@ extension BrokerSetting<Int64> {
 extension BrokerKeys {
     static let observability = definitions(
         .httpListeners, .consoleEnable, .consoleAnonymousRemote, .consoleHosts, .metricsTopics, .metricsPartitions,
-        .metricsGroups)
+        .metricsGroups, .lagHistoryEnable, .lagHistoryIntervalMs, .clusterName, .clusterColor)
 }

@@ -3,6 +3,7 @@ import MartletBrokerCore
 import MartletConsoleService
 import MartletControlPlane
 import MartletGroupService
+import MartletLagHistoryService
 import MartletMirrorService
 import MartletRegistryService
 import MartletRemoteService
@@ -14,6 +15,7 @@ import MartletTransactionService
 let brokerServices: [any ShardService.Type] = [
     ControllerService.self,
     GroupCoordinatorService.self,
+    LagHistoryService.self,
     ShareGroupService.self,
     TransactionCoordinatorService.self,
     SchemaRegistryService.self,

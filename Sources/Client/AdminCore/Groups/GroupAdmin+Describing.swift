@@ -13,8 +13,9 @@ protocol DescribedGroupRow {
 }
 
 extension DescribedGroupRow {
-    var assignedTopics: Set<String> {
-        Set(description(coordinator: -1).members.flatMap(\.assignment).map(\.topic))
+    /// The members; nil if the group could not be described.
+    var describedMembers: [GroupDescription.Member]? {
+        errorCode == .none ? description(coordinator: -1).members : nil
     }
 }
 

@@ -15,6 +15,17 @@ package struct GroupSummary {
     /// The records that `lag` leaves out: those of the partitions without a committed offset, in the topics that the
     /// group has offsets in or that are assigned to its members. It is nil if the end of a log is unknown.
     package let uncommitted: Int64?
+    /// Empty unless it was requested.
+    package fileprivate(set) var details = Details()
+
+    package struct Details {
+        /// nil if the group could not be described.
+        package var memberCount: Int?
+        /// The records of a share group that were ever rejected or delivered too often; nil for other groups.
+        package var deadCount: Int64?
+        /// For each partition with a lag, the largest lag first.
+        var unread: [UnreadRecord] = []
+    }
 
     package init(group: ListedGroup, topics: [String] = [], lag: Int64? = nil, uncommitted: Int64? = nil) {
         self.group = group
@@ -55,6 +66,27 @@ private struct GroupPositions {
         }
         return GroupSummary(
             group: group, topics: topicsWithOffsets.sorted(), lag: lag(in: logs), uncommitted: uncommitted(in: logs))
+    }
+
+    func details(of group: ListedGroup, memberCount: Int?, logs: Logs) -> GroupSummary.Details {
+        var details = GroupSummary.Details(memberCount: group.state == "Empty" ? 0 : memberCount)
+        if group.type == "share" { details.deadCount = shares.values.sum { $0.details?.dead ?? 0 } }
+        guard group.protocolType != GroupLock.protocolType else { return details }
+        var lags: [UnreadRecord: Int64] = [:]
+        for (partition, progress) in shares {
+            let oldest = progress.details?.deferral?.lagStart ?? progress.start
+            lags[UnreadRecord(partition: partition, offset: oldest)] = progress.lag
+        }
+        for topic in offsets {
+            let extents = logs[topic.name]?.partitions
+            for row in topic.partitions where row.committedOffset >= 0 {
+                guard let end = extents?[row.partitionIndex]?.end, end > row.committedOffset else { continue }
+                let partition = TopicPartition(topic: topic.name, partition: row.partitionIndex)
+                lags[UnreadRecord(partition: partition, offset: row.committedOffset)] = end - row.committedOffset
+            }
+        }
+        details.unread = lags.filter { $0.value > 0 }.sorted { $0.value > $1.value }.map(\.key)
+        return details
     }
 
     private func lag(in logs: Logs) -> Int64? {
@@ -98,11 +130,12 @@ extension GroupAdmin {
     ///
     /// - Parameter topic: counts only this topic, and leaves out the groups with neither an offset nor a backlog in it.
     package func summarize(
-        _ groups: [ListedGroup], in topic: String? = nil,
+        _ groups: [ListedGroup], in topic: String? = nil, includesDetails: Bool = false,
         completion: @escaping AdminCompletion<PartialList<GroupSummary>>
     ) {
         var summaries = groups.map { GroupSummary(group: $0) }
         var assignedTopics: [Int: Set<String>] = [:]
+        var memberCounts: [Int: Int] = [:]
         var logs: Logs?
         var waiting: [Int: GroupPositions] = [:]
         let problems = ResultCollector<[ClientError]>(count: 2) { problems in
@@ -115,6 +148,9 @@ extension GroupAdmin {
             positions = positions.limited(to: topic)
             if let logs {
                 summaries[index] = positions.summary(of: groups[index], logs: logs)
+                guard includesDetails else { return }
+                summaries[index].details = positions.details(
+                    of: groups[index], memberCount: memberCounts[index], logs: logs)
             } else {
                 waiting[index] = positions
             }
@@ -129,15 +165,16 @@ extension GroupAdmin {
                 problems.put(Array(failures.joined().prefix(1)), at: 0)
                 onSuccess()
             }
-            fetchAssignedTopics(of: groups) { index, topics in
-                assignedTopics[index] = topics
+            fetchMembers(of: groups) { index, members in
+                assignedTopics[index] = Set((members ?? []).flatMap(\.assignment).map(\.topic))
+                memberCounts[index] = members?.count
             } completion: { errors in
                 failures.put(errors, at: 0)
                 fetchOffsets(
                     of: groups, visit: { add(GroupPositions(offsets: $1), at: $0) },
                     completion: { failures.put($0, at: 1) })
                 fetchShares(
-                    of: groups, visit: { add(GroupPositions(shares: $1), at: $0) },
+                    of: groups, includesDetails: includesDetails, visit: { add(GroupPositions(shares: $1), at: $0) },
                     completion: { failures.put($0, at: 2) })
             }
         }
@@ -159,8 +196,8 @@ extension GroupAdmin {
     }
 
     /// Describes the groups that have members. Offsets alone do not show a topic in which a group has never committed.
-    private func fetchAssignedTopics(
-        of groups: [ListedGroup], visit: @escaping (Int, Set<String>) -> Void,
+    private func fetchMembers(
+        of groups: [ListedGroup], visit: @escaping (Int, [GroupDescription.Member]?) -> Void,
         completion: @escaping ([ClientError]) -> Void
     ) {
         let kinds: [GroupDescription.Kind] = [.classic, .consumer, .share, .streams]
@@ -177,7 +214,7 @@ extension GroupAdmin {
                 ask(
                     about: groups, where: { ($0.type ?? "classic") == kind.rawValue && $0.state != "Empty" },
                     request: request, versions: Request.versions,
-                    rows: { response in rows(response).map { ($0.groupId, $0.assignedTopics) } }, visit: visit,
+                    rows: { response in rows(response).map { ($0.groupId, $0.describedMembers) } }, visit: visit,
                     completion: { failures.put($0, at: index) })
             }
             switch kind {

@@ -55,6 +55,11 @@ struct RedriveProgress {
         }
     }
 
+    /// How many of these offsets are not finished.
+    func unfinishedCount(in offsets: Range<Int64>) -> Int64 {
+        RangeSet(offsets).subtracting(finished).ranges.reduce(0) { $0 &+ ($1.upperBound &- $1.lowerBound) }
+    }
+
     /// Takes note of the next record of the partition. No record between two calls may be left out.
     ///
     /// - Parameter isLetter: whether it is a dead letter of the group.

@@ -48,11 +48,20 @@ static const unsigned char icons_js[] = {
 static const unsigned char keyboard_js[] = {
 #embed "web/keyboard.js"
 };
+static const unsigned char label_js[] = {
+#embed "web/label.js"
+};
+static const unsigned char lag_history_js[] = {
+#embed "web/lag-history.js"
+};
 static const unsigned char logo_svg[] = {
 #embed "web/logo.svg"
 };
 static const unsigned char main_js[] = {
 #embed "web/main.js"
+};
+static const unsigned char overview_css[] = {
+#embed "web/overview.css"
 };
 static const unsigned char parse_js[] = {
 #embed "web/parse.js"
@@ -80,6 +89,9 @@ static const unsigned char pages_access_changes_js[] = {
 };
 static const unsigned char pages_access_js[] = {
 #embed "web/pages/access.js"
+};
+static const unsigned char pages_attention_js[] = {
+#embed "web/pages/attention.js"
 };
 static const unsigned char pages_clients_js[] = {
 #embed "web/pages/clients.js"
@@ -174,8 +186,11 @@ static const martlet_console_file files[] = {
     FILE_AT("/console/forms.js", forms_js),
     FILE_AT("/console/icons.js", icons_js),
     FILE_AT("/console/keyboard.js", keyboard_js),
+    FILE_AT("/console/label.js", label_js),
+    FILE_AT("/console/lag-history.js", lag_history_js),
     FILE_AT("/console/logo.svg", logo_svg),
     FILE_AT("/console/main.js", main_js),
+    FILE_AT("/console/overview.css", overview_css),
     FILE_AT("/console/parse.js", parse_js),
     FILE_AT("/console/poll.js", poll_js),
     FILE_AT("/console/router.js", router_js),
@@ -185,6 +200,7 @@ static const martlet_console_file files[] = {
     FILE_AT("/console/widgets.js", widgets_js),
     FILE_AT("/console/pages/access-changes.js", pages_access_changes_js),
     FILE_AT("/console/pages/access.js", pages_access_js),
+    FILE_AT("/console/pages/attention.js", pages_attention_js),
     FILE_AT("/console/pages/clients.js", pages_clients_js),
     FILE_AT("/console/pages/group-changes.js", pages_group_changes_js),
     FILE_AT("/console/pages/group.js", pages_group_js),

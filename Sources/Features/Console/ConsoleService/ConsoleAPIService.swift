@@ -51,6 +51,8 @@ package final class ConsoleAPIService: ShardService {
 
     package func stop() { authenticator = nil }
 
+    var clusterLabel: ClusterLabel { ClusterLabel(shard.view) }
+
     /// The signer of this cluster's tokens; nil until a secured cluster has its secret.
     var signer: TokenSigner? {
         if let stored = shard.view.image.accounts.secret {
@@ -100,13 +102,19 @@ package final class ConsoleAPIService: ShardService {
     /// Does `checkAccess`, and adds the current schemas if the endpoint uses them.
     func admit(_ request: APIRequest, completion: @escaping (Result<Caller, Problem>) -> Void) {
         checkAccess(of: request) { [self] outcome in
-            guard request.endpoint.kind.usesSchemas, case .success(var caller) = outcome else {
+            guard request.endpoint.kind.usesSchemas, case .success(let caller) = outcome else {
                 return completion(outcome)
             }
-            shard.service(SchemaRegistryService.self).view(for: caller.requester, caller.audited) { registry in
-                caller.registry = registry
-                completion(.success(caller))
-            }
+            addSchemas(to: caller) { completion(.success($0)) }
+        }
+    }
+
+    /// Sets `Caller.registry` to the current schemas.
+    func addSchemas(to caller: Caller, completion: @escaping (Caller) -> Void) {
+        shard.service(SchemaRegistryService.self).view(for: caller.requester, caller.audited) { registry in
+            var caller = caller
+            caller.registry = registry
+            completion(caller)
         }
     }
 

@@ -50,6 +50,14 @@ package final class ConsoleHTTP: Sendable {
                 }
             }
         }
+        routes.add(.get, ClusterLabel.path, maximumBodyBytes: 0) { [self] request, responder in
+            do {
+                try policy.checkAddresses(request)
+                try sendToShard { responder.respond(HTTPResponse($0.clusterLabel.json)) }
+            } catch {
+                responder.respond(Problem(error).response)
+            }
+        }
         for pattern in ["/", "/console/{file...}", "/api/v1/openapi.json"] {
             routes.add(.get, pattern, maximumBodyBytes: 0) { [self] request, responder in
                 do {
@@ -65,8 +73,12 @@ package final class ConsoleHTTP: Sendable {
         try policy.checkAddresses(http)
         try policy.checkOrigin(http)
         let request = try APIRequest(http, to: endpoint)
+        try sendToShard { $0.receive(request, responder: responder) }
+    }
+
+    private func sendToShard(_ message: @escaping @Sendable (ConsoleAPIService) -> Void) throws {
         guard let send = manager.current else { throw Problem(.serviceUnavailable, detail: "the broker is starting") }
-        send { $0.receive(request, responder: responder) }
+        send(message)
     }
 
     /// Returns a file that is compiled into the program. No path reaches the file system.

@@ -25,6 +25,14 @@ public struct MeasuredGroup: Sendable {
         public var committed: Int64?
         /// For a share group with deferred records, whose start offset says nothing about its lag.
         public var backlog: ShareBacklog?
+
+        /// The number of unread records; nil without a committed offset.
+        public func lag(logEnd: Int64) -> Int64? {
+            guard let committed else { return nil }
+            // The committed offset and the log's end were read at different times, and clients may commit any number.
+            let position = max(0, backlog?.nextOffset ?? committed)
+            return max(0, logEnd - position) &+ (backlog?.earlierCount ?? 0)
+        }
     }
 
     /// The records that wait for the workers of a share group.

@@ -115,6 +115,9 @@ public struct GroupMachine: CoordinatorMachine {
         case .refused(let refusal):
             history.remember(refusal, effects.now)
             effects.reply(token, refusal.reply)
+        case .sampleLag(let sampling):
+            LagRecorder(machine: self).record(sampling, &effects)
+            effects.reply(token, .sampleLag)
         case .metadataChanged(let image, let removedTopics):
             store.metadataChanged(to: image, removedTopics)
             offsets.deleteOffsets(of: removedTopics, &effects)
@@ -152,6 +155,7 @@ public struct GroupMachine: CoordinatorMachine {
         // When an empty group changes its protocol, its old records are deleted and no new ones are written. Its
         // offsets still belong to a group.
         for name in store.offsets.groups.keys where store.groups[name] == nil { store.groups.found(name, in: .loaded) }
+        store.deleteOrphanedLagHistories(&effects)
         for (name, group) in store.groups.current {
             switch group {
             case .classic(let group): classicMembers.loaded(name, group, &effects)
@@ -228,6 +232,7 @@ public struct GroupMachine: CoordinatorMachine {
         store.groups.commit(upTo: version)
         store.offsets.commit(upTo: version)
         store.shares.commit(upTo: version)
+        store.lagRings.commit(upTo: version)
     }
 
     public mutating func revert(to version: StateVersion) {
@@ -237,6 +242,7 @@ public struct GroupMachine: CoordinatorMachine {
         self.displaced += displaced
         store.offsets.revert(to: version)
         store.shares.revert(to: version)
+        store.lagRings.revert(to: version)
     }
 
     /// Responds to the requests that wait in removed groups, and sets the missing deadlines of groups that were changed

@@ -57,6 +57,8 @@ public enum GroupOperation: Sendable {
     case explainGroup(String)
     /// A request that was refused without reading its group. The group remembers the refusal, and its reply is sent.
     case refused(GroupRefusal)
+    /// Stores samples for the lag history.
+    case sampleLag(LagSampling)
 
     /// New metadata, in order. It gets no reply.
     case metadataChanged(ClusterImage, removedTopics: Set<Name>)
@@ -86,4 +88,5 @@ public enum GroupReply: Sendable {
     case listGroups([ListGroupsResponse.ListedGroup])
     case deleteGroup(ErrorCode)
     case explainGroup(GroupExplanation?)
+    case sampleLag
 }

@@ -2,6 +2,7 @@ public import MartletBytes
 public import MartletCoordination
 public import MartletKafkaMessages
 import MartletKafkaProtocol
+public import MartletLagHistory
 
 /// A record of `__consumer_offsets`. A nil value deletes the key.
 public enum GroupRecord: CoordinatorRecord {
@@ -18,6 +19,7 @@ public enum GroupRecord: CoordinatorRecord {
     /// Makes a share group or a streams group of the records of a consumer group.
     case kind(Name, GroupKindValue?)
     case sharePartition(Name, TopicIDPartition, SharePartitionValue?)
+    case lagChunk(LagChunkKey, LagChunk?)
 
     // MARK: Writing
 
@@ -67,6 +69,7 @@ public enum GroupRecord: CoordinatorRecord {
             var key = ConsumerGroupRegularExpressionKey()
             (key.groupId, key.regularExpression) = (group.text, pattern.text)
             return try pair(key, value, 0)
+        case .lagChunk(let key, let chunk): return (try key.encoded(), try chunk?.encoded())
         }
     }
 
@@ -113,6 +116,10 @@ public enum GroupRecord: CoordinatorRecord {
             let key = try SharePartitionKey(from: &key, version: 0)
             return .sharePartition(
                 Name(key.groupId), TopicIDPartition(topic: key.topicId, partition: key.partition), try read(value))
+        case LagChunkKey.recordType:
+            let key = try LagChunkKey(from: &key)
+            guard var value else { return .lagChunk(key, nil) }
+            return .lagChunk(key, try LagChunk(from: &value))
         default: return nil
         }
     }

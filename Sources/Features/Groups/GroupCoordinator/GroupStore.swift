@@ -4,6 +4,7 @@ import MartletCollections
 import MartletCoordination
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletLagHistory
 import MartletMetadata
 
 /// The state that all parts of a `GroupMachine` share, and the one place where records change it.
@@ -11,6 +12,8 @@ final class GroupStore {
     var groups = GroupTable()
     var offsets = OffsetsTable()
     var shares = ShareTable()
+    /// The lag histories, by `LagChunkKey.group`.
+    var lagRings = RevertibleDictionary<Name?, LagRing>()
     var rules: GroupRules
     private(set) var image: ClusterImage
 
@@ -80,6 +83,7 @@ final class GroupStore {
 
     /// Removes an empty group and its records.
     func remove(_ name: Name, _ group: Group, _ effects: inout Effects<GroupMachine>) {
+        deleteLagHistory(of: name, &effects)
         switch group {
         case .classic:
             effects.write(.classicGroup(name, nil))
@@ -133,6 +137,7 @@ final class GroupStore {
         case .classicGroup(let group, let value): applyClassic(group, value, in: version)
         case .sharePartition(let group, let partition, let value):
             shares.set(value, group: group, partition: partition, in: version)
+        case .lagChunk(let key, let chunk): applyLagChunk(chunk, of: key.group, in: version)
         case .kind, .consumerGroup, .consumerPartitions, .consumerMember, .consumerTarget, .consumerTargetMember,
             .consumerCurrent, .consumerPattern:
             applyModern(record, in: version)
@@ -188,6 +193,7 @@ extension GroupRecord {
     fileprivate var group: Name {
         switch self {
         case .offset(let key, _): Name(key.group)
+        case .lagChunk(let key, _): key.group ?? ""
         case .classicGroup(let group, _), .consumerGroup(let group, _), .consumerPartitions(let group),
             .consumerMember(let group, _, _), .consumerTarget(let group, _), .consumerTargetMember(let group, _, _),
             .consumerCurrent(let group, _, _), .consumerPattern(let group, _, _), .kind(let group, _),
@@ -204,6 +210,7 @@ extension GroupRecord {
         case .consumerGroup(_, let value): value == nil
         case .kind(_, let value): value == nil
         case .sharePartition(_, _, let value): value == nil
+        case .lagChunk(_, let chunk): chunk == nil
         case .consumerPartitions: true
         case .consumerMember(_, _, let value): value == nil
         case .consumerTarget(_, let value): value == nil

@@ -33,6 +33,8 @@ package let allMessages: [any KafkaMessage.Type] = [
     DescribeLoadResponse.self,
     DescribeBalancerRequest.self,
     DescribeBalancerResponse.self,
+    DescribeLagRequest.self,
+    DescribeLagResponse.self,
     JoinGroupRequest.self,
     JoinGroupResponse.self,
     HeartbeatRequest.self,

@@ -4,6 +4,7 @@ import MartletBytes
 import MartletCommandSession
 import MartletKafkaClientCore
 import MartletPlainText
+import MartletTextFormats
 
 struct GroupDescribeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -15,6 +16,8 @@ struct GroupDescribeCommand: ParsableCommand {
                 partition without a committed offset has no lag, because brokers do not know the auto.offset.reset of \
                 its reader. Such partitions are counted separately, with all their records. If the end of a partition \
                 is unknown, the command prints an error and ends with status 1.
+
+                The last lines show the lag of the last 24 hours, and say when it began to rise and when it peaked.
                 """,
             examples: [
                 Example("one group", "martlet group describe billing"),
@@ -26,6 +29,8 @@ struct GroupDescribeCommand: ParsableCommand {
     var groups: [String]
     @Flag(help: "Write one JSON object per line.")
     var json = false
+    @Flag(help: "With --json, add the samples of the last 24 hours.")
+    var history = false
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
@@ -47,17 +52,33 @@ struct GroupDescribeCommand: ParsableCommand {
     private func describe(_ names: ArraySlice<String>, _ session: ClusterSession, hasFailed: Bool) {
         guard let name = names.first else { return session.finish(hasFailed ? .failure : .success) }
         session.admin.groups.report(on: name) { result in
-            var hasFailed = hasFailed
             switch result {
             case .success(let report):
-                let output = json ? report.jsonLine : report.text(session.terminal.outputStyle)
-                guard session.write(output) else { return session.finish() }
-                if session.reportProblems(of: report) { hasFailed = true }
+                format(report, session) { output in
+                    guard session.write(output) else { return session.finish() }
+                    let hasProblems = session.reportProblems(of: report)
+                    describe(names.dropFirst(), session, hasFailed: hasFailed || hasProblems)
+                }
             case .failure(let error):
-                hasFailed = true
                 session.report(error)
+                describe(names.dropFirst(), session, hasFailed: true)
             }
-            describe(names.dropFirst(), session, hasFailed: hasFailed)
+        }
+    }
+
+    /// Makes the output for a group. A history that cannot be read does not fail the command.
+    private func format(_ report: GroupReport, _ session: ClusterSession, completion: @escaping (String) -> Void) {
+        if json, !history { return completion(report.jsonLine) }
+        session.admin.groups.lagTimeline(of: report.description.name) { result in
+            if json {
+                let timeline = try? result.get()
+                return completion("\(report.json.merging(JSON(members: ["lagHistory": timeline?.json ?? .null])))\n")
+            }
+            let text = report.text(session.terminal.outputStyle)
+            switch result {
+            case .success(let timeline): completion(text + (timeline?.text ?? ""))
+            case .failure(let error): completion(text + "  no lag history: \(error.message.printable)\n")
+            }
         }
     }
 }

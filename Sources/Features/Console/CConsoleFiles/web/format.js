@@ -32,6 +32,7 @@ export const duration = optional(milliseconds => {
 });
 
 export const clock = value => new Date(value).toTimeString().slice(0, 8);
+export const day = value => new Date(value).toLocaleDateString("en-US", { month: "short", day: "numeric" });
 
 /** The offset of the browser's time zone from UTC at a time, such as +09:00. */
 export function zone(value) {

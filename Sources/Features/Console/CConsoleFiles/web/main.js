@@ -1,8 +1,8 @@
 import * as api from "./api.js";
 import { h, patch, slot } from "./dom.js";
-import { visible } from "./format.js";
 import { icon } from "./icons.js";
 import { listenToKeys, openPalette } from "./keyboard.js";
+import { clusterName, followLabel, setTitle } from "./label.js";
 import { accessPage } from "./pages/access.js";
 import { clientsPage } from "./pages/clients.js";
 import { groupPage } from "./pages/group.js";
@@ -46,7 +46,7 @@ async function start() {
 }
 
 function showLogin(options) {
-  document.title = "Log in · Martlet";
+  setTitle("Log in");
   showApp(() => loginPage(options));
   document.querySelector("input").focus();
 }
@@ -62,7 +62,7 @@ function shell(signal) {
     const { section, name } = current();
     const route = ROUTES.find(({ path }) => path === section);
     const page = (name ? route?.detail : route?.list) ?? notFoundPage;
-    document.title = visible([name, route?.title, "Martlet"].filter(Boolean).join(" · "));
+    setTitle(name, route?.title);
     patch(links, SECTIONS.map(({ path, title }) =>
       h("a", { href: address(path), "aria-current": path === section && "page" }, icon(title.toLowerCase()), title)));
     setMenu(false);
@@ -78,7 +78,7 @@ function shell(signal) {
   return h("div.shell",
     h("header.sidebar",
       button("Skip to content", () => main.focus(), "skip"),
-      h("div.brand", h("img", { src: "console/logo.svg", alt: "" }), h("strong", "Martlet"), menuButton),
+      h("div.brand", h("img", { src: "console/logo.svg", alt: "" }), h("strong", "Martlet"), clusterName(), menuButton),
       button([icon("search"), "Go to", h("kbd", "Ctrl K")], () => openPalette(SECTIONS), "go-to"), links, account()),
     main);
 }
@@ -93,4 +93,5 @@ function account() {
 }
 
 followTheme();
+followLabel();
 start();

@@ -1,4 +1,4 @@
-// The broker keeps no history of lag, so the browser remembers what its polls have seen.
+// The broker samples the lag only every few minutes. For the trend, the browser remembers what its polls have seen.
 import { sparkline } from "./charts.js";
 import { h } from "./dom.js";
 import * as format from "./format.js";

@@ -18,6 +18,7 @@ enum ClusterEndpoints {
         [
             Endpoint(.get, path: "/cluster", handler: overview),
             Endpoint(.get, path: "/findings", parameters: listParameters, handler: findings),
+            AttentionEndpoint.endpoint,
             BalancerEndpoint.endpoint,
             Endpoint(.get, path: "/brokers/{broker}/settings", parameters: listParameters, handler: brokerSettings),
             Endpoint(.get, path: "/clients", parameters: listParameters + ["topic", "internal"], handler: clients),

@@ -7,7 +7,7 @@ import MartletTextFormats
 enum GroupEndpoints {
     static var all: [Endpoint] {
         [
-            Endpoint(.get, path: "/groups", parameters: listParameters + ["state", "topic"], handler: list),
+            Endpoint(.get, path: "/groups", parameters: listParameters + ["state", "topic", "details"], handler: list),
             Endpoint(.get, path: "/groups/{group}") { call, _ in
                 call.admin.groups.report(on: call[path: "group"], completion: call.responding(\.json))
             },
@@ -15,6 +15,7 @@ enum GroupEndpoints {
                 call.admin.groups.delete(call[path: "group"], completion: call.respondingNoContent())
             },
             Endpoint(.get, path: "/groups/{group}/history", handler: history),
+            Endpoint(.get, path: "/groups/{group}/lag", handler: lagHistory),
             Endpoint(
                 .post, path: "/groups/{group}/reset",
                 parameters: ["to", "offset", "shift", "time", "topic", "partition", "dryRun"], handler: reset),
@@ -24,6 +25,7 @@ enum GroupEndpoints {
     private static func list(_ call: APICall, parameters: Parameters) throws {
         let state = try parameters.text("state")?.lowercased()
         let topic = try parameters.text("topic")
+        let includesDetails = try parameters.flag("details")
         let listing = try Listing<GroupSummary>(
             parameters, names: { [$0.group.name] },
             keys: [
@@ -37,15 +39,28 @@ enum GroupEndpoints {
         let listed = call.onSuccess { (all: PartialList<ListedGroup>) in
             let inState = all.items.filter { state == nil || $0.state?.lowercased() == state }
             let matches = listing.matching(inState.map { GroupSummary(group: $0) })
-            let respond = call.responding { (summaries: PartialList<GroupSummary>) in
-                let problems = all.problems + summaries.problems
-                if needsAllOffsets { return listing.json(summaries.items, problems: problems) }
-                return .list(summaries.items.map(\.json), total: matches.count, problems: problems)
+            let summarized = call.onSuccess { (summaries: PartialList<GroupSummary>) in
+                let total = needsAllOffsets ? summaries.items.count : matches.count
+                let respond = { (page: [JSON]) in
+                    call.respond(HTTPResponse(.list(page, total: total, problems: all.problems + summaries.problems)))
+                }
+                let page = needsAllOffsets ? listing.page(of: summaries.items) : summaries.items
+                guard includesDetails else { return respond(page.map(\.json)) }
+                call.makeRows(of: page) { respond($0.map(\.json)) }
             }
             let selected = needsAllOffsets ? matches : listing.page(of: matches)
-            call.admin.groups.summarize(selected.map(\.group), in: topic, completion: respond)
+            call.admin.groups.summarize(
+                selected.map(\.group), in: topic, includesDetails: includesDetails, completion: summarized)
         }
         call.admin.groups.listAvailable(completion: listed)
+    }
+
+    private static func lagHistory(_ call: APICall, parameters _: Parameters) {
+        let respond = call.responding { (timeline: LagTimeline?) in
+            guard let timeline else { throw Problem(.conflict, detail: "the group's coordinator keeps no lag history") }
+            return timeline.json
+        }
+        call.admin.groups.lagTimeline(of: call[path: "group"], completion: respond)
     }
 
     private static func history(_ call: APICall, parameters _: Parameters) {

@@ -56,7 +56,7 @@ enum SchemaEndpoints {
         call.respond(HTTPResponse(diff.json))
     }
 
-    private static func summary(_ schema: RegisteredSchema) -> JSON {
+    static func summary(_ schema: RegisteredSchema) -> JSON {
         JSON(members: [
             "subject": .string(schema.subject), "version": .integer(schema.version), "id": .integer(schema.id),
             "type": .string(schema.content.type.rawValue),

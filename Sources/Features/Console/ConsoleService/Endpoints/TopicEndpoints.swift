@@ -8,7 +8,7 @@ import MartletTextFormats
 enum TopicEndpoints {
     static var all: [Endpoint] {
         [
-            Endpoint(.get, path: "/topics", parameters: listParameters + ["internal"], handler: list),
+            Endpoint(.get, path: "/topics", parameters: listParameters + ["internal", "details"], handler: list),
             Endpoint(
                 .post, path: "/topics", parameters: ["topic", "partitions", "replicationFactor", "config"],
                 handler: create),
@@ -34,6 +34,7 @@ enum TopicEndpoints {
 
     private static func list(_ call: APICall, parameters: Parameters) throws {
         let showsInternal = try parameters.flag("internal")
+        let includesDetails = try parameters.flag("details")
         let listing = try Listing<TopicSummary>(
             parameters, names: { [$0.name] },
             keys: [
@@ -45,11 +46,16 @@ enum TopicEndpoints {
                 "bytesInPerSecond": { .real($0.rates?.bytesIn ?? 0) },
                 "bytesOutPerSecond": { .real($0.rates?.bytesOut ?? 0) },
             ])
-        let respond = call.responding { (topics: PartialList<TopicSummary>) in
-            let shown = topics.items.filter { showsInternal || !$0.isInternal }
-            return listing.json(shown, problems: topics.problems)
+        let listed = call.onSuccess { (topics: PartialList<TopicSummary>) in
+            let matches = listing.matching(topics.items.filter { showsInternal || !$0.isInternal })
+            let respond = { (page: [JSON]) in
+                call.respond(HTTPResponse(.list(page, total: matches.count, problems: topics.problems)))
+            }
+            let page = listing.page(of: matches)
+            guard includesDetails else { return respond(page.map(\.json)) }
+            call.makeRows(of: page) { respond($0.map(\.json)) }
         }
-        call.admin.topics.list(completion: respond)
+        call.admin.topics.list(completion: listed)
     }
 
     private static func create(_ call: APICall, parameters: Parameters) throws {

@@ -43,6 +43,12 @@ struct Caller: Sendable {
         throw .denied(operation, on: resource, to: self)
     }
 
+    /// Whether a list may include something that the user has not asked for by name. Nothing is audited.
+    func may(_ operation: AclOperation, on resource: Resource) -> Bool {
+        guard isEnforced, let authorizer else { return true }
+        return authorizer.decide(requester, operation, resource).isAllowed
+    }
+
     /// A client that reads from `registry`, without I/O. It finds no schema while the registry is unavailable.
     var schemas: RegistryClient {
         guard let registry else { preconditionFailure("the kind of an endpoint says whether it uses schemas") }

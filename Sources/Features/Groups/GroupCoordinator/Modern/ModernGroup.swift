@@ -188,7 +188,7 @@ struct ModernGroup: Sendable, Equatable {
                 ResolvedPattern(topics: Set($0.topics.map { Name($0) }), version: $0.version, time: $0.timestamp)
             }
         case .consumerPartitions: hasPartitionsRecord = true
-        case .consumerGroup(_, nil), .offset, .classicGroup, .sharePartition: break
+        case .consumerGroup(_, nil), .offset, .classicGroup, .sharePartition, .lagChunk: break
         }
     }
 }

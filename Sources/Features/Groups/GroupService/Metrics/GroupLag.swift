@@ -55,20 +55,18 @@ extension GroupLag {
         partition = measured.partition
         offset = measured.committed
         guard let (shard, bounds) = log else {
-            (lag, unread) = (nil, nil)
+            self.lag = nil
+            unread = nil
             return
         }
-        guard let committed = measured.committed else {
-            (lag, unread) = (max(0, bounds.end - bounds.start), nil)
+        guard let committed = measured.committed, let lag = measured.lag(logEnd: bounds.end) else {
+            self.lag = max(0, bounds.end - bounds.start)
+            unread = nil
             return
         }
-        // The committed offset and the log's end were read at different times, and clients may commit any number.
-        let backlog = measured.backlog
-        let position = max(0, backlog?.nextOffset ?? committed)
-        let lag = max(0, bounds.end - position) &+ (backlog?.earlierCount ?? 0)
         self.lag = lag
         // Records before the log's start are deleted and will not be read.
-        let oldest = max(backlog?.firstOffset ?? committed, bounds.start)
+        let oldest = max(measured.backlog?.firstOffset ?? committed, bounds.start)
         let place = Place(topic: bounds.topic, partition: measured.partition, offset: oldest)
         unread = lag > 0 && place.offset < bounds.end ? Unread(place: place, end: bounds.end, shard: shard) : nil
     }

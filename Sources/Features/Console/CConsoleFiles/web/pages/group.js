@@ -2,6 +2,7 @@ import * as api from "../api.js";
 import { chart } from "../charts.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
+import { lagHistoryChart } from "../lag-history.js";
 import { Poll } from "../poll.js";
 import { address } from "../router.js";
 import { column, localList, numeric, prose, shortTable, sortable, table } from "../table.js";
@@ -55,10 +56,10 @@ export function groupPage(signal, group) {
     detailHeader("groups", group,
       button("Reset offsets", () => resetGroup(group, topics())), button("Delete", () => deleteGroup(group))),
     part(signal, poll, data => [summary(data), lagNotices(data), data.type === "share" && queue(data)], needs),
-    chart(signal, poll, {
-      title: "Backlog", series: { Records: "backlog" }, unit: format.number, samples: () => lagHistory(group),
+    h("div.charts.lag", lagHistoryChart(signal, group), chart(signal, poll, {
+      title: "Backlog now", series: { Records: "backlog" }, unit: format.number, samples: () => lagHistory(group),
       placeholder: "The trend appears while this page is open.",
-    }),
+    })),
     tabs(signal, {
       Offsets: tab => localList(tab, poll, {
         label: "offsets", columns: OFFSETS, items: offsetsWithClients, key: item => `${item.topic} ${item.partition}`,

@@ -2,6 +2,7 @@ import * as api from "../api.js";
 import { h, fill } from "../dom.js";
 import { capitalized } from "../format.js";
 import { field, form, input, select, submitButton, textarea, when } from "../forms.js";
+import { clusterName } from "../label.js";
 import { button, muted, notice } from "../widgets.js";
 
 export function loginPage({ reason, cancel } = {}) {
@@ -23,7 +24,7 @@ export function loginPage({ reason, cancel } = {}) {
   }
 
   return h("main.login",
-    h("img", { src: "console/logo.svg", alt: "" }), h("h1", "Log in to Martlet"), muted(reason ?? location.host),
+    h("img", { src: "console/logo.svg", alt: "" }), h("h1", "Log in to Martlet"), clusterName(), muted(reason ?? location.host),
     !isSecureContext && notice("warn", "This connection is not encrypted. Open the console over HTTPS to log in."),
     form(logIn,
       field("Method", method),

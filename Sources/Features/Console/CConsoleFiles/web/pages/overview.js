@@ -6,6 +6,7 @@ import { Poll } from "../poll.js";
 import { address } from "../router.js";
 import { column, numeric, prose, table } from "../table.js";
 import { badge, facts, muted, notice, pageHeader, part, right, section, stateBadge, stats } from "../widgets.js";
+import { attention } from "./attention.js";
 import { health } from "./topics.js";
 
 const FINDINGS_INTERVAL = 60_000;
@@ -50,6 +51,7 @@ export function overviewPage(signal) {
   const bytes = { In: "bytesInPerSecond", Out: "bytesOutPerSecond" };
   return [
     pageHeader("Overview", muted("Cluster ", h("code", api.session.clusterId))),
+    attention(signal),
     part(signal, cluster, summary, NEEDS),
     h("div.charts",
       chart(signal, cluster, { title: "Throughput", series: bytes, unit: format.byteRate, ...history }),

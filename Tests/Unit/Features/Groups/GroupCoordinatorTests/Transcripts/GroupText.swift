@@ -74,6 +74,7 @@ enum GroupText {
         case .listGroups(let rows): described(.none, rows)
         case .deleteGroup(let error): TranscriptReply(error)
         case .explainGroup(let explanation): described(explanation)
+        case .sampleLag: TranscriptReply(.none)
         case .consumerGroupHeartbeat(let response): described(response.errorCode, response)
         case .describeConsumerGroup(let row): described(row.errorCode, row)
         case .shareGroupHeartbeat, .streamsGroupHeartbeat, .shareState, .describeShareGroup, .describeStreamsGroup:
@@ -124,6 +125,7 @@ enum GroupText {
         case .consumerGroup(let group, let value): stored("consumer-group \(group)", value)
         case .kind(let group, let value): stored("kind \(group)", value)
         case .sharePartition(let group, let partition, let value): stored("share \(group) \(partition)", value)
+        case .lagChunk: TranscriptRecord("lag-chunk", nil)
         case .consumerPartitions(let group): TranscriptRecord("consumer-partitions \(group)", nil)
         case .consumerMember(let group, let member, let value): stored("member \(group)/\(member)", value)
         case .consumerTarget(let group, let value): stored("target \(group)", value)

@@ -1,0 +1,74 @@
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletRuntime
+
+/// The place of the oldest record that a group has not read in a partition.
+package struct UnreadRecord: Hashable {
+    let partition: TopicPartition
+    let offset: Int64
+}
+
+/// The age of the oldest record that a group has not read.
+package struct TimeBehind {
+    package let milliseconds: Int64
+    /// Whether all partitions with unread records were looked at. If not, the group may be further behind.
+    package let isComplete: Bool
+}
+
+extension GroupAdmin {
+    /// How many timestamps one call looks up, for all its groups together.
+    private static let maximumLookups = 2_000
+
+    /// Finds how far groups are behind in time. Leaders look up the timestamps, so no records are transferred.
+    ///
+    /// - Parameters:
+    ///   - summaries: made with `includesDetails`. Each gets an equal share of the lookups, for its largest lags.
+    ///   - completion: gets an element for each group; nil where nothing is known, as from Kafka's brokers.
+    package func timesBehind(of summaries: [GroupSummary], completion: @escaping ([TimeBehind?]) -> Void) {
+        let laggingCount = summaries.count { !$0.details.unread.isEmpty }
+        let share = Self.maximumLookups / max(laggingCount, 1)
+        let records = Set(summaries.flatMap { $0.details.unread.prefix(share) })
+        findTimestamps(of: records) { timestamps in
+            let now = client.loop.wallClockMs
+            completion(summaries.map { $0.timeBehind(timestamps: timestamps, now: now) })
+        }
+    }
+
+    private func findTimestamps(of records: Set<UnreadRecord>, completion: @escaping ([UnreadRecord: Int64]) -> Void) {
+        guard !records.isEmpty else { return completion([:]) }
+        client.describeCluster(topics: Array(Set(records.map(\.partition.topic)))) { result in
+            guard case .success(let cluster) = result else { return completion([:]) }
+            var recordsByLeader: [Int32: [UnreadRecord]] = [:]
+            for record in records {
+                guard let leader = cluster.leader(of: record.partition) else { continue }
+                recordsByLeader[leader.nodeId, default: []].append(record)
+            }
+            var timestamps: [UnreadRecord: Int64] = [:]
+            let responses = ResultCollector<Void>(count: recordsByLeader.count) { _ in completion(timestamps) }
+            for (index, (leader, led)) in recordsByLeader.enumerated() {
+                let queries = led.map {
+                    DescribeLagRequest.LogQuery(
+                        topic: $0.partition.topic, partition: $0.partition.partition, offset: $0.offset)
+                }
+                client.attempt(DescribeLagRequest(logs: queries), to: .node(leader), timeout: .seconds(5)) { result in
+                    let rows = (try? result.get().logs) ?? []
+                    for (record, row) in zip(led, rows) where row.timestamp >= 0 { timestamps[record] = row.timestamp }
+                    responses.put((), at: index)
+                }
+            }
+        }
+    }
+}
+
+extension GroupSummary {
+    fileprivate func timeBehind(timestamps: [UnreadRecord: Int64], now: Int64) -> TimeBehind? {
+        if lag == 0 { return TimeBehind(milliseconds: 0, isComplete: true) }
+        let found = details.unread.compactMap { timestamps[$0] }
+        guard let oldest = found.min() else { return nil }
+        return TimeBehind(
+            milliseconds: max(now - oldest, 0), isComplete: lag != nil && found.count == details.unread.count)
+    }
+}

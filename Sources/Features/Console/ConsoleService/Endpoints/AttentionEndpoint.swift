@@ -1,0 +1,51 @@
+import MartletAdminCore
+import MartletHTTPServer
+import MartletKafkaClientCore
+import MartletTextFormats
+
+/// The groups that need attention: those that are behind, and those whose dead letters wait.
+enum AttentionEndpoint {
+    static var endpoint: Endpoint { Endpoint(.get, path: "/attention", handler: handle) }
+
+    /// A group is behind if its oldest unread record is so many milliseconds old.
+    private static let minimumAge: Int64 = 60_000
+    /// A group without members that is so far behind was probably abandoned, and would otherwise be listed for a week.
+    private static let abandonedAge: Int64 = 86_400_000
+    /// Only so many groups with the largest lags are looked at closely, and as many with the most dead records.
+    private static let maximumCandidates = 100
+
+    private static func handle(_ call: APICall, parameters _: Parameters) {
+        let listed = call.onSuccess { (groups: PartialList<ListedGroup>) in
+            let summarized = call.onSuccess { (summaries: PartialList<GroupSummary>) in
+                call.makeRows(of: candidates(among: summaries.items)) { rows in
+                    call.respond(HTTPResponse(json(rows, problems: groups.problems + summaries.problems)))
+                }
+            }
+            call.admin.groups.summarize(groups.items, includesDetails: true, completion: summarized)
+        }
+        call.admin.groups.listAvailable(completion: listed)
+    }
+
+    private static func candidates(among summaries: [GroupSummary]) -> [GroupSummary] {
+        func largest(by figure: (GroupSummary) -> Int64?) -> ArraySlice<Int> {
+            let figures = summaries.map { figure($0) ?? 0 }
+            let positive = figures.indices.filter { figures[$0] > 0 }
+            return positive.sorted { figures[$0] > figures[$1] }.prefix(maximumCandidates)
+        }
+        let indices = Set(largest(by: \.lag)).union(largest(by: \.details.deadCount))
+        return indices.sorted().map { summaries[$0] }
+    }
+
+    private static func json(_ rows: [GroupRow], problems: [ClientError]) -> JSON {
+        let age = { (row: GroupRow) -> Int64 in row.timeBehind?.milliseconds ?? 0 }
+        let letters = { (row: GroupRow) -> Int64 in row.deadLetters ?? 0 }
+        let isAbandoned = { (row: GroupRow) -> Bool in row.summary.details.memberCount == 0 && age(row) > abandonedAge }
+        let behind = rows.filter { age($0) >= minimumAge && !isAbandoned($0) }.sorted { age($0) > age($1) }
+        let withLetters = rows.filter { letters($0) > 0 }.sorted { letters($0) > letters($1) }
+        return JSON(members: [
+            "behind": .array(behind.map(\.json)),
+            "deadLetters": .array(withLetters.map(\.json)),
+            "problems": problems.isEmpty ? nil : .strings(problems.map(\.message)),
+        ])
+    }
+}

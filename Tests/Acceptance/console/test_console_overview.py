@@ -1,0 +1,90 @@
+"""The overview, the cluster's name and colour, and the lag history, in Chromium."""
+
+import shutil
+
+import pytest
+
+from testkit import consoles, groups, queues
+from testkit.consoles import Console, expect
+from testkit.http_api import Api
+from testkit.waiting import wait_until
+
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
+
+COLORS = ["red", "orange", "yellow", "green", "blue", "purple", "gray"]
+MINUTE = 60_000
+# 2026-03-10 09:00 in Seoul, the time zone of the browser.
+MORNING = 1_773_100_800_000
+
+
+@pytest.fixture(scope="module")
+def browser():
+    playwright = pytest.importorskip("playwright.sync_api", reason="there is no Playwright: make console-tools")
+    with playwright.sync_playwright() as driver:
+        yield driver.chromium.launch(executable_path=shutil.which("chromium") or pytest.skip("there is no chromium"))
+
+
+@pytest.fixture
+def console(browser, tmp_path):
+    settings = {"martlet.lag.history.interval.ms": 500}
+    with consoles.open_broker(tmp_path, settings) as site, Console(browser, site) as console:
+        yield console
+
+
+def test_the_overview_leads_to_the_time_at_which_a_lag_began(console):
+    site = console.site
+    (broker,) = site.brokers
+    site.create("orders")
+    groups.commit(broker, "billing", {("orders", 0): 0})
+    console.open()
+    console.shows("No group is falling behind")
+    api = Api(broker)
+    wait_until(lambda: api.get("/groups/billing/lag")["samples"])
+    site.produce("orders", [{"value": "x", "timestamp": queues.now_ms() - 5 * MINUTE}] * 500)
+    wait_until(lambda: api.get("/groups/billing/lag")["episodes"])
+    console.page.reload()
+    console.inspect("Groups that are behind", "500 records, no members")
+    console.follow("billing")
+    console.inspect("The lag began between", "It peaked with 500 records", "is not back to normal")
+    console.open("groups")
+    console.shows("Members", "Behind", "Dead letters", "min")
+    console.open("topics")
+    console.shows("Retention", "Forever")
+
+
+def test_last_nights_lag_is_told_in_local_time(console):
+    console.site.create("orders")
+    groups.commit(console.site.brokers[0], "billing", {("orders", 0): 0})
+    episode = {
+        "beganAfter": MORNING - 560 * MINUTE,
+        "beganBy": MORNING - 555 * MINUTE,
+        "peakTime": MORNING - 360 * MINUTE,
+        "peakLag": 12_000,
+        "endedBy": MORNING - 300 * MINUTE,
+    }
+    samples = [{"time": MORNING - 5 * MINUTE * age, "lag": None if age == 9 else 0} for age in range(287, -1, -1)]
+    history = {"intervalMs": 5 * MINUTE, "samples": samples, "episodes": [episode]}
+    console.page.route("**/lag", lambda route: route.fulfill(json=history))
+    console.page.clock.set_fixed_time(MORNING / 1000)
+    console.open("groups", "billing")
+    console.shows(
+        "The lag began between 23:40 yesterday and 23:45.",
+        "It peaked with 12,000 records at 03:00 today, and was back to normal at 04:00.",
+        "Where the line has a gap",
+    )
+
+
+def test_the_name_and_each_colour_are_in_the_frame_the_title_and_the_login_page(console):
+    console.open("clients")
+    expect(console.page).to_have_title("Clients · Martlet")
+    console.site.call("config", "set", "--broker", "default", "martlet.cluster.name=Production <b>")
+    console.page.evaluate("dispatchEvent(new Event('loginrequired'))")
+    for color in COLORS:
+        console.site.call("config", "set", "--broker", "default", f"martlet.cluster.color={color}")
+        console.page.evaluate("dispatchEvent(new Event('datachange'))")
+        expect(console.page.locator("html")).to_have_attribute("data-cluster-color", color)
+        console.check_accessibility()
+    console.shows("Log in to Martlet", "Production <b>")
+    console.page.reload()
+    expect(console.page).to_have_title("⚪ Production <b> · Clients · Martlet")
+    expect(console.page.locator(".sidebar .cluster-name")).to_have_text("Production <b>")
