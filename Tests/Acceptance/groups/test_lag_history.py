@@ -148,7 +148,7 @@ def test_the_overview_lists_groups_that_are_behind_and_dead_letters_until_they_a
     hour = 3_600_000
     api.create("orders")
     api.produce("orders", *[{"value": "x", "timestamp": queues.now_ms() - age} for age in (48 * hour, hour, 0)])
-    for group, offset in {"abandoned": 0, "slow": 1, "prompt": 2, "done": 3}.items():
+    for group, offset in {"abandoned": 0, "slow": 1, "prompt": 2, "finished": 3}.items():
         groups.commit(broker, group, {("orders", 0): offset})
     queue = queues.Queue(broker)
     queue.add(range(3))
@@ -158,8 +158,8 @@ def test_the_overview_lists_groups_that_are_behind_and_dead_letters_until_they_a
     assert column(attention["behind"], "group", "lag", "members") == [("slow", 2, 0)]
     assert attention["behind"][0]["lagSeconds"] >= 3_600
     assert column(attention["deadLetters"], "group", "deadLetters") == [("workers", 3)]
-    (done,) = api.items("/groups", details="true", filter="done")
-    assert (done["lagSeconds"], done["deadLetters"]) == (0, None)
+    (finished,) = api.items("/groups", details="true", filter="finished")
+    assert (finished["lagSeconds"], finished["deadLetters"]) == (0, None)
 
     assert queues.redrive(queue)[0] == 3
     groups.commit(broker, "slow", {("orders", 0): 3})
@@ -174,7 +174,7 @@ def test_the_list_of_topics_has_retention_and_schemas(make_broker):
     api.create("orders", **{"retention.ms": "3d", "retention.bytes": "1000000"})
     api.create("users", **{"cleanup.policy": "compact"})
     Registry(broker).register("orders-value", avro("order"))
-    orders, users = api.items("/topics", details="true")
+    orders, users = api.items("/topics", details="true", filter="ers")
     assert column([orders], "cleanupPolicy", "retentionMs", "retentionBytes") == [("delete", 259_200_000, 1_000_000)]
     assert column([orders["schema"]], "type", "version") == [("AVRO", 1)]
     assert (users["cleanupPolicy"], users["schema"]) == ("compact", None)

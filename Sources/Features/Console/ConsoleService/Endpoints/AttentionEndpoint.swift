@@ -11,7 +11,7 @@ enum AttentionEndpoint {
     private static let minimumAge: Int64 = 60_000
     /// A group without members that is so far behind was probably abandoned, and would otherwise be listed for a week.
     private static let abandonedAge: Int64 = 86_400_000
-    /// Only so many groups with the largest lags are looked at closely, and as many with the most dead records.
+    /// Only so many groups of each kind are looked at closely: those with the largest lags, or the most dead records.
     private static let maximumCandidates = 100
 
     private static func handle(_ call: APICall, parameters _: Parameters) {
@@ -32,7 +32,10 @@ enum AttentionEndpoint {
             let positive = figures.indices.filter { figures[$0] > 0 }
             return positive.sorted { figures[$0] > figures[$1] }.prefix(maximumCandidates)
         }
-        let indices = Set(largest(by: \.lag)).union(largest(by: \.details.deadCount))
+        // Abandoned groups have the largest lags, and must not crowd out those that have members.
+        let active = largest { $0.details.memberCount == 0 ? nil : $0.lag }
+        let empty = largest { $0.details.memberCount == 0 ? $0.lag : nil }
+        let indices = Set(active).union(empty).union(largest(by: \.details.deadCount))
         return indices.sorted().map { summaries[$0] }
     }
 
