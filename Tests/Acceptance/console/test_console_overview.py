@@ -68,7 +68,7 @@ def test_last_nights_lag_is_told_in_local_time(console):
     console.page.clock.set_fixed_time(MORNING / 1000)
     console.open("groups", "billing")
     console.shows(
-        "The lag began between 23:40 yesterday and 23:45.",
+        "The lag began between 23:40 and 23:45 yesterday.",
         "It peaked with 12,000 records at 03:00 today, and was back to normal at 04:00.",
         "Where the line has a gap",
     )

@@ -161,7 +161,7 @@ def test_the_overview_lists_groups_that_are_behind_and_dead_letters_until_they_a
     (finished,) = api.items("/groups", details="true", filter="finished")
     assert (finished["lagSeconds"], finished["deadLetters"]) == (0, None)
 
-    assert queues.redrive(queue)[0] == 3
+    assert queues.redrive(queue, "--execute")[0] == 3
     groups.commit(broker, "slow", {("orders", 0): 3})
     assert api.get("/attention")["deadLetters"] == []
     assert "slow" not in column(api.get("/attention")["behind"], "group")

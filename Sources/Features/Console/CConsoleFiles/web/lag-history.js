@@ -43,7 +43,7 @@ function describe({ data, error }) {
   }
   const sentences = episodes.length > 0
     ? episodes.map(episode => describeEpisode(episode, intervalMs))
-    : [describeRange(samples, intervalMs)];
+    : [describeLevel(samples, intervalMs)];
   // The newest slot may still be waiting for its sample.
   const hasGaps = samples.slice(0, -1).some(sample => sample.lag == null);
   return [sentences, hasGaps && h("p", muted("Where the line has a gap, the lag could not be measured."))];
@@ -53,31 +53,41 @@ function describeEpisode({ beganAfter, beganBy, peakTime, peakLag, endedBy }, in
   const moment = momentFormatter(interval);
   const beginning = beganAfter == null
     ? `before ${moment(beganBy)}`
-    : `between ${moment(beganAfter)} and ${moment(beganBy)}`;
+    : `between ${range(beganAfter, beganBy, moment, interval)}`;
   const peak = `It peaked with ${format.count(peakLag, "record")} at ${moment(peakTime)}`;
   const end = endedBy == null ? "is not back to normal" : `was back to normal at ${moment(endedBy)}`;
   return h("p", h("strong", `The lag began ${beginning}.`), ` ${peak}, and ${end}.`);
 }
 
-function describeRange(samples, interval) {
+/** Two times on one day share its name: "23:40 and 23:45 yesterday". */
+function range(first, last, moment, interval) {
+  const isSameDay = relativeDay(first) === relativeDay(last);
+  return `${isSameDay ? clock(first, interval) : moment(first)} and ${moment(last)}`;
+}
+
+function describeLevel(samples, interval) {
   const lags = samples.map(sample => sample.lag).filter(lag => lag != null);
   const lowest = Math.min(...lags);
   const highest = Math.max(...lags);
-  const range = lowest === highest ? "at" : `between ${format.number(lowest)} and`;
+  const level = lowest === highest ? "at" : `between ${format.number(lowest)} and`;
   const since = momentFormatter(interval)(samples[0].time);
-  return h("p", `Since ${since}, the lag has stayed ${range} ${format.count(highest, "record")}.`);
+  return h("p", `Since ${since}, the lag has stayed ${level} ${format.count(highest, "record")}.`);
 }
 
 /** Returns a function that writes times such as "23:40 yesterday". It names a day once, until the day changes. */
 function momentFormatter(interval) {
   let previousDay;
   return time => {
-    const clock = format.clock(time).slice(0, interval % MINUTE === 0 ? 5 : 8);
     const day = relativeDay(time);
-    const text = day === previousDay ? clock : `${clock} ${day}`;
+    const text = day === previousDay ? clock(time, interval) : `${clock(time, interval)} ${day}`;
     previousDay = day;
     return text;
   };
+}
+
+/** Seconds are shown only if samples are not taken at whole minutes. */
+function clock(time, interval) {
+  return format.clock(time).slice(0, interval % MINUTE === 0 ? 5 : 8);
 }
 
 function relativeDay(time) {
