@@ -25,6 +25,7 @@ enum FuzzTarget: String, CaseIterable {
     case filters
     case etcd
     case bucket
+    case lag
 
     func run(_ bytes: UnsafeRawBufferPointer) {
         var input = FuzzInput(bytes)
@@ -52,6 +53,7 @@ enum FuzzTarget: String, CaseIterable {
         case .filters: Filters.run(&input)
         case .etcd: EtcdResponses.run(&input)
         case .bucket: BucketObjects.run(&input)
+        case .lag: LagChunks.run(&input)
         }
     }
 }
