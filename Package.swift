@@ -42,6 +42,7 @@ let optimizedForSize: Set = [
     "EmbeddedStore", "EtcdStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages", "Metadata",
     "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryProtocol", "RegistryService", "RemoteStorage",
     "SchemaRegistry", "ServerAdmin",
+    "ClientTelemetry", "OTLPMetrics", "TelemetryService",
 ]
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
 let openSSL = [":libssl.a", ":libcrypto.a"]
@@ -307,7 +308,7 @@ let serverTargets: [Target] = [
             "Files", "GroupService", "HTTPServer", "LogStorage", "MartletConfiguration", "MartletLogging",
             "MartletMetrics", "Metadata", "MirrorService", "Partitions", "RegistryService", "RemoteService",
             "Replication", "Runtime",
-            "SASL", "SchemaRegistry", "ShareService", "TLS", "TransactionService",
+            "SASL", "SchemaRegistry", "ShareService", "TLS", "TelemetryService", "TransactionService",
         ]),
     tests(
         "Server/Broker",
@@ -419,6 +420,22 @@ let featuresTargets: [Target] = [
             "KafkaProtocol", "LogStorage",
             "MartletConfiguration", "MartletLogging", "Metadata", "Partitions", "Runtime",
         ]),
+    library("Features/Telemetry/OTLPMetrics", ["Bytes"]),
+    library(
+        "Features/Telemetry/ClientTelemetry",
+        [
+            "Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "OTLPMetrics", "Records",
+            "RegularExpressions",
+        ]),
+    tests(
+        "Features/Telemetry/ClientTelemetry",
+        ["AdminCore", "Bytes", "KafkaMessages", "KafkaProtocol", "Records", "ServerAdmin"]),
+    library(
+        "Features/Telemetry/TelemetryService",
+        [
+            "Authorization", "BrokerCore", "Bytes", "ClientTelemetry", "Controller", "KafkaMessages", "KafkaProtocol",
+            "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Runtime",
+        ]),
     library("Features/Registry/SchemaCore", ["TextFormats"]),
     library("Features/Registry/AvroSchemas", ["SchemaCore", "TextFormats"]),
     tests("Features/Registry/AvroSchemas", ["Bytes", "SchemaCore", "TextFormats"], exclude: ["Tables"]),
@@ -473,7 +490,8 @@ let clientTargets: [Target] = [
     library(
         "Client/ServerAdmin",
         [
-            "AdminCore", "Authorization", "Balancing", "Bytes", "Cryptography", "KafkaClientCore", "KafkaConnections",
+            "AdminCore", "Authorization", "Balancing", "Bytes", "ClientTelemetry", "Cryptography", "KafkaClientCore",
+            "KafkaConnections",
             "KafkaMessages",
             "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Runtime", "SASL",
             "TextFormats",
@@ -645,6 +663,7 @@ let fuzzed: [String] = [
     "HTTPClient",
     "KafkaProtocol",
     "LogStorage", "MessageCodecs", "Metadata", "ObjectStorage", "Records", "RemoteStorage", "SASL", "SimulatedDisk",
+    "OTLPMetrics",
     "TLS", "TextFormats",
     "WriteAheadLog",
 ]

@@ -17,6 +17,7 @@ from pathlib import Path
 
 from testkit.paths import ROOT
 from testkit.record_batches import split_batches
+from testkit.telemetry import metric
 from testkit.wire import CODEC
 
 FIXTURES = ROOT / "Tests/Fixtures"
@@ -211,12 +212,20 @@ def bucket_objects(seeds):
                     seeds.add("bucket", bytes([choices[piece[:5]]]) + piece[5:-4])
 
 
+def client_metrics(seeds):
+    latency = metric("org.apache.kafka.producer.node.request.latency.avg", 1.5, node_id="node-1")
+    rebalances = metric("org.apache.kafka.consumer.coordinator.rebalance.total", 2, is_sum=True)
+    for payload in (latency, rebalances, latency + rebalances):
+        seeds.add("otlp", payload)
+
+
 def main():
     seeds = Seeds(sys.argv[1])
     messages(seeds)
     logins(seeds)
     names(seeds)
     write_ahead_logs(seeds)
+    client_metrics(seeds)
     bucket_objects(seeds)
     for files in archives(FIXTURES):
         logs(seeds, files)

@@ -22,6 +22,7 @@ enum FuzzTarget: String, CaseIterable {
     case jaas
     case names
     case properties
+    case otlp
     case etcd
     case bucket
 
@@ -48,6 +49,7 @@ enum FuzzTarget: String, CaseIterable {
         case .jaas: Logins.runSetting(&input)
         case .names: CertificateNames.run(&input)
         case .properties: Properties.run(&input)
+        case .otlp: ClientMetrics.run(bytes)
         case .etcd: EtcdResponses.run(&input)
         case .bucket: BucketObjects.run(&input)
         }

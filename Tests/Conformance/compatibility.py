@@ -40,7 +40,8 @@ Not among the scenarios, and different:
   and its status says why. Kafka Streams itself reads each topic in only one subtopology.
 * `listeners` and `listener.security.protocol.map` change at a restart only.
 * A lowered `retention.ms` or `retention.bytes` deletes old segments at once; Kafka waits for its next check, up to 5 minutes.
-* The patterns of client metrics subscriptions are not compiled: of wrong ones only unbalanced brackets are refused.
+* The patterns of client metrics subscriptions have RE2's syntax. Of wrong ones only unbalanced brackets are refused; the
+  others match no client. [Client telemetry](CLIENT-TELEMETRY.md#differences-from-kafka) lists further differences.
 * The address of an `ip` quota is numbers, not a host's name.
 * A fetch counts with its records' bytes for a quota, and not with what is around them.
 * The time of a request, for `request_percentage`, is that of its shard and of the worker threads that check its batches, without the disk's.

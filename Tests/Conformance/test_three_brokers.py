@@ -30,6 +30,8 @@ NOT_ASKED = {
     "ExpireDelegationToken",
     "DescribeDelegationToken",
     "DescribeClientQuotas",
+    "GetTelemetrySubscriptions",
+    "PushTelemetry",
     "UpdateFeatures",
     "DescribeQuorum",
 }

@@ -11,6 +11,7 @@ struct ModuleGraph {
         "JSONSchemas",
         "LogStorage", "MartletConfiguration", "Metadata", "Mirroring", "ObjectStorage", "Quotas", "Records",
         "RemoteStorage", "Replication", "SASL", "SchemaCore", "SchemaRegistry", "ShareDelivery",
+        "ClientTelemetry", "OTLPMetrics",
         "TransactionCoordinator",
         "WriteAheadLog",
     ]

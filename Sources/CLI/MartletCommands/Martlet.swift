@@ -34,7 +34,7 @@ struct Martlet: ParsableCommand {
                 ServerCommand.self, TopicCommand.self, ConfigCommand.self, ProduceCommand.self, ConsumeCommand.self,
                 GetCommand.self, ReplayCommand.self, TopCommand.self,
                 GroupCommand.self, TxnCommand.self, SchemaCommand.self, ClusterCommand.self, MirrorsCommand.self,
-                ImportCommand.self, QuotaCommand.self,
+                ImportCommand.self, ClientCommand.self, QuotaCommand.self,
                 UserCommand.self, AclCommand.self, ProfileCommand.self,
                 LogCommand.self, RemoteCommand.self, SecureCommand.self, DoctorCommand.self, BenchCommand.self,
                 CompletionCommand.self, ManualCommand.self,

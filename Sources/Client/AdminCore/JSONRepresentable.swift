@@ -23,7 +23,7 @@ extension JSON {
     package static func strings(_ texts: some Sequence<String>) -> JSON { .array(texts.map(JSON.string)) }
 
     /// A number with one decimal.
-    static func rate(_ value: Double?) -> JSON {
+    package static func rate(_ value: Double?) -> JSON {
         guard let tenths = value.map({ ($0 * 10).rounded() }), tenths.isFinite else { return .null }
         return .number("\(tenths / 10)")
     }

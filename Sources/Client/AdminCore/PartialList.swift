@@ -8,7 +8,7 @@ package struct PartialList<Item> {
 
     package init(items: [Item], problems: [ClientError] = []) { (self.items, self.problems) = (items, problems) }
 
-    init(_ results: [Result<Item, ClientError>]) {
+    package init(_ results: [Result<Item, ClientError>]) {
         self.init(items: results.compactMap { try? $0.get() })
         for case .failure(let error) in results { problems.append(error) }
     }

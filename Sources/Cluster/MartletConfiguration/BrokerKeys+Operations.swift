@@ -71,9 +71,6 @@ extension BrokerKeys {
         int(
             "kafka.metrics.polling.interval.secs", 10, .atLeast(1),
             about: "Seconds between two reports by the classes of kafka.metrics.reporters."),
-        int(
-            "telemetry.max.bytes", 1_048_576, .atLeast(1),
-            about: "Largest size in bytes of the metrics that a client may push to the broker at a time."),
         long(
             "socket.connection.setup.timeout.ms", 10_000,
             about: "Milliseconds that the broker waits for a connection to another broker; more after each failure."),

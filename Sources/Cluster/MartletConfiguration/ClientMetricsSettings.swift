@@ -13,7 +13,7 @@ public enum ClientMetricsSettings {
         list(
             "metrics", "", update: .clusterWide,
             about: "Prefixes of the names of the metrics that clients report, comma separated; *: all metrics."),
-    ].withoutEffect
+    ]
 
     private static let byName = Dictionary(uniqueKeysWithValues: keys.map { ($0.name, $0) })
     private static let intervals: ClosedRange<Int64> = 100...3_600_000
@@ -46,6 +46,32 @@ public enum ClientMetricsSettings {
                     throw .value("Illegal client matching pattern: \(pattern)")
                 }
             default: break
+            }
+        }
+    }
+
+    /// The settings of one subscription, with the defaults of those that it does not set.
+    public struct Values {
+        public private(set) var intervalMs: Int64 = 0
+        /// Prefixes of the names of metrics.
+        public private(set) var metrics: [String] = []
+        /// Regular expressions by their selectors. Of a repeated selector the last counts, as in Kafka.
+        public private(set) var patterns: [String: String] = [:]
+
+        /// - Parameter overrides: settings that have passed `check`.
+        public init(_ overrides: [String: String]) {
+            for key in keys {
+                switch try? key.parse(overrides[key.name] ?? key.defaultText ?? "") {
+                case .integer(let interval)?: intervalMs = interval
+                case .list(let prefixes)? where key.name == "metrics": metrics = prefixes
+                case .list(let conditions)?:
+                    for condition in conditions {
+                        let parts = condition.split(separator: "=", omittingEmptySubsequences: false)
+                        guard parts.count == 2 else { continue }
+                        patterns[String(parts[0]).trimmed] = String(parts[1]).trimmed
+                    }
+                default: break
+                }
             }
         }
     }

@@ -7,6 +7,7 @@ import MartletMirrorService
 import MartletRegistryService
 import MartletRemoteService
 import MartletShareService
+import MartletTelemetryService
 import MartletTransactionService
 
 /// The services of a broker. Each comes after those that it uses: shares and transactions store state in groups, and
@@ -20,6 +21,7 @@ let brokerServices: [any ShardService.Type] = [
     MirroringService.self,
     RemoteStorageService.self,
     UsageService.self,
+    TelemetryService.self,
     BalancerService.self,
     ConsoleAPIService.self,
 ]

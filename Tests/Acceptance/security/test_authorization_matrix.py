@@ -131,7 +131,9 @@ def test_every_api_that_is_served_has_a_scenario_in_its_newest_version(stage):
     served = {(CODEC.api_names[row["apiKey"]], row["maxVersion"]) for row in stage.arrange("ApiVersions", 0)["apiKeys"]}
     played = {(each.api, version) for each in SCENARIOS for version in each.versions}
     # These two come before the login, in any version.
-    assert {api for api, _ in served - played} == {"ApiVersions", "SaslHandshake"}
+    before_login = {"ApiVersions", "SaslHandshake"}
+    without_permission = {"GetTelemetrySubscriptions", "PushTelemetry"}
+    assert {api for api, _ in served - played} == before_login | without_permission
 
 
 @pytest.mark.martlet

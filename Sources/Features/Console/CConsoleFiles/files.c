@@ -81,6 +81,9 @@ static const unsigned char pages_access_changes_js[] = {
 static const unsigned char pages_access_js[] = {
 #embed "web/pages/access.js"
 };
+static const unsigned char pages_client_js[] = {
+#embed "web/pages/client.js"
+};
 static const unsigned char pages_clients_js[] = {
 #embed "web/pages/clients.js"
 };
@@ -185,6 +188,7 @@ static const martlet_console_file files[] = {
     FILE_AT("/console/widgets.js", widgets_js),
     FILE_AT("/console/pages/access-changes.js", pages_access_changes_js),
     FILE_AT("/console/pages/access.js", pages_access_js),
+    FILE_AT("/console/pages/client.js", pages_client_js),
     FILE_AT("/console/pages/clients.js", pages_clients_js),
     FILE_AT("/console/pages/group-changes.js", pages_group_changes_js),
     FILE_AT("/console/pages/group.js", pages_group_js),

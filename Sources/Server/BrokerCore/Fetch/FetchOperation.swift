@@ -390,7 +390,7 @@ final class FetchOperation: ParkedFetch {
         requests.count(.none, in: .fetch)
         for index in 0..<count {
             let error = reads[index].fetched.header.errorCode
-            requests.count(error, in: .fetch)
+            session.count(error, in: .fetch)
             guard let topic = metrics(of: &reads[index]) else { continue }
             let bytes = isOfFollower ? 0 : reads[index].fetched.byteCount
             topic.fetched(bytes: bytes, error)

@@ -41,6 +41,7 @@ enum ProduceHandler {
             return
         }
         let pending = try parse(context)
+        pending.countBatches(in: &session.counters)
         if let error = authorize(pending, context: context) {
             refuse(pending, with: error, on: session)
             return

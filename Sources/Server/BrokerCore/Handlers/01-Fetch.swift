@@ -204,7 +204,7 @@ enum FetchHandler {
         var throttle = Throttle()
         session.usage.countTime(into: &throttle, quotas: session.quotas)
         let throttleMs = session.pause(throttle, after: .fetch)
-        for error in errors { session.requests.count(error, in: .fetch) }
+        for error in errors { session.count(error, in: .fetch) }
         session.write(context.reply) { (output) throws(EncodeError) in try encode(throttleMs, &output) }
     }
 }

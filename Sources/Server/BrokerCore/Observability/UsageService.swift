@@ -44,7 +44,11 @@ package final class UsageService: ShardService {
         lastSample = loop.now
         traffic.sample(
             shard.topics.entries.lazy.map { ($0.id, $0.metrics.counts) }, after: seconds, nowMs: loop.wallClockMs)
-        for session in sessions { session.usage.activity.sample(after: seconds) }
+        let nowMs = loop.wallClockMs
+        for session in sessions {
+            session.usage.activity.sample(after: seconds)
+            session.counters.advance(toMs: nowMs)
+        }
     }
 
     /// Reports what this shard has measured, as far as the request wants it.
@@ -93,11 +97,13 @@ package final class UsageService: ShardService {
         let access = session.identity.access
         let activity = session.usage.activity
         let (bytesIn, bytesOut) = activity.bytes
-        return DescribeUsageResponse.ConnectedClient(
+        var client = DescribeUsageResponse.ConnectedClient(
             clientId: activity.clientID, software: session.usage.software?.clippedForAudit,
             principal: access.login.principal.description.clippedForAudit, host: access.host, port: access.peer.port,
             listener: access.listener, connectedMs: activity.connectedMs, requests: activity.requests,
             bytesIn: bytesIn, bytesOut: bytesOut, rates: activity.rates, writes: activity.writes.names.sorted(),
-            reads: activity.reads.names.sorted())
+            reads: activity.reads.names.sorted(), telemetryDueMs: session.telemetryDueMs ?? -1)
+        session.counters.report(in: &client, nowMs: shard.loop.wallClockMs)
+        return client
     }
 }

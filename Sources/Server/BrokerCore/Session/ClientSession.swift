@@ -43,6 +43,9 @@ package final class ClientSession: ConnectionHandler {
     var order = RequestOrder()
     private(set) var produces = ProduceQueue()
     var usage = ClientUsage()
+    var counters: ClientCounters
+    /// When the client's next telemetry request is due, in milliseconds since 1970; nil if it has sent none.
+    package var telemetryDueMs: Int64?
     var recentTopics = RecentTopics()
     var busy = BusyRequest()
     /// The produce request whose frame the connection holds between two of its turns.
@@ -62,6 +65,7 @@ package final class ClientSession: ConnectionHandler {
         self.server = server
         self.connection = connection
         self.identity = identity
+        counters = ClientCounters(nowMs: environment.loop.wallClockMs)
     }
 
     // MARK: Requests
@@ -110,7 +114,7 @@ package final class ClientSession: ConnectionHandler {
     ///
     /// - Parameter throttle: the pause that other quotas than that of request time demand.
     package func respond(to reply: Reply, with response: some KafkaResponse, throttle: Throttle = Throttle()) {
-        response.forEachError(in: reply.version) { requests.count($0, in: reply.key) }
+        response.forEachError(in: reply.version) { count($0, in: reply.key) }
         if usage.meter != nil || throttle.ms > 0 {
             var throttle = throttle
             usage.countTime(into: &throttle, quotas: quotas)
@@ -122,6 +126,13 @@ package final class ClientSession: ConnectionHandler {
             }
         }
         write(reply, response)
+    }
+
+    /// Counts an error code of a response in the broker's metrics and for this connection.
+    @inline(__always)
+    func count(_ error: ErrorCode, in key: ApiKey) {
+        requests.count(error, in: key)
+        counters.count(error)
     }
 
     private func write(_ reply: Reply, _ response: some KafkaResponse) {
@@ -162,6 +173,7 @@ package final class ClientSession: ConnectionHandler {
         let pause = Interval.milliseconds(Int64(ms))
         quotas.throttled(limit, ms: Int64(ms))
         requests.throttled(key, for: pause)
+        counters.countPause(ms: ms)
         connection.pauseReading(until: environment.loop.now + pause)
         return ms
     }
@@ -263,7 +275,7 @@ package final class ClientSession: ConnectionHandler {
     private func write(_ pending: PendingProduce) {
         let completed = pending.complete()
         guard completed == .wholeRequest else { return }
-        pending.countErrors(in: requests)
+        pending.countErrors(on: self)
         requests.completed(.produce, times: pending.times)
         let hints = pending.canNameLeaders ? leaderHints : nil
         write(pending.reply) { (output) throws(EncodeError) in try pending.encode(into: &output, hints: hints) }

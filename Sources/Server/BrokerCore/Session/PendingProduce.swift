@@ -185,6 +185,12 @@ final class PendingProduce {
         }
     }
 
+    /// Counts the batches with their records and bytes, for DescribeUsage.
+    @inline(__always)
+    func countBatches(in counters: inout ClientCounters) {
+        for slot in slots.indices { counters.countBatch(UnsafeRawBufferPointer(slots[slot].records)) }
+    }
+
     // MARK: Appending
 
     /// Calls `append` for each batch that is due, and keeps the outcome that it returns. Batches of topics that cannot
@@ -262,8 +268,8 @@ final class PendingProduce {
     var firstError: ErrorCode? { slots.first { $0.outcome.error != .none }?.outcome.error }
 
     @inline(__always)
-    func countErrors(in requests: RequestMetrics) {
-        for slot in slots.indices { requests.count(slots[slot].outcome.error, in: .produce) }
+    func countErrors(on session: ClientSession) {
+        for slot in slots.indices { session.count(slots[slot].outcome.error, in: .produce) }
     }
 
     // MARK: The response

@@ -315,6 +315,14 @@ public struct DescribeUsageResponse: ThrottledResponse {
         public var rates: Rates = Rates()
         public var writes: [String] = []
         public var reads: [String] = []
+        public var recentMs: Int64 = 0
+        public var batches: Int64 = 0
+        public var batchRecords: Int64 = 0
+        public var batchBytes: Int64 = 0
+        public var errors: Int64 = 0
+        public var throttledMs: Int64 = 0
+        public var lastError: Int16 = 0
+        public var telemetryDueMs: Int64 = -1
 
         public init() {}
 
@@ -332,6 +340,14 @@ public struct DescribeUsageResponse: ThrottledResponse {
             rates: Rates = Rates(),
             writes: [String] = [],
             reads: [String] = [],
+            recentMs: Int64 = 0,
+            batches: Int64 = 0,
+            batchRecords: Int64 = 0,
+            batchBytes: Int64 = 0,
+            errors: Int64 = 0,
+            throttledMs: Int64 = 0,
+            lastError: Int16 = 0,
+            telemetryDueMs: Int64 = -1,
         ) {
             self.clientId = clientId
             self.software = software
@@ -346,6 +362,14 @@ public struct DescribeUsageResponse: ThrottledResponse {
             self.rates = rates
             self.writes = writes
             self.reads = reads
+            self.recentMs = recentMs
+            self.batches = batches
+            self.batchRecords = batchRecords
+            self.batchBytes = batchBytes
+            self.errors = errors
+            self.throttledMs = throttledMs
+            self.lastError = lastError
+            self.telemetryDueMs = telemetryDueMs
         }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -362,7 +386,20 @@ public struct DescribeUsageResponse: ThrottledResponse {
             rates = try Rates(from: &cursor, version: version)
             writes = try cursor.array(compact: true)
             reads = try cursor.array(compact: true)
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 0: recentMs = try field.int64()
+                case 1: batches = try field.int64()
+                case 2: batchRecords = try field.int64()
+                case 3: batchBytes = try field.int64()
+                case 4: errors = try field.int64()
+                case 5: throttledMs = try field.int64()
+                case 6: lastError = try field.int16()
+                case 7: telemetryDueMs = try field.int64()
+                default: return false
+                }
+                return true
+            }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -379,7 +416,55 @@ public struct DescribeUsageResponse: ThrottledResponse {
             try rates.encode(into: &writer, version: version)
             try writer.writeArray(writes, compact: true)
             try writer.writeArray(reads, compact: true)
-            writer.writeUnsignedVarint(0)
+            let hasRecentMs = recentMs != 0
+            let hasBatches = batches != 0
+            let hasBatchRecords = batchRecords != 0
+            let hasBatchBytes = batchBytes != 0
+            let hasErrors = errors != 0
+            let hasThrottledMs = throttledMs != 0
+            let hasLastError = lastError != 0
+            let hasTelemetryDueMs = telemetryDueMs != -1
+            writer.writeTagCount(hasRecentMs, hasBatches, hasBatchRecords, hasBatchBytes, hasErrors, hasThrottledMs, hasLastError, hasTelemetryDueMs)
+            if hasRecentMs {
+                let start = writer.beginTaggedField(0)
+                writer.write(recentMs)
+                writer.insertSize(at: start)
+            }
+            if hasBatches {
+                let start = writer.beginTaggedField(1)
+                writer.write(batches)
+                writer.insertSize(at: start)
+            }
+            if hasBatchRecords {
+                let start = writer.beginTaggedField(2)
+                writer.write(batchRecords)
+                writer.insertSize(at: start)
+            }
+            if hasBatchBytes {
+                let start = writer.beginTaggedField(3)
+                writer.write(batchBytes)
+                writer.insertSize(at: start)
+            }
+            if hasErrors {
+                let start = writer.beginTaggedField(4)
+                writer.write(errors)
+                writer.insertSize(at: start)
+            }
+            if hasThrottledMs {
+                let start = writer.beginTaggedField(5)
+                writer.write(throttledMs)
+                writer.insertSize(at: start)
+            }
+            if hasLastError {
+                let start = writer.beginTaggedField(6)
+                writer.write(lastError)
+                writer.insertSize(at: start)
+            }
+            if hasTelemetryDueMs {
+                let start = writer.beginTaggedField(7)
+                writer.write(telemetryDueMs)
+                writer.insertSize(at: start)
+            }
         }
 
         package static func minimumSize(version: Int16) -> Int { 67 }

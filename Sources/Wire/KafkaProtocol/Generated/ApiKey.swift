@@ -101,6 +101,7 @@ public enum ApiKey: Int16, CaseIterable, Sendable {
     case backupRound = 1006
     case describeLoad = 1007
     case describeBalancer = 1008
+    case describeClientTelemetry = 1010
 }
 
 extension ApiVersionTable {
@@ -203,5 +204,6 @@ extension ApiVersionTable {
         Row(.backupRound, "BackupRound", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.describeLoad, "DescribeLoad", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.describeBalancer, "DescribeBalancer", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.describeClientTelemetry, "DescribeClientTelemetry", 0...0, flexibleFrom: 0, on: [.broker]),
     ]
 }

@@ -51,7 +51,7 @@ import Testing
         text += safeguards()
         let group = GroupKey.all.map(\.definition)
         text += "\n## Groups\n\n" + table(group, "default from", brokerKeys)
-        text += "\n## Client metrics: kept and shown, without effect yet\n\n"
+        text += "\n## Client metrics\n\n"
         text += table(ClientMetricsSettings.keys, "default from", brokerKeys)
         return text
     }

@@ -50,8 +50,10 @@ import Testing
     @Test func everyRangeIsTheReferences() throws {
         let golden = try #require(try golden())
         let response = try advertised(version: 4)
-        #expect(response.apiKeys.count == 68)
-        for row in response.apiKeys {
+        #expect(response.apiKeys.count == 70)
+        // Kafka advertises these only with a plugin.
+        let telemetry = [ApiKey.getTelemetrySubscriptions.rawValue, ApiKey.pushTelemetry.rawValue]
+        for row in response.apiKeys where !telemetry.contains(row.apiKey) {
             let reference = try #require(golden.apiKeys.first { $0.apiKey == row.apiKey })
             #expect(row.minVersion == reference.minVersion, "minimum of \(row.apiKey)")
             #expect(row.maxVersion == reference.maxVersion, "maximum of \(row.apiKey)")

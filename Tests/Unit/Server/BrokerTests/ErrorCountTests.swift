@@ -264,5 +264,8 @@ import Testing
         try asker.call(DescribeClusterRequest.self)
         try asker.call(UnregisterBrokerRequest.self) { $0.brokerId = 99 }
         try asker.call(ListConfigResourcesRequest.self)
+        try asker.call(GetTelemetrySubscriptionsRequest.self)
+        try asker.call(PushTelemetryRequest.self)
+        try asker.call(DescribeClientTelemetryRequest.self)
     }
 }

@@ -16,7 +16,7 @@ struct ClusterClientsCommand: ParsableCommand {
             examples: [
                 Example("all connections", "martlet cluster clients"),
                 Example("who uses a topic", "martlet cluster clients --topic orders"),
-            ], seeAlso: ["martlet top", "martlet quota set"])
+            ], seeAlso: ["martlet client describe", "martlet top", "martlet quota set"])
     }
 
     @Option(
@@ -39,6 +39,10 @@ struct ClusterClientsCommand: ParsableCommand {
                 case .success(let all):
                     let clients = all.items.busiestFirst
                     session.write(output.json ? clients.jsonLines : TextTable(clients: clients).fitted)
+                    if !output.json, !clients.idsWithSmallBatches.isEmpty {
+                        let command = session.hint("martlet client describe CLIENT-ID")
+                        session.terminal.warn("\(named(clients.idsWithSmallBatches)): small batches; see '\(command)'")
+                    }
                     session.warn(all.problems)
                     session.finish()
                 }
@@ -50,11 +54,12 @@ struct ClusterClientsCommand: ParsableCommand {
 
 extension TextTable {
     init(clients: some Sequence<ClientSummary>) {
-        self.init(["client", "in/s", "out/s", "writes", "reads", "host", "user", "broker", "software"])
+        self.init(["client", "in/s", "out/s", "records/batch", "writes", "reads", "host", "user", "broker", "software"])
         for summary in clients {
             let client = summary.connection
             append([
                 client.clientId, Cell.byteRate(client.rates.bytesIn), Cell.byteRate(client.rates.bytesOut),
+                Cell.rate(summary.batchSizes?.recordsPerBatch),
                 Cell.names(client.writes), Cell.names(client.reads), client.host, client.principal, "\(summary.broker)",
                 client.software ?? "-",
             ])

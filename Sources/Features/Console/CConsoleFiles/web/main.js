@@ -4,6 +4,7 @@ import { visible } from "./format.js";
 import { icon } from "./icons.js";
 import { listenToKeys, openPalette } from "./keyboard.js";
 import { accessPage } from "./pages/access.js";
+import { clientPage } from "./pages/client.js";
 import { clientsPage } from "./pages/clients.js";
 import { groupPage } from "./pages/group.js";
 import { groupsPage } from "./pages/groups.js";
@@ -26,7 +27,7 @@ const SECTIONS = [
   { path: "schemas", title: "Schemas", list: schemasPage, detail: schemaPage },
   { path: "transactions", title: "Transactions", list: transactionsPage },
   { path: "mirrors", title: "Mirrors", list: mirrorsPage, detail: mirrorPage },
-  { path: "clients", title: "Clients", list: clientsPage },
+  { path: "clients", title: "Clients", list: clientsPage, detail: clientPage },
   { path: "access", title: "Access", list: accessPage },
 ];
 const ROUTES = [...SECTIONS, { path: "brokers", title: "Brokers", detail: brokerPage }];

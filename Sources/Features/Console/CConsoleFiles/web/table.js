@@ -57,7 +57,7 @@ export function serverList(signal, { route, query, toggle, tools, needs, interva
   const toolbar = list.toolbar(toggle && checkbox(toggle.label, { checked: param(toggle.name) === "true", onchange }), tools);
   poll.watch(({ data, error }) => {
     toolbar.hidden = data?.reason != null;
-    if (data?.items && !error) onload?.(data.items);
+    if (data?.items && !error) onload?.(data.items, data);
   }, signal);
   return [toolbar, part(signal, poll, page => page.items ? list.render(page) : unavailable(page.reason), needs)];
 }

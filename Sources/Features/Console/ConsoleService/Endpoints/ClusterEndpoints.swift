@@ -100,10 +100,14 @@ enum ClusterEndpoints {
                 "connected": { .number($0.connection.connectedMs) },
                 "bytesInPerSecond": { .real($0.connection.rates.bytesIn) },
                 "bytesOutPerSecond": { .real($0.connection.rates.bytesOut) },
+                "recordsPerBatch": { .real($0.batchSizes?.recordsPerBatch ?? 0) },
             ])
+        let respond = call.responding { (clients: PartialList<ClientSummary>) in
+            let summary = JSON(members: ["smallBatches": .strings(clients.items.idsWithSmallBatches.prefix(100))])
+            return listing.json(clients.items, problems: clients.problems).merging(summary)
+        }
         try call.admin.usage.clients(
-            of: parameters.text("topic"), withInternal: parameters.flag("internal"),
-            completion: call.responding { listing.json($0.items, problems: $0.problems) })
+            of: parameters.text("topic"), withInternal: parameters.flag("internal"), completion: respond)
     }
 
     private static func transactions(_ call: APICall, parameters: Parameters) throws {

@@ -56,6 +56,7 @@ struct Endpoint: Sendable {
     static var all: [Endpoint] {
         [
             SessionEndpoints.all, ClusterEndpoints.all, TopicEndpoints.all, RecordEndpoints.all, GroupEndpoints.all,
+            ClientEndpoints.all,
             QueueEndpoints.all, SchemaEndpoints.all, AccessEndpoints.all,
         ].flatMap(\.self)
     }

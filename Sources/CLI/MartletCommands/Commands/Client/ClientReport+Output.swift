@@ -1,0 +1,55 @@
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletPlainText
+import MartletServerAdmin
+
+extension ClusterSession {
+    /// Returns a completion that continues with `body`, or fails the command. It explains what Kafka's brokers lack.
+    func requiringClientReports<Value>(_ body: @escaping (Value) -> Void) -> AdminCompletion<Value> {
+        { [self] result in
+            switch result {
+            case .success(let value): body(value)
+            case .failure(let error) where error.code == .unsupportedVersion:
+                refuse("these brokers do not report their clients", nil)
+            case .failure(let error): fail(error)
+            }
+        }
+    }
+
+    /// - Returns: false if nothing more can be written.
+    @discardableResult
+    func show(_ report: ClientReport, json: Bool) -> Bool {
+        warn(report.problems)
+        return write(json ? report.jsonLine : report.text(style: terminal.outputStyle))
+    }
+}
+
+extension ClientReport {
+    fileprivate func text(style: Style) -> String {
+        var paragraphs = hints.map { "\(style.yellow("hint")): \($0.what)\n\($0.advice)\n" }
+        if !brokerFigures.isEmpty {
+            let heading = style.bold("What the brokers see, in about the last minute")
+            paragraphs.append("\(heading)\n\(Self.table(of: brokerFigures))")
+        }
+        for instance in instances {
+            let source = "\(instance.reported.software) on \(instance.reported.host)".printable
+            var text = style.bold("What \(source) has reported, \(Waiting.text(instance.ageMs)) ago") + "\n"
+            if !instance.figures.isEmpty { text += Self.table(of: instance.figures) }
+            if let remark = instance.remark { text += "\(remark.printable)\n" }
+            paragraphs.append(text)
+        }
+        if omittedInstances > 0 { paragraphs.append("\(counted(omittedInstances, "instance")) not shown.\n") }
+        let watch = watchRemainingMs.map { " The watch ends in \(Waiting.text($0))." } ?? ""
+        paragraphs.append("\(status)\(watch)\n")
+        return paragraphs.joined(separator: "\n")
+    }
+
+    private static func table(of figures: [FigureRow]) -> String {
+        var table = TextTable(["figure", "value", "note"], indentation: 2, overflow: .wrap)
+        for figure in figures { table.append([figure.title, figure.text, figure.note ?? ""]) }
+        return table.fitted
+    }
+}

@@ -1,0 +1,73 @@
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletPlainText
+import MartletRuntime
+import MartletServerAdmin
+
+struct ClientWatchCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "watch", abstract: "Have a client report its own figures for a limited time, and show them",
+            discussion: """
+                The figures are printed every five seconds. The first report of the client usually takes up to 40 \
+                seconds, because it learns of the watch only when it next asks for its subscription. The watch ends by \
+                itself, even if this command is interrupted. It needs the permission to alter the cluster's settings.
+                """,
+            examples: [
+                Example("watch for ten minutes", "martlet client watch checkout"),
+                Example("wait for the first report", "martlet client watch checkout --once"),
+                Example("begin a watch, and look later", "martlet client watch checkout --for 1h --detach"),
+            ], seeAlso: ["martlet client describe", "martlet client unwatch"])
+    }
+
+    @Argument(valueName: "CLIENT-ID", help: "The client id.")
+    var clientID: String
+    @Option(valueName: "DURATION", help: "How long the watch lasts, from 1s to 24h.")
+    var `for` = "\(ClientAdmin.defaultWatchMs / 60_000)m"
+    @Flag(help: "Print only the first report, or why there is none, and end.")
+    var once = false
+    @Flag(help: "Only begin the watch.")
+    var detach = false
+    @OptionGroup var output: OutputOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    private var durationMs: Int64 { Instant.duration(self.for) ?? 0 }
+
+    func validate() throws {
+        guard ClientAdmin.watchDurationsMs.contains(durationMs) else {
+            throw ValidationError("--for must be a duration from 1s to 24h, such as 10m")
+        }
+        if once, detach { throw ValidationError("give either --once or --detach") }
+    }
+
+    func run() throws {
+        try ClusterSession.run(connection) { session in
+            let admin = ClientAdmin(client: session.client, clientID: clientID)
+            let begun = session.requiringClientReports { (_: Void) in
+                guard detach else { return follow(admin, session: session, isFirst: true) }
+                session.write(output.choose("The client is watched for \(self.for).\n", result: "watched", of: nil))
+                session.finish()
+            }
+            admin.watch(forMs: durationMs, completion: begun)
+        }
+    }
+
+    /// Prints reports until the watch has ended.
+    private func follow(_ admin: ClientAdmin, session: ClusterSession, isFirst: Bool) {
+        let described = session.requiringClientReports { (report: ClientReport) in
+            let isLast = report.watchRemainingMs == nil || once && report.state != .waiting
+            if isLast || !once {
+                if !isFirst, !once, !output.json { session.write("\n") }
+                let isStillRead = session.show(report, json: output.json)
+                if isLast || !isStillRead { return session.finish() }
+            } else if isFirst {
+                session.terminal.writeError("\(report.status)\n")
+            }
+            session.eventLoop.schedule(after: .seconds(once ? 1 : 5)) {
+                follow(admin, session: session, isFirst: false)
+            }
+        }
+        admin.describe(completion: described)
+    }
+}

@@ -1,0 +1,86 @@
+import MartletBrokerCore
+import MartletBytes
+import MartletClientTelemetry
+import MartletKafkaProtocol
+import MartletMetrics
+import MartletRuntime
+
+/// Keeps what the clients of all shards push to this broker.
+final class TelemetryCollector {
+    private static let expiryInterval = Interval.seconds(60)
+
+    private let loop: EventLoop
+    private(set) var store = TelemetryStore()
+    private var isExpiryScheduled = false
+    private var acceptedPushes = 0
+    private var refusedPushes = 0
+
+    init(loop: EventLoop) { self.loop = loop }
+
+    /// Stores a push, and returns the error code for its response.
+    func record(_ push: Result<PushedMetrics, PushRefusal>, of client: ClientInstance, assignment: Assignment)
+        -> ErrorCode
+    {
+        let refusal = store.record(push, of: client, assignment: assignment, nowMs: loop.wallClockMs)
+        if refusal == nil { acceptedPushes += 1 } else { refusedPushes += 1 }
+        scheduleExpiry()
+        return refusal?.code ?? .none
+    }
+
+    private func scheduleExpiry() {
+        guard !isExpiryScheduled, !store.instances.isEmpty else { return }
+        isExpiryScheduled = true
+        loop.schedule(after: Self.expiryInterval) { [self] in
+            isExpiryScheduled = false
+            store.expire(nowMs: loop.wallClockMs)
+            scheduleExpiry()
+        }
+    }
+
+    // MARK: Metrics
+
+    /// - Parameter maximumClients: how many instances have their values written.
+    func metrics(maximumClients: Int) -> MetricsSection {
+        let nowMs = loop.wallClockMs
+        let current = store.instances.filter { $0.isCurrent(nowMs: nowMs) }
+        return MetricsSection { [acceptedPushes, refusedPushes, evictions = store.evictions] writer in
+            writer.begin("martlet_telemetry_instances", .gauge, "Client instances that push their metrics here.")
+            writer.sample(current.count)
+            writer.begin("martlet_telemetry_pushes_total", .counter, "Pushes of client metrics that were read.")
+            writer.sample(acceptedPushes, [Dimension("result", "accepted")])
+            writer.sample(refusedPushes, [Dimension("result", "refused")])
+            writer.begin(
+                "martlet_telemetry_evictions_total", .counter,
+                "Client instances whose metrics were forgotten for lack of room.")
+            writer.sample(evictions)
+            Self.writeValues(of: Self.exported(current, limit: maximumClients), to: &writer)
+        }
+    }
+
+    /// Chooses the same instances in each scrape. Of two users with one instance id it takes one, because Prometheus
+    /// refuses a series that occurs twice.
+    private static func exported(_ instances: [StoredInstance], limit: Int) -> [StoredInstance] {
+        let byID = Dictionary(instances.map { ($0.client.id, $0) }) { first, _ in first }
+        return Array(byID.values.sorted { $0.client.id < $1.client.id }.prefix(limit))
+    }
+
+    private static func writeValues(of instances: [StoredInstance], to writer: inout ExpositionWriter) {
+        var families: [String: [(labels: [Dimension], series: StoredInstance.Series)]] = [:]
+        for instance in instances {
+            let identity = [
+                Dimension("client_id", instance.client.clientID),
+                Dimension("client_instance_id", instance.client.id.description),
+            ]
+            for (key, series) in instance.series {
+                let labels = key.labels.sorted { $0.key < $1.key }.map { Dimension($0.key, $0.value) }
+                families[key.name, default: []].append((identity + labels, series))
+            }
+        }
+        for (name, samples) in families.sorted(by: { $0.key < $1.key }) {
+            // No metric of the broker may have this prefix: a client could otherwise begin its family a second time.
+            let family = "client_telemetry_" + String(name.map { $0 == "." ? "_" : $0 })
+            writer.begin(family, samples.allSatisfy(\.series.isSum) ? .counter : .gauge, "Pushed by clients.")
+            for sample in samples { writer.sample(sample.series.value, sample.labels) }
+        }
+    }
+}
