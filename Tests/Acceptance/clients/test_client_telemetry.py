@@ -192,7 +192,7 @@ def test_java_reports_while_it_is_watched(broker):
         tools.start(
             "kafka-producer-perf-test", *server, *load, "--command-property", "client.id=writer", "linger.ms=900"
         ),
-        tools.start("kafka-console-consumer", *server, "--command-property", "client.id=reader"),
+        tools.start("kafka-console-consumer", *server, "--group", "readers", "--command-property", "client.id=reader"),
     ):
         await_report(api, "writer", lambda report: report["state"] == "unwatched")
         assert "Time in its queue" in cli.call(broker, "client", "watch", "writer", "--once")

@@ -83,6 +83,9 @@ extension ClientFigure {
         case (.queueTime, _): "with the wait for linger.ms"
         case (.produceLatency, .franzGo): "of the slowest broker"
         case (.fetchLatency, _): "with the wait for new records"
+        // See findings/java-consumer-is-at-most-half-idle.sh.
+        case (.pollIdleTime, .java): "Java reports 50 % when it does nothing but wait"
+        case (.longestTimeBetweenPolls, _): "with the time in poll"
         case (.pollIdleTime, _): "the rest is spent on processing"
         case (.retriedRecords, _), (.failedRecords, _), (.rebalances, _), (.rebalanceTime, _), (.newConnections, _):
             "since its first report"
