@@ -8,8 +8,9 @@ import pytest
 from confluent_kafka import Consumer
 
 from testkit import cli, clusters, compression
-from testkit.http_api import SETTINGS, Api
+from testkit.http_api import SETTINGS, Api, refusal
 from testkit.raw import Raw
+from testkit.secured import AUTHORIZER, Secured, password_of
 from testkit.selection import need
 from testkit.telemetry import field, metric, repeating, steady_producer
 from testkit.tools import Tools
@@ -148,10 +149,30 @@ def test_the_brokers_figures_need_no_report(broker):
     api.call("PUT", "/clients/mute/watch")
     with steady_producer(broker, "mute", "narrow", {"enable.metrics.push": False}):
         report = await_report(api, "mute", lambda report: {"throttled", "error-10"} <= hints(report).keys())
-    assert report["state"] == "silent" and "enable.metrics.push" in report["status"]
+    assert report["state"] == "silent" and "enable.metrics.push" in report["explanation"]
     assert figures(report["brokerFigures"])["recordsPerBatch"] >= 1
     cli.call(broker, "client", "unwatch", "mute")
     assert subscriptions(broker) == []
+
+
+@pytest.mark.nightly
+def test_a_user_without_permissions_sees_only_their_own_clients(tmp_path):
+    with Secured(tmp_path, QUICK, ["PLAINTEXT"]) as broker:
+        broker.add_users("admin", "ann", "eve")
+        assert broker.stop() == 0
+        broker.protocols = ["SASL_PLAINTEXT"]
+        broker.settings |= AUTHORIZER | {"sasl.enabled.mechanisms": "SCRAM-SHA-512"}
+        api = Api(broker.start())
+        admin, ann, eve = (api.basic(user, password_of(user)) for user in ("admin", "ann", "eve"))
+        admin.create("orders")
+        assert refusal(ann.call, "PUT", "/clients/shop/watch") == 403
+        admin.call("PUT", "/clients/shop/watch")
+        with steady_producer(broker, "shop", "orders", broker.client("SASL_PLAINTEXT", "ann") | {"log_level": 0}):
+            await_report(ann, "shop", lambda report: report["instances"])
+            assert admin.get("/clients/shop")["instances"]
+            hidden = eve.get("/clients/shop")
+        assert (hidden["instances"], hidden["brokerFigures"], hidden["watchRemainingMs"]) == ([], [], None)
+        assert refusal(eve.delete, "/clients/shop/watch") == 403
 
 
 @pytest.mark.nightly

@@ -180,7 +180,7 @@ extension ClientReport: JSONRepresentable {
     package var json: JSON {
         JSON(members: [
             "state": .string(state.rawValue),
-            "status": .string(status),
+            "explanation": .string(status),
             "watchRemainingMs": .nullable(watchRemainingMs),
             "software": .strings(software),
             "writes": .strings(Set(connections.flatMap(\.connection.writes)).sorted()),

@@ -72,9 +72,9 @@ function brokerFigures({ brokerFigures: figures }) {
   ];
 }
 
-function clientFigures({ state, status, instances, omittedInstances }) {
+function clientFigures({ state, explanation, instances, omittedInstances }) {
   return [
-    state !== "reporting" && empty(WITHOUT_REPORT[state], status),
+    state !== "reporting" && empty(WITHOUT_REPORT[state], explanation),
     instances.map(instanceFigures),
     omittedInstances > 0 && muted(`and ${format.count(omittedInstances, "more instance")}`),
   ];
