@@ -23,6 +23,7 @@ enum FuzzTarget: String, CaseIterable {
     case names
     case properties
     case filters
+    case otlp
     case etcd
     case bucket
     case lag
@@ -51,6 +52,7 @@ enum FuzzTarget: String, CaseIterable {
         case .names: CertificateNames.run(&input)
         case .properties: Properties.run(&input)
         case .filters: Filters.run(&input)
+        case .otlp: ClientMetrics.run(bytes)
         case .etcd: EtcdResponses.run(&input)
         case .bucket: BucketObjects.run(&input)
         case .lag: LagChunks.run(&input)

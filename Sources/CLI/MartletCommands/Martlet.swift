@@ -35,7 +35,7 @@ struct Martlet: ParsableCommand {
                 GetCommand.self, ReplayCommand.self, TopCommand.self,
                 QueueCommand.self,
                 GroupCommand.self, TxnCommand.self, SchemaCommand.self, ClusterCommand.self, MirrorsCommand.self,
-                ImportCommand.self, QuotaCommand.self,
+                ImportCommand.self, ClientCommand.self, QuotaCommand.self,
                 UserCommand.self, AclCommand.self, ProfileCommand.self,
                 LogCommand.self, RemoteCommand.self, SecureCommand.self, DoctorCommand.self, BenchCommand.self,
                 CompletionCommand.self, ManualCommand.self,

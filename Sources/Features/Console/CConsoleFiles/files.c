@@ -93,6 +93,9 @@ static const unsigned char pages_access_js[] = {
 static const unsigned char pages_attention_js[] = {
 #embed "web/pages/attention.js"
 };
+static const unsigned char pages_client_js[] = {
+#embed "web/pages/client.js"
+};
 static const unsigned char pages_clients_js[] = {
 #embed "web/pages/clients.js"
 };
@@ -237,6 +240,7 @@ static const martlet_console_file files[] = {
     FILE_AT("/console/pages/access-changes.js", pages_access_changes_js),
     FILE_AT("/console/pages/access.js", pages_access_js),
     FILE_AT("/console/pages/attention.js", pages_attention_js),
+    FILE_AT("/console/pages/client.js", pages_client_js),
     FILE_AT("/console/pages/clients.js", pages_clients_js),
     FILE_AT("/console/pages/dead-letters.js", pages_dead_letters_js),
     FILE_AT("/console/pages/group-changes.js", pages_group_changes_js),

@@ -102,6 +102,7 @@ public enum ApiKey: Int16, CaseIterable, Sendable {
     case describeLoad = 1007
     case describeBalancer = 1008
     case describeLag = 1009
+    case describeClientTelemetry = 1010
 }
 
 extension ApiVersionTable {
@@ -205,5 +206,6 @@ extension ApiVersionTable {
         Row(.describeLoad, "DescribeLoad", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.describeBalancer, "DescribeBalancer", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.describeLag, "DescribeLag", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.describeClientTelemetry, "DescribeClientTelemetry", 0...0, flexibleFrom: 0, on: [.broker]),
     ]
 }

@@ -57,6 +57,7 @@ struct Endpoint: Sendable {
         [
             SessionEndpoints.all, ClusterEndpoints.all, TopicEndpoints.all, RecordEndpoints.all, GroupEndpoints.all,
             QueueEndpoints.all, QueueAdminEndpoints.all, SchemaEndpoints.all, SchemaChangeEndpoints.all, AccessEndpoints.all,
+            ClientEndpoints.all,
         ].flatMap(\.self)
     }
 
