@@ -414,8 +414,15 @@ $(VENV): Tests/requirements.txt | test-packages
 client-tools: java-packages
 	$(call install,$(if $(KAFKA_HOME),libavro-java))
 
-console-tools: .venv/console-installed
+console-tools: .venv/console-installed /usr/bin/glewlwyd
 	$(call install,chromium nginx-light)
+
+# The tests start a glewlwyd of their own, so the service that its package sets up is stopped and disabled.
+/usr/bin/glewlwyd:
+	echo 'glewlwyd glewlwyd/config_type select No configuration' | $(SUDO) debconf-set-selections
+	$(call install,dbconfig-no-thanks glewlwyd)
+	-$(SUDO) invoke-rc.d glewlwyd stop
+	$(SUDO) update-rc.d glewlwyd disable
 
 .venv/console-installed: Tests/requirements-console.txt $(VENV)
 	.venv/bin/pip install -q -r $<

@@ -321,12 +321,15 @@ let serverTargets: [Target] = [
 
 /// What the broker offers besides Produce and Fetch.
 let featuresTargets: [Target] = [
+    library("Features/Console/OpenIDConnect", ["Cryptography", "TextFormats"]),
+    tests("Features/Console/OpenIDConnect", ["TextFormats"]),
     cLibrary("Features/Console/CConsoleFiles", exclude: ["openapi.json", "web"]),
     library(
         "Features/Console/ConsoleService",
         [
             "AdminCore", "Authorization", "BrokerCore", "Bytes", "CConsoleFiles", "Controller", "Cryptography",
             "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "HTTPClient", "MartletLogging", "OpenIDConnect",
             "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Records", "RegistryProtocol",
             "RegistryService", "Runtime", "SASL", "SchemaClient", "SchemaRegistry", "ServerAdmin", "TextFormats",
             "TopicRecords",
@@ -643,7 +646,7 @@ let package = Package(
 let fuzzed: [String] = [
     "Bytes", "CertificatePrincipals", "MartletConfiguration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files",
     "HTTPClient",
-    "KafkaProtocol",
+    "KafkaProtocol", "OpenIDConnect",
     "LogStorage", "MessageCodecs", "Metadata", "ObjectStorage", "Records", "RemoteStorage", "SASL", "SimulatedDisk",
     "TLS", "TextFormats",
     "WriteAheadLog",

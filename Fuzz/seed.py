@@ -155,6 +155,12 @@ def logins(seeds):
     ):
         texts = ({"keys": [public | {"kid": "k"}]}, {"alg": algorithm, "kid": "k"}, claims)
         seeds.add("jwt", b"".join(part(json.dumps(text).encode()) for text in texts) + part(b"\1" * size))
+    issuer = "https://login.example"
+    metadata = {"issuer": issuer, "authorization_endpoint": f"{issuer}/a?b", "token_endpoint": f"{issuer}/t"}
+    metadata["token_endpoint_auth_methods_supported"] = ["client_secret_post"]
+    for status, response in ((0, {"id_token": "a.b.c"}), (1, {"error": "invalid_grant"})):
+        texts = [part(json.dumps(each).encode()) for each in (metadata, response)]
+        seeds.add("oidc", texts[0] + bytes([status]) + texts[1] + b"A" * 43)
     seeds.add("jaas", rb"""a.B required /* c */ d=e f="\"\101\n" g='h'; // i""")
     seeds.add("jaas", f"u=3D=SCRAM-SHA-256$4096:AAAA${key}:{key}".encode())
 

@@ -19,6 +19,7 @@ enum FuzzTarget: String, CaseIterable {
     case metadata
     case sasl
     case jwt
+    case oidc
     case jaas
     case names
     case properties
@@ -45,6 +46,7 @@ enum FuzzTarget: String, CaseIterable {
         case .metadata: MetadataRecords.run(&input)
         case .sasl: Logins.runExchange(&input)
         case .jwt: Logins.runToken(&input)
+        case .oidc: SingleSignOn.run(&input)
         case .jaas: Logins.runSetting(&input)
         case .names: CertificateNames.run(&input)
         case .properties: Properties.run(&input)

@@ -42,6 +42,7 @@ enum Logins {
         let keys = (try? JSONWebKeySet(input.part())) ?? JSONWebKeySet()
         let parts = [input.part(), input.part(), input.part()]
         _ = try? rules.identity(token: parts.map { Base64.encode($0) }.joined(separator: "."), keys: keys, nowMs: 0)
+        _ = try? rules.forIDToken(clientID: "a", nonce: "n").identity(signedClaims: JSON(parts[1]), nowMs: 0)
         guard let identity = try? rules.identity(signedClaims: JSON(parts[1]), nowMs: 0) else { return }
         require(!identity.user.isEmpty && identity.expiryMs ?? 0 > 0, "a login without a user or an end")
     }

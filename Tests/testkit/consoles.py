@@ -88,7 +88,7 @@ def open_broker(directory, settings=None):
 
 
 @contextlib.contextmanager
-def secured_cluster(directory):
+def secured_cluster(directory, settings=None):
     with contextlib.ExitStack() as stack:
         etcd, authority, key = stack.enter_context(clusters.Etcd(directory)), Identity(directory), sasl.Key("ES256")
         settings = (
@@ -102,6 +102,7 @@ def secured_cluster(directory):
                 "security.inter.broker.protocol": "SSL",
                 "sasl.enabled.mechanisms": "SCRAM-SHA-512,OAUTHBEARER",
             }
+            | (settings or {})
         )
         first, *_ = members = [
             stack.enter_context(
@@ -122,10 +123,10 @@ def secured_cluster(directory):
 
 
 @contextlib.contextmanager
-def behind_nginx(site, directory):
-    """The site under the path /kafka/ of an nginx with the configuration that CONSOLE.md shows."""
+def behind_nginx(site, directory, port=None, locations=""):
+    """The site under the path /kafka/ of an nginx with the configuration that CONSOLE.md shows, and `locations`."""
     (documented,) = re.findall(r"```nginx\n(.*?)```", (ROOT / "docs/CONSOLE.md").read_text(), re.DOTALL)
-    port = reserve_port()
+    port = port or reserve_port()
     identity = Identity(directory).issue("CN=proxy", "localhost")
     temporary = " ".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
     (directory / "nginx.conf").write_text(f"""
@@ -135,6 +136,7 @@ def behind_nginx(site, directory):
             server {{
                 listen 127.0.0.1:{port} ssl; ssl_certificate {identity.file}; ssl_certificate_key {identity.file};
                 {documented.replace("https://10.0.0.1:9644", site.url)}
+                {locations}
             }}
         }}""")
 
@@ -153,7 +155,8 @@ def behind_nginx(site, directory):
 class Console:
     """A tab. Leaving it fails if the page has thrown an error, broken its policy, or turned to another site."""
 
-    def __init__(self, browser, site):
+    def __init__(self, browser, site, provider_url=None):
+        self.provider_url = provider_url
         self.site, self.faults, self.uses_commands = site, [], False
         self.context = browser.new_context(ignore_https_errors=True, timezone_id="Asia/Seoul")
         self.context.set_default_timeout(PATIENCE_MS)
@@ -165,9 +168,15 @@ class Console:
         )
         page.on("pageerror", lambda error: self.faults.append(error.stack))
         page.on("console", self._note)
-        page.on("request", lambda request: site.url in request.url or self.faults.append(request.url))
+        page.on("request", self._check_destination)
+
+    def _check_destination(self, request):
+        if not any(url and url in request.url for url in (self.site.url, self.provider_url)):
+            self.faults.append(request.url)
 
     def _note(self, message):
+        if self.provider_url and message.location["url"].startswith(self.provider_url):
+            return
         is_refusal = message.text.startswith("Failed to load resource") and "/api/" in message.location["url"]
         if message.type == "error" and (not is_refusal or "status of 500" in message.text):
             self.faults.append(f"{message.text} at {message.location['url']}")

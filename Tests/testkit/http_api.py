@@ -15,10 +15,12 @@ from testkit.paths import ROOT
 from testkit.waiting import wait_until
 
 DESCRIPTION = json.loads((ROOT / "Sources/Features/Console/CConsoleFiles/openapi.json").read_text())
+# Without the steps of single sign-on, which need no login.
 OPERATIONS = {
     operation["operationId"]: (method.upper(), path)
     for path, methods in DESCRIPTION["paths"].items()
     for method, operation in methods.items()
+    if operation.get("security") != []
 }
 SETTINGS = transactions.SETTINGS | registries.SETTINGS | {"martlet.http.listeners": "127.0.0.1:0"}
 

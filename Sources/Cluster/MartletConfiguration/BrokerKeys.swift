@@ -9,7 +9,8 @@ public enum BrokerKeys {
     private static let byName: [String: ConfigurationKey] = {
         let tables = [
             identity, log, network, replication, cleaner, groups, shareAndStreamsGroups, coordinators, quorum, tiered,
-            quotas, operations, security, tls, javaTLS, sasl, access, observability, cluster, followers, registry,
+            quotas, operations, security, tls, javaTLS, sasl, singleSignOn, access, observability, cluster, followers,
+            registry,
             transactions, remote, balancer, topicDefaults,
         ]
         return Dictionary(uniqueKeysWithValues: tables.joined().map { ($0.name, $0) })

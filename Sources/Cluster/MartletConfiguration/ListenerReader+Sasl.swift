@@ -11,9 +11,11 @@ extension ListenerReader {
             byName[listener.name] = sasl(of: listener)
         }
         let secretKey = Array((settings[.delegationTokenSecretKey] ?? "").utf8)
+        let commonRealm = commonRealm(beside: byName)
         return SaslSettings(
             listeners: byName,
-            commonRealm: commonRealm(beside: byName),
+            commonRealm: commonRealm,
+            singleSignOn: singleSignOn(in: commonRealm),
             delegationTokens: SaslSettings.DelegationTokens(
                 secretKey: secretKey.isEmpty ? nil : secretKey,
                 maximumLifetimeMs: settings[.delegationTokenMaxLifetimeMs],
@@ -26,8 +28,10 @@ extension ListenerReader {
     private mutating func commonRealm(beside listeners: [String: SaslSettings.Listener]) -> SaslSettings.Realm {
         let own = ListenerSettings(settings, listener: "")
         let common = provider(own)
-        let key = BrokerSetting.registryListeners.name
-        guard !settings[.registryListeners].isEmpty else { return SaslSettings.Realm(provider: common) }
+        let hasRegistry = !settings[.registryListeners].isEmpty
+        let hasSingleSignOn = settings[.consoleOidcClientId]?.nilIfEmpty != nil
+        guard hasRegistry || hasSingleSignOn else { return SaslSettings.Realm(provider: common) }
+        let key = hasRegistry ? BrokerSetting.registryListeners.name : BrokerSetting.consoleOidcClientId.name
         requireExpectedClaims(common?.rules, own)
         let others = listeners.filter { _, listener in
             listener.realm.provider?.keys.url == common?.keys.url && listener.realm.provider?.rules != common?.rules

@@ -49,6 +49,8 @@ public struct SaslSettings: Sendable {
     public let listeners: [String: Listener]
     /// For logins by HTTP: the OAuth provider of the settings without a listener's prefix.
     public let commonRealm: Realm
+    /// Nil unless it is configured.
+    public let singleSignOn: SingleSignOnSettings?
     public let delegationTokens: DelegationTokens
     public let initialCredentials: [NamedCredential]
     public let refusalDelayMs: Int64

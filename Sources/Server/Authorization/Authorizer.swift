@@ -90,18 +90,26 @@ public struct Authorizer: Sendable {
 
     /// Whether there is any topic, existing or not, to which the requester may write. That is enough to get a producer
     /// id (KIP-679).
-    public func allowsWritingAnyTopic(_ requester: Requester) -> Bool {
-        // No topic has this name, so it represents every topic that no narrower rule matches.
+    public func allowsWritingAnyTopic(_ requester: Requester) -> Bool { allows(requester, .write, onAny: .topic) }
+
+    /// Whether there is any resource of this type, existing or not, on which the requester may do the operation.
+    public func allows(_ requester: Requester, _ operation: AclOperation, onAny type: ResourceType) -> Bool {
+        func isAllowed(on name: String) -> Bool { decide(requester, operation, Resource(type, name)).isAllowed }
+        // No resource has this name, so it represents every one that no narrower rule matches.
         let other = "\0"
-        if decide(requester, .write, .topic(other)).isAllowed { return true }
+        if isAllowed(on: other) { return true }
         return requester.principals.flatMap(acls.rules(of:)).contains { rule in
             let name = rule.pattern.name.text + (rule.pattern.kind == .prefixed ? other : "")
-            return rule.pattern.type == .topic && rule.applies(to: .write, by: requester)
-                && decide(requester, .write, .topic(name)).isAllowed
+            switch (type, rule.pattern.type) {
+            case (.subject, .subject): return isAllowed(on: name)
+            case (.subject, .topic): return isAllowed(on: name + "-value")
+            case (_, type): return rule.applies(to: operation, by: requester) && isAllowed(on: name)
+            default: return false
+            }
         }
     }
 
-    private func isSuperUser(_ requester: Requester) -> Bool {
+    public func isSuperUser(_ requester: Requester) -> Bool {
         superUsers.contains(requester.principal) || !superUsers.isDisjoint(with: requester.groups)
     }
 }

@@ -10,8 +10,24 @@ public struct BearerRules: Equatable, Sendable {
     public var userClaim = "sub"
     /// The claim with one group, or an array of them. Dots lead into objects, unless a claim has the whole name.
     public var groupsClaim: String?
+    /// The login that an ID token has to be made for; nil for an access token.
+    private var login: OpenIDLogin?
+
+    private struct OpenIDLogin: Equatable {
+        let clientID: String
+        let nonce: String
+    }
 
     public init() {}
+
+    /// The same rules for the ID token of one login (OpenID Connect Core 1.0, section 3.1.3.7). Its audience is the
+    /// client, and it has to repeat the login's nonce.
+    public func forIDToken(clientID: String, nonce: String) -> BearerRules {
+        var rules = self
+        rules.audiences = [clientID]
+        rules.login = OpenIDLogin(clientID: clientID, nonce: nonce)
+        return rules
+    }
 
     /// Checks the signature and the claims of `token` at `nowMs`, in milliseconds since 1970. The caller limits its size.
     ///
@@ -32,6 +48,7 @@ public struct BearerRules: Equatable, Sendable {
         }
         if let issuer, claims["iss"]?.stringValue != issuer { throw SaslError("the token has another issuer") }
         let named = try strings(claims["aud"])
+        if let login { try check(claims, withAudiences: named, belongTo: login) }
         guard audiences.isEmpty || named.contains(where: audiences.contains) else {
             throw SaslError("the token's audience is not in sasl.oauthbearer.expected.audience")
         }
@@ -43,6 +60,15 @@ public struct BearerRules: Equatable, Sendable {
         }
         return SaslIdentity(
             user: user, groups: try strings(groups), expiryMs: nowMs < expiryMs ? expiryMs : expiryMs + skewMs)
+    }
+
+    private func check(_ claims: JSON, withAudiences named: [String], belongTo login: OpenIDLogin) throws(SaslError) {
+        // The authorized party is the client that has asked for the token. It may be left out if it is the only audience.
+        let party = claims["azp"]?.stringValue ?? (named.count == 1 ? named[0] : nil)
+        guard named.contains(login.clientID), party == login.clientID else {
+            throw SaslError("the ID token is for another client")
+        }
+        guard claims["nonce"]?.stringValue == login.nonce else { throw SaslError("the ID token is for another login") }
     }
 
     private func milliseconds(_ claim: JSON?) throws(SaslError) -> Int64? {

@@ -837,7 +837,7 @@ def test_a_refusal_is_explained_and_lifted(console, browser, site, name):
         for section in ("", "topics", "groups", "schemas", "transactions", "mirrors", "clients", "access"):
             guest.open(section)
             expect(guest.main.locator(".loading, .failure.bad")).to_have_count(0)
-        guest.open("topics", name)
+        guest.open("topics", name, tab="records")
         expect(guest.stat("Partitions")).to_have_text("1")
         guest.inspect(failures=1)
         guest.follow("Why is this refused?")

@@ -43,6 +43,7 @@ WITHOUT_RIGHTS = {
     "getSession": ({}, {"principal": "User:nobody"}),
     "logIn": ({"user": "hidden", "password": "wrong"}, 401),
     "logOut": ({}, {}),
+    "listPermissions": ({"resource": "topic"}, {"items": [{"resource": "topic", "operations": []}]}),
     "getCluster": ({}, {"topics": 0, "partitions": 0, "size": 0, "history": []}),
     "listFindings": ({}, {}),
     "listClients": ({"internal": "true"}, {}),

@@ -57,11 +57,17 @@ static const unsigned char main_js[] = {
 static const unsigned char parse_js[] = {
 #embed "web/parse.js"
 };
+static const unsigned char permissions_js[] = {
+#embed "web/permissions.js"
+};
 static const unsigned char poll_js[] = {
 #embed "web/poll.js"
 };
 static const unsigned char router_js[] = {
 #embed "web/router.js"
+};
+static const unsigned char sso_js[] = {
+#embed "web/sso.js"
 };
 static const unsigned char table_js[] = {
 #embed "web/table.js"
@@ -177,8 +183,10 @@ static const martlet_console_file files[] = {
     FILE_AT("/console/logo.svg", logo_svg),
     FILE_AT("/console/main.js", main_js),
     FILE_AT("/console/parse.js", parse_js),
+    FILE_AT("/console/permissions.js", permissions_js),
     FILE_AT("/console/poll.js", poll_js),
     FILE_AT("/console/router.js", router_js),
+    FILE_AT("/console/sso.js", sso_js),
     FILE_AT("/console/table.js", table_js),
     FILE_AT("/console/theme.js", theme_js),
     FILE_AT("/console/trend.js", trend_js),

@@ -20,7 +20,7 @@ package final class ConsoleAPIService: ShardService {
     /// A Kafka connection pauses for at most this long. A user who is further over its quota gets no costly work done.
     private static let longestThrottleMs: Int64 = 1_000
 
-    private unowned let shard: ShardContext
+    unowned let shard: ShardContext
     private let peers: Peers<ConsoleAPIService>
     private lazy var policy = RequestPolicy(shard.view.configurationAtStart)
     private lazy var listeners = InterBrokerListeners(shard.view.configurationAtStart).names
@@ -40,7 +40,10 @@ package final class ConsoleAPIService: ShardService {
     package func brokerStarted(logins: LoginManager) {
         let checker = HTTPAuthenticator(
             loop: shard.loop, logins: logins, audit: shard.environment.access.audit, listener: Access.httpListener)
-        authenticator = ConsoleAuthenticator(policy: policy, checker: checker, view: shard.view, loop: shard.loop)
+        let settings = policy.isSecured ? logins.settings.singleSignOn : nil
+        let singleSignOn = settings.map { SingleSignOn($0, checker: checker, loop: shard.loop) }
+        authenticator = ConsoleAuthenticator(
+            policy: policy, checker: checker, singleSignOn: singleSignOn, view: shard.view, loop: shard.loop)
     }
 
     /// Starts to take requests from the HTTP thread. Called once, on shard 0.
@@ -110,19 +113,29 @@ package final class ConsoleAPIService: ShardService {
         }
     }
 
-    /// Checks the login, and the permission for the topic of the path. A request that waits or streams repeats that.
-    func checkAccess(of request: APIRequest, completion: @escaping (Result<Caller, Problem>) -> Void) {
+    /// Returns the authenticator, unless this broker cannot check logins now.
+    func currentAuthenticator() throws(Problem) -> ConsoleAuthenticator {
         let phase = shard.view.context.status.phase
         guard let authenticator, phase == .running else {
-            return completion(.failure(Problem(.serviceUnavailable, detail: "the broker is \(phase.name)")))
+            throw Problem(.serviceUnavailable, detail: "the broker is \(phase.name)")
         }
         // A broker with stale metadata must not vouch for anybody:
         // 1. This broker loses etcd.
         // 2. The other brokers delete a user.
         // 3. This one still accepts the password, and the others trust its connections in that user's name.
         guard shard.connections?.admits == true else {
-            return completion(
-                .failure(Problem(.serviceUnavailable, detail: "this broker has lost etcd: use another one")))
+            throw Problem(.serviceUnavailable, detail: "this broker has lost etcd: use another one")
+        }
+        return authenticator
+    }
+
+    /// Checks the login, and the permission for the topic of the path. A request that waits or streams repeats that.
+    func checkAccess(of request: APIRequest, completion: @escaping (Result<Caller, Problem>) -> Void) {
+        let authenticator: ConsoleAuthenticator
+        do throws(Problem) {
+            authenticator = try currentAuthenticator()
+        } catch {
+            return completion(.failure(error))
         }
         authenticator.identify(request, signer: signer) { [self] outcome in
             switch outcome {
@@ -138,7 +151,7 @@ package final class ConsoleAPIService: ShardService {
     }
 
     /// Has the controller create the secret. If that fails, `signer` is still nil at the completion.
-    private func createSecretIfMissing(completion: @escaping () -> Void) {
+    func createSecretIfMissing(completion: @escaping () -> Void) {
         guard signer == nil else { return completion() }
         shard.controllerChannel.decide { controller, random in
             controller.createSecret(using: &random)
@@ -153,7 +166,7 @@ package final class ConsoleAPIService: ShardService {
         guard let signer, let thisBroker = image.brokers[shard.view.nodeID],
             let endpoint = listeners.compactMap(thisBroker.endpoint).first
         else {
-            throw Problem(.serviceUnavailable, detail: "the metadata of the cluster cannot be changed now")
+            throw Problem.metadataUnavailable
         }
         let caller = Caller(
             identity: identity, peer: request.peer, signer: signer, image: image, endpoint: endpoint,

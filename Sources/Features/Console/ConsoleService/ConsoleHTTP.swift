@@ -50,6 +50,16 @@ package final class ConsoleHTTP: Sendable {
                 }
             }
         }
+        for step in SingleSignOnRequest.Step.allCases {
+            routes.add(step.method, "/api/v1" + step.path, maximumBodyBytes: SingleSignOnRequest.maximumBodyBytes) {
+                [self] request, responder in
+                do {
+                    try post(request, as: step, responder: responder)
+                } catch {
+                    responder.respond(Problem(error).response)
+                }
+            }
+        }
         for pattern in ["/", "/console/{file...}", "/api/v1/openapi.json"] {
             routes.add(.get, pattern, maximumBodyBytes: 0) { [self] request, responder in
                 do {
@@ -65,8 +75,21 @@ package final class ConsoleHTTP: Sendable {
         try policy.checkAddresses(http)
         try policy.checkOrigin(http)
         let request = try APIRequest(http, to: endpoint)
-        guard let send = manager.current else { throw Problem(.serviceUnavailable, detail: "the broker is starting") }
+        let send = try sender()
         send { $0.receive(request, responder: responder) }
+    }
+
+    private func post(_ http: HTTPRequest, as step: SingleSignOnRequest.Step, responder: HTTPResponder) throws {
+        try policy.checkAddresses(http)
+        try policy.checkOrigin(http)
+        let request = try SingleSignOnRequest(http, step: step)
+        let send = try sender()
+        send { $0.receive(request, responder: responder) }
+    }
+
+    private func sender() throws(Problem) -> Peers<ConsoleAPIService>.Sender {
+        guard let send = manager.current else { throw Problem(.serviceUnavailable, detail: "the broker is starting") }
+        return send
     }
 
     /// Returns a file that is compiled into the program. No path reaches the file system.

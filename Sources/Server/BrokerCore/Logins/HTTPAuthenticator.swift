@@ -60,7 +60,23 @@ package final class HTTPAuthenticator {
             completion(.accepted(known.accepted))
             return
         }
-        logins.check(credentials, from: peer.hostText) { [self] outcome in
+        check(credentials, in: logins.settings.commonRealm, from: peer) { [self] outcome in
+            if case .accepted(let accepted) = outcome {
+                let leftMs = min((accepted.expiryMs ?? .max) - loop.wallClockMs, Self.rememberedFor.milliseconds)
+                if remembered.count >= Self.maximumRemembered { remembered = [:] }
+                remembered[key] = (accepted, loop.now + .milliseconds(leftMs))
+            }
+            completion(outcome)
+        }
+    }
+
+    /// Checks credentials by the rules of `realm`. The outcome is not remembered, since it holds only in that realm.
+    package func check(
+        _ credentials: SaslCredentials, in realm: SaslSettings.Realm, from peer: SocketAddress,
+        completion: @escaping (Outcome) -> Void
+    ) {
+        let fingerprint = credentials.claimedUser.map(logins.passwordFingerprint)
+        logins.check(credentials, in: realm, from: peer.hostText) { [self] outcome in
             switch outcome {
             case nil: completion(.unavailable)
             case .failure(let error):
@@ -70,9 +86,6 @@ package final class HTTPAuthenticator {
                 let accepted = Accepted(
                     Login(identity, mechanism: credentials.mechanism), expiryMs: identity.expiryMs,
                     fingerprint: fingerprint)
-                let leftMs = min((identity.expiryMs ?? .max) - loop.wallClockMs, Self.rememberedFor.milliseconds)
-                if remembered.count >= Self.maximumRemembered { remembered = [:] }
-                remembered[key] = (accepted, loop.now + .milliseconds(leftMs))
                 audit.count(
                     .loggedIn(mechanism: credentials.mechanism.rawValue), by: client(accepted.login.principal, at: peer)
                 )

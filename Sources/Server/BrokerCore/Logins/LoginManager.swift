@@ -44,13 +44,13 @@ package final class LoginManager {
     /// Checks a password (`.plain`) or an OAuth token (`.bearer`) that has not come by one of Kafka's listeners.
     ///
     /// - Parameter completion: gets nil as for `Progress`.
-    package func check(
-        _ credentials: SaslCredentials, from address: String,
+    func check(
+        _ credentials: SaslCredentials, in realm: SaslSettings.Realm, from address: String,
         completion: @escaping (Result<SaslIdentity, SaslError>?) -> Void
     ) {
         let message = SaslClient(credentials, nonce: []).firstMessage
         let exchange = SaslServer(credentials.mechanism, nonce: [])
-        advance(exchange, by: message, in: settings.commonRealm, from: address) { progress in
+        advance(exchange, by: message, in: realm, from: address) { progress in
             switch progress?.step {
             case .accepted(let identity, _): completion(.success(identity))
             case .refused(let error), .refusing(let error, _): completion(.failure(error))

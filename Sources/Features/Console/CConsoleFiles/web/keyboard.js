@@ -2,6 +2,7 @@ import * as api from "./api.js";
 import { openDialog } from "./dialogs.js";
 import { h, fill } from "./dom.js";
 import { debounced, form, searchBox } from "./forms.js";
+import { isAllowed } from "./permissions.js";
 import { address } from "./router.js";
 import { muted } from "./widgets.js";
 
@@ -34,7 +35,7 @@ export function openPalette(sections) {
 
     async function find() {
       const filter = typed();
-      const pages = sections.filter(({ title }) => title.toLowerCase().includes(filter.toLowerCase()));
+      const pages = sections.filter(({ title, needs }) => isAllowed(needs) && title.toLowerCase().includes(filter.toLowerCase()));
       const named = await Promise.all(Object.entries(filter ? NAMED : {}).map(async ([section, kind]) => {
         const { items } = await api.get(`/${section}`, { filter, limit: 5 }, signal).catch(() => ({ items: [] }));
         return items.map(item => result(address(section, item[kind]), item[kind], kind));

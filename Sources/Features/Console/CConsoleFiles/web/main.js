@@ -6,26 +6,28 @@ import { listenToKeys, openPalette } from "./keyboard.js";
 import { accessPage } from "./pages/access.js";
 import { clientsPage } from "./pages/clients.js";
 import { groupPage } from "./pages/group.js";
-import { groupsPage } from "./pages/groups.js";
+import { LIST_GROUPS, groupsPage } from "./pages/groups.js";
 import { loginPage } from "./pages/login.js";
 import { mirrorPage, mirrorsPage } from "./pages/mirrors.js";
 import { overviewPage } from "./pages/overview.js";
 import { schemaPage, schemasPage } from "./pages/schemas.js";
 import { brokerPage } from "./pages/settings.js";
 import { topicPage } from "./pages/topic.js";
-import { topicsPage } from "./pages/topics.js";
+import { CREATE_TOPIC, topicsPage } from "./pages/topics.js";
 import { transactionsPage } from "./pages/transactions.js";
+import { either, followPermissions, offer } from "./permissions.js";
 import { address, current } from "./router.js";
+import { continueLogin } from "./sso.js";
 import { followTheme, toggleTheme } from "./theme.js";
-import { button, empty, failure, iconButton, pageHeader, toast } from "./widgets.js";
+import { button, empty, failure, iconButton, pageHeader, right, toast } from "./widgets.js";
 
 const SECTIONS = [
   { path: "", title: "Overview", list: overviewPage },
-  { path: "topics", title: "Topics", list: topicsPage, detail: topicPage },
-  { path: "groups", title: "Groups", list: groupsPage, detail: groupPage },
-  { path: "schemas", title: "Schemas", list: schemasPage, detail: schemaPage },
-  { path: "transactions", title: "Transactions", list: transactionsPage },
-  { path: "mirrors", title: "Mirrors", list: mirrorsPage, detail: mirrorPage },
+  { path: "topics", title: "Topics", list: topicsPage, detail: topicPage, needs: either(right("describe", "topic"), CREATE_TOPIC) },
+  { path: "groups", title: "Groups", list: groupsPage, detail: groupPage, needs: LIST_GROUPS },
+  { path: "schemas", title: "Schemas", list: schemasPage, detail: schemaPage, needs: right("read", "subject") },
+  { path: "transactions", title: "Transactions", list: transactionsPage, needs: right("describe", "transactional-id") },
+  { path: "mirrors", title: "Mirrors", list: mirrorsPage, detail: mirrorPage, needs: right("describe", "cluster") },
   { path: "clients", title: "Clients", list: clientsPage },
   { path: "access", title: "Access", list: accessPage },
 ];
@@ -63,8 +65,8 @@ function shell(signal) {
     const route = ROUTES.find(({ path }) => path === section);
     const page = (name ? route?.detail : route?.list) ?? notFoundPage;
     document.title = visible([name, route?.title, "Martlet"].filter(Boolean).join(" · "));
-    patch(links, SECTIONS.map(({ path, title }) =>
-      h("a", { href: address(path), "aria-current": path === section && "page" }, icon(title.toLowerCase()), title)));
+    patch(links, SECTIONS.map(({ path, title, needs }) => offer(needs,
+      h("a", { href: address(path), "aria-current": path === section && "page" }, icon(title.toLowerCase()), title))));
     setMenu(false);
     showPage(pageSignal => page(pageSignal, name));
     main.focus({ preventScroll: true });
@@ -73,6 +75,7 @@ function shell(signal) {
 
   addEventListener("hashchange", navigate, { signal });
   addEventListener("loginrequired", () => showLogin({ reason: "Your login has ended." }), { signal });
+  followPermissions(signal);
   listenToKeys(signal, SECTIONS);
   navigate();
   return h("div.shell",
@@ -93,4 +96,4 @@ function account() {
 }
 
 followTheme();
-start();
+continueLogin().then(isLeaving => isLeaving || start(), error => showLogin({ error }));

@@ -1,7 +1,8 @@
 import { h, fill, patch, slot } from "./dom.js";
 import * as format from "./format.js";
 import { icon } from "./icons.js";
-import { address, current, inPlace, param, push } from "./router.js";
+import { isAllowed, offer, whenKnown } from "./permissions.js";
+import { address, current, inPlace, param, push, remember } from "./router.js";
 
 const STATE_TONES = {
   good: ["running", "stable", "copying", "complete commit", "allow"],
@@ -93,7 +94,7 @@ export function part(signal, poll, render, needs) {
   return element;
 }
 
-/** `panels` maps labels to functions of a signal. */
+/** `panels` maps labels to functions of a signal, which may be wrapped in `offer`. */
 export function tabs(signal, panels) {
   const { section, name } = current();
   const [bar, panel] = [h("nav.tabs", { "aria-label": "Views" }), h("div.stack")];
@@ -106,7 +107,7 @@ export function tabs(signal, panels) {
       push(href);
       draw();
     });
-    return h("a", { href, onclick, "aria-current": isActive && "page" }, label);
+    return offer(panels[label].needs, h("a", { href, onclick, "aria-current": isActive && "page" }, label));
   }
 
   function draw() {
@@ -115,6 +116,13 @@ export function tabs(signal, panels) {
     show(panels[active]);
   }
 
-  draw();
+  /** An address that asks for a particular view gets it, and with it the reason for a refusal. */
+  function drawFirstAllowed() {
+    const first = labels.find(label => isAllowed(panels[label].needs)) ?? labels[0];
+    if (first !== labels[0] && current().state.size === 0) remember({ tab: first.toLowerCase() });
+    draw();
+  }
+
+  whenKnown(labels.map(label => panels[label].needs), signal, drawFirstAllowed);
   return [bar, panel];
 }

@@ -19,6 +19,7 @@ enum SessionEndpoints {
             },
             Endpoint(.post, path: "/session", kind: .login, parameters: ["user", "password", "token"], handler: logIn),
             Endpoint(.delete, path: "/session") { call, _ in respond(to: call, with: .noContent, cookieToken: nil) },
+            PermissionsEndpoint.endpoint,
         ]
     }
 
@@ -27,18 +28,24 @@ enum SessionEndpoints {
         guard RequestPolicy(call.worker.context.configuration).isSecured else {
             throw Problem(.conflict, detail: "this broker has no security, so there is no login")
         }
-        let identity = call.caller.identity
-        let signer = call.caller.signer
+        let issued = try issueToken(for: call.caller.identity, signer: call.caller.signer, nowMs: call.nowMs)
+        let session = describe(call, expiryMs: issued.expiryMs, token: issued.token)
+        respond(to: call, with: HTTPResponse(session), cookieToken: issued.token)
+    }
+
+    /// Returns the token of a new session, and its end in milliseconds since 1970.
+    static func issueToken(
+        for identity: HTTPAuthenticator.Accepted, signer: TokenSigner, nowMs: Int64
+    ) throws(Problem) -> (token: String, expiryMs: Int64) {
         // Whoever logs in with a token gains no time. Otherwise a stolen one could be renewed for ever.
-        let expiryMs = min(identity.expiryMs ?? .max, call.nowMs + lifetimeMs)
+        let expiryMs = min(identity.expiryMs ?? .max, nowMs + lifetimeMs)
         let claims = UserClaims(login: identity.login, sealedFingerprint: identity.fingerprint.map(signer.seal))
         let token = signer.sign(claims.encoded, for: .session, until: expiryMs)
         guard token.utf8.count <= SessionCookie.maximumTokenBytes else {
             throw Problem(
                 .contentTooLarge, detail: "the user's groups do not fit into a cookie: use a token with fewer")
         }
-        let session = describe(call, expiryMs: expiryMs, token: token)
-        respond(to: call, with: HTTPResponse(session), cookieToken: token)
+        return (token, expiryMs)
     }
 
     private static func respond(to call: APICall, with response: HTTPResponse, cookieToken: String?) {
@@ -57,6 +64,7 @@ enum SessionEndpoints {
             "groups": .strings(caller.login.groups.map(\.description)),
             "anonymous": .bool(caller.login.principal == .anonymous),
             "secured": .bool(RequestPolicy(context.configuration).isSecured),
+            "restricted": .bool(caller.restrictingAuthorizer != nil),
             "expires": .nullable(expiryMs),
             "clusterId": .string(context.identity.id),
             "version": .string(context.build.version),

@@ -14,6 +14,9 @@ struct Problem: Error {
         429: "Too Many Requests", 501: "Not Implemented", 503: "Service Unavailable",
     ]
 
+    static let metadataUnavailable = Problem(
+        .serviceUnavailable, detail: "the metadata of the cluster cannot be changed now")
+
     let status: HTTPStatus
     let detail: String
     var code: ErrorCode?

@@ -32,6 +32,12 @@ struct Caller: Sendable {
         AuditedClient(principal: login.principal, host: peer.hostText, listener: Access.httpListener)
     }
 
+    /// The authorizer, unless this user may do everything.
+    var restrictingAuthorizer: Authorizer? {
+        guard isEnforced, let authorizer, !authorizer.isSuperUser(requester) else { return nil }
+        return authorizer
+    }
+
     /// Refuses early what a broker would refuse later, so that no work is done for a user without the permission.
     ///
     /// - Parameter audit: records the refusal, which no broker's handler gets to see.

@@ -12,6 +12,8 @@ struct ConsoleAuthenticator {
 
     let policy: RequestPolicy
     let checker: HTTPAuthenticator
+    /// Nil unless it is configured.
+    let singleSignOn: SingleSignOn?
     let view: ClusterView
     let loop: EventLoop
 

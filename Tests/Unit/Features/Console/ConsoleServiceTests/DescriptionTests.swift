@@ -29,6 +29,9 @@ import Testing
                 described.removeValue(forKey: "\(endpoint.method.rawValue) \(endpoint.path)")
                     == Set(endpoint.parameters))
         }
+        for step in SingleSignOnRequest.Step.allCases {
+            #expect(described.removeValue(forKey: "\(step.method.rawValue) \(step.path)") == Set(step.parameters))
+        }
         #expect(described.isEmpty)
     }
 }

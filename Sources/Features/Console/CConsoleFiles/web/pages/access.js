@@ -2,6 +2,7 @@ import * as api from "../api.js";
 import { h, slot } from "../dom.js";
 import * as format from "../format.js";
 import { field, form, input, row, select, submitButton } from "../forms.js";
+import { offer } from "../permissions.js";
 import { ONCE, Poll } from "../poll.js";
 import { address, param, remember } from "../router.js";
 import { actions, column, serverList, sortable, table } from "../table.js";
@@ -9,12 +10,13 @@ import { button, empty, notice, pageHeader, part, right, section, stateBadge, ta
 import { OPERATIONS, RESOURCE_TYPES, addRule, deleteUser, principalOf, removeRule, setPassword } from "./access-changes.js";
 
 const NEEDS = right("describe", "cluster");
+const changeButton = (label, onclick, kind) => offer(right("alter", "cluster"), button(label, onclick, kind));
 
 const USERS = [
   sortable(column("User", "user", user => h("a.name", { href: address("access", null, { tab: "rules", filter: user }) }, user))),
   column("Mechanisms", "mechanisms", names => names.join(", ")),
   actions(({ user }) => [
-    button("Change password", () => setPassword(user), "small"), button("Delete", () => deleteUser(user), "small"),
+    changeButton("Change password", () => setPassword(user), "small"), changeButton("Delete", () => deleteUser(user), "small"),
   ]),
 ];
 
@@ -27,19 +29,22 @@ const RULES = [
   column("Host", "host", host => !host || host === "*" ? "Any" : host),
 ];
 
-export const accessPage = signal => [pageHeader("Access"), tabs(signal, { Users: userList, Rules: ruleList, Check: accessCheck })];
+export const accessPage = signal => [
+  pageHeader("Access"),
+  tabs(signal, { Users: offer(NEEDS, userList), Rules: offer(NEEDS, ruleList), Check: accessCheck }),
+];
 
 function userList(signal) {
   return serverList(signal, {
-    route: "/users", label: "users", columns: USERS, needs: NEEDS, tools: button("Add user", () => setPassword(), "primary"),
+    route: "/users", label: "users", columns: USERS, needs: NEEDS, tools: changeButton("Add user", () => setPassword(), "primary"),
     whenEmpty: () => empty("No users", "Add one here. The same password serves Kafka clients, the registry and this console."),
   });
 }
 
 function ruleList(signal) {
   return serverList(signal, {
-    route: "/acls", label: "rules", needs: NEEDS, key: JSON.stringify, tools: button("Add rule", () => addRule(), "primary"),
-    columns: [...RULES, actions(rule => button("Remove", () => removeRule(rule), "small"))],
+    route: "/acls", label: "rules", needs: NEEDS, key: JSON.stringify, tools: changeButton("Add rule", () => addRule(), "primary"),
+    columns: [...RULES, actions(rule => changeButton("Remove", () => removeRule(rule), "small"))],
     whenEmpty: () => empty("No rules", "Add a rule (an ACL) to let a user read or write topics."),
     unavailable: notSecured,
   });
@@ -77,7 +82,7 @@ function accessCheck(signal) {
 }
 
 function ruling({ allowed, reason, rule, missing, enforced }) {
-  const add = actions(() => button("Add rule", () => addRule(missing), "small"));
+  const add = actions(() => changeButton("Add rule", () => addRule(missing), "small"));
   return [
     notice(allowed ? "good" : "bad", h("strong", allowed ? "Allowed" : "Refused"), h("p", format.capitalized(reason))),
     !enforced && notice("info", "This broker does not enforce rules."),

@@ -2,6 +2,7 @@ import * as api from "../api.js";
 import { chart } from "../charts.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
+import { offer } from "../permissions.js";
 import { Poll } from "../poll.js";
 import { address } from "../router.js";
 import { column, localList, numeric, prose, shortTable, sortable, table } from "../table.js";
@@ -53,7 +54,8 @@ export function groupPage(signal, group) {
   const topics = () => [...new Set(poll.data?.partitions.map(({ topic }) => topic))];
   return [
     detailHeader("groups", group,
-      button("Reset offsets", () => resetGroup(group, topics())), button("Delete", () => deleteGroup(group))),
+      offer(right("read", "group", group), button("Reset offsets", () => resetGroup(group, topics()))),
+      offer(right("delete", "group", group), button("Delete", () => deleteGroup(group)))),
     part(signal, poll, data => [summary(data), lagNotices(data), data.type === "share" && queue(data)], needs),
     chart(signal, poll, {
       title: "Backlog", series: { Records: "backlog" }, unit: format.number, samples: () => lagHistory(group),
@@ -115,7 +117,8 @@ function offsetsWithClients({ partitions, unassigned = [], members }) {
 function nextRecordLink(offset, { topic, partition }) {
   if (offset == null) return format.NONE;
   const href = address("topics", topic, { partition, from: offset });
-  return h("a", { href, title: "Show the records that the group reads next" }, format.number(offset));
+  const recordsLink = h("a", { href, title: "Show the records that the group reads next" }, format.number(offset));
+  return offer(right("read", "topic", topic), recordsLink, h("span", format.number(offset)));
 }
 
 function history({ events, awaited }) {

@@ -1,7 +1,10 @@
 import { martlet } from "../commands.js";
+import { either } from "../permissions.js";
 import { column, numeric, prose, serverList, sortable } from "../table.js";
 import { lagFigure, lagTrend, recordLag } from "../trend.js";
-import { empty, link, pageHeader, stateBadge, topicLinks } from "../widgets.js";
+import { empty, link, pageHeader, right, stateBadge, topicLinks } from "../widgets.js";
+
+export const LIST_GROUPS = either(right("describe", "group"), right("describe", "cluster"));
 
 export const groupsPage = signal => [pageHeader("Groups"), groupList(signal)];
 

@@ -2,12 +2,24 @@ import * as api from "../api.js";
 import { h, fill } from "../dom.js";
 import { capitalized } from "../format.js";
 import { field, form, input, select, submitButton, textarea, when } from "../forms.js";
+import { beginLogin, registeredAddress } from "../sso.js";
 import { button, muted, notice } from "../widgets.js";
 
-export function loginPage({ reason, cancel } = {}) {
+export function loginPage({ reason, cancel, error } = {}) {
   const method = select(null, { password: "User and password", token: "OIDC token" });
   const errors = h("div.stack", { role: "alert" });
   const submit = submitButton("Log in");
+  const singleSignOn = h("div.single-sign-on", { hidden: true });
+  const showError = ({ message }) => fill(errors, notice("bad", capitalized(message)));
+
+  function offerSingleSignOn(consoleUrl) {
+    if (!consoleUrl) return;
+    const begin = button("Log in with single sign-on", () => beginLogin(consoleUrl).catch(showError), "primary");
+    fill(singleSignOn, begin, muted("or"));
+    singleSignOn.hidden = false;
+    submit.classList.remove("primary");
+    if (!document.activeElement.value) begin.focus();
+  }
 
   async function logIn({ user, password, token }) {
     submit.disabled = true;
@@ -17,14 +29,17 @@ export function loginPage({ reason, cancel } = {}) {
       // Nothing that the previous user has seen stays in memory.
       location.reload();
     } catch (error) {
-      fill(errors, notice("bad", capitalized(error.message)));
+      showError(error);
       submit.disabled = false;
     }
   }
 
+  if (error) showError(error);
+  registeredAddress().then(offerSingleSignOn);
   return h("main.login",
     h("img", { src: "console/logo.svg", alt: "" }), h("h1", "Log in to Martlet"), muted(reason ?? location.host),
     !isSecureContext && notice("warn", "This connection is not encrypted. Open the console over HTTPS to log in."),
+    singleSignOn,
     form(logIn,
       field("Method", method),
       when(method, ["password"],

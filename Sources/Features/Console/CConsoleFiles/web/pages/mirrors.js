@@ -3,6 +3,7 @@ import { martlet } from "../commands.js";
 import { changeDialog } from "../dialogs.js";
 import { h, patch } from "../dom.js";
 import * as format from "../format.js";
+import { offer } from "../permissions.js";
 import { Poll } from "../poll.js";
 import { actions, column, localList, numeric, prose, serverList, sortable } from "../table.js";
 import { badge, button, detailHeader, empty, link, muted, notice, pageHeader, part, right, stateBadge, stats, tabs } from "../widgets.js";
@@ -106,10 +107,10 @@ function switchButton({ name, state }, kind) {
     ? ["resume", "The mirror continues where it has stopped."]
     : ["pause", "Nothing is copied until you resume. Records that the source deletes meanwhile will be missing."];
   const verb = format.capitalized(action);
-  return button(verb, () => changeDialog({
+  return offer(right("alter", "cluster"), button(verb, () => changeDialog({
     title: `${verb} ${name}`, verb, text,
     command: () => martlet(`mirror ${action}`, [name]),
     needs: () => right("alter", "cluster"),
     run: () => api.post(api.path`/mirrors/${name}/${action}`).then(() => `${verb}d ${name}.`),
-  }), kind);
+  }), kind));
 }

@@ -2,18 +2,20 @@ import * as api from "../api.js";
 import { chart } from "../charts.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
+import { offer } from "../permissions.js";
 import { Poll } from "../poll.js";
 import { address } from "../router.js";
 import { column, numeric, prose, table } from "../table.js";
 import { badge, facts, muted, notice, pageHeader, part, right, section, stateBadge, stats } from "../widgets.js";
-import { health } from "./topics.js";
+import { CREATE_TOPIC, health } from "./topics.js";
 
 const FINDINGS_INTERVAL = 60_000;
 const NEEDS = right("describe", "cluster");
 let lastFindings;
 
 const BROKERS = [
-  column("Broker", "id", id => h("a.name", { href: address("brokers", id) }, `Broker ${id}`)),
+  column("Broker", "id", id => offer(right("describe-configs", "cluster"),
+    h("a.name", { href: address("brokers", id) }, `Broker ${id}`), h("span", `Broker ${id}`))),
   column("State", "state", stateBadge),
   column("Address", "host", (host, { port, rack }) => [format.endpoint(host, port), rack && muted(` · ${rack}`)]),
   numeric("Leaders", "leads"),
@@ -100,8 +102,8 @@ function summary(cluster) {
       Out: format.byteRate(cluster.bytesOutPerSecond),
     }),
     cluster.topics === 0 && notice("info",
-      "Connect any Kafka client to ", h("code", api.session.bootstrap), ", or ",
-      h("a", { href: address("topics") }, "create your first topic"), "."),
+      "Connect any Kafka client to ", h("code", api.session.bootstrap),
+      offer(CREATE_TOPIC, h("span", ", or ", h("a", { href: address("topics") }, "create your first topic"))), "."),
   ];
 }
 

@@ -5,6 +5,7 @@ import { changeDialog } from "../dialogs.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
 import { checkbox, field, input, row } from "../forms.js";
+import { offer } from "../permissions.js";
 import { actions, column, numeric, prose, shortTable } from "../table.js";
 import { badge, button, link, muted, notice, right, section, stats } from "../widgets.js";
 
@@ -31,7 +32,7 @@ export function queue({ group, partitions, members }) {
     total("deleted") > 0 && notice("warn", `The log has deleted ${format.count(total("deleted"), "record")} that the group had not finished.`),
     problem && notice("warn", `${format.count(total("pendingDeadLetters"), "dead letter")} cannot be written: ${problem}`),
     total("rewound") > 0 && notice("warn", `A log has lost records, so the group went back by ${format.count(total("rewound"), "offset")}.`),
-    h("div", button("Redrive dead letters", () => redrive(group))),
+    offer(right("read", "group", `${group}.redrive`), h("div", button("Redrive dead letters", () => redrive(group)))),
     total("blockedKeyCount") > 0 && section("Blocked keys", blockedKeys(group, partitions, total("blockedKeyCount"))),
     locks.length > 0 && section("In flight", shortTable("locks", LOCKS, locks)),
   ];
@@ -54,7 +55,7 @@ function blockedKeys(group, partitions, count) {
     column("Which is", "reason", reason => badge(REASONS[reason], reason === "dead" && "warn")),
     prose("Key", "key", key => (key === null ? format.NONE : h("code", format.visible(key)))),
     numeric("Waiting", "waiting"),
-    actions(key => key.reason === "dead" && button("Skip", () => skip(group, key))),
+    actions(key => key.reason === "dead" && offer(right("read", "group", group), button("Skip", () => skip(group, key)))),
   ];
   return [shortTable("blocked keys", columns, shown), count > shown.length && muted(`and ${format.number(count - shown.length)} more`)];
 }

@@ -1,6 +1,7 @@
 import * as api from "../api.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
+import { offer } from "../permissions.js";
 import { actions, column, prose, serverList, sortable } from "../table.js";
 import { badge, button, detailHeader, muted, right } from "../widgets.js";
 import { changeSetting } from "./topic-changes.js";
@@ -18,7 +19,8 @@ const COLUMNS = [
 ];
 
 export function topicSettings(signal, topic) {
-  const change = setting => setting.readOnly ? muted("Read-only") : button("Change", () => changeSetting(topic, setting), "small");
+  const change = setting => setting.readOnly ? muted("Read-only")
+    : offer(right("alter-configs", "topic", topic), button("Change", () => changeSetting(topic, setting), "small"));
   return serverList(signal, {
     route: api.path`/topics/${topic}/settings`, label: "settings", columns: [...COLUMNS, actions(change)],
     needs: right("describe-configs", "topic", topic),

@@ -1,5 +1,6 @@
 import * as api from "../api.js";
 import * as format from "../format.js";
+import { either, offer } from "../permissions.js";
 import { Poll } from "../poll.js";
 import { recordsPanel } from "../records/panel.js";
 import { writeRecord } from "../records/write.js";
@@ -8,7 +9,7 @@ import { address } from "../router.js";
 import { column, localList, numeric, sortable } from "../table.js";
 import { badge, button, detailHeader, part, right, stats, tabs } from "../widgets.js";
 import { clientList } from "./clients.js";
-import { groupList } from "./groups.js";
+import { LIST_GROUPS, groupList } from "./groups.js";
 import { topicSettings } from "./settings.js";
 import { addPartitions, deleteTopic, trimTopic } from "./topic-changes.js";
 import { health } from "./topics.js";
@@ -22,15 +23,16 @@ export function topicPage(signal, topic) {
   const poll = new Poll(signal, request => api.get(api.path`/topics/${topic}`, {}, request));
   return [
     detailHeader("topics", topic,
-      button("Trim", () => trimTopic(topic)), button("Delete", () => deleteTopic(topic)),
-      button("Write record", () => writeRecord(signal, topic), "primary")),
+      offer(right("delete", "topic", topic), button("Trim", () => trimTopic(topic))),
+      offer(either(right("delete", "topic", topic), right("delete", "cluster")), button("Delete", () => deleteTopic(topic))),
+      offer(right("write", "topic", topic), button("Write record", () => writeRecord(signal, topic), "primary"))),
     part(signal, poll, summary, right("describe", "topic", topic)),
     tabs(signal, {
-      Records: tab => recordsPanel(tab, topic),
+      Records: offer(right("read", "topic", topic), tab => recordsPanel(tab, topic)),
       Partitions: tab => partitionList(tab, poll, topic),
-      Groups: tab => groupList(tab, topic),
+      Groups: offer(LIST_GROUPS, tab => groupList(tab, topic)),
       Clients: tab => clientList(tab, topic),
-      Settings: tab => topicSettings(tab, topic),
+      Settings: offer(right("describe-configs", "topic", topic), tab => topicSettings(tab, topic)),
     }),
   ];
 }
@@ -62,12 +64,14 @@ function sizes(size, { localStartOffset, remoteSize }) {
 }
 
 function partitionList(signal, poll, topic) {
-  const recordsLink = partition => h("a.name", { href: address("topics", topic, { partition }) }, partition);
+  const recordsLink = partition => offer(right("read", "topic", topic),
+    h("a.name", { href: address("topics", topic, { partition }) }, partition), h("span", partition));
   return localList(signal, poll, {
     label: "partitions",
     items: data => data.partitions.map(partition => ({ ...partition, state: stateOf(partition) })),
     text: ({ partition, state }) => `${partition} ${state}`,
-    tools: button("Add partitions", () => addPartitions(topic, poll.data?.partitions.length ?? 0)),
+    tools: offer(right("alter", "topic", topic),
+      button("Add partitions", () => addPartitions(topic, poll.data?.partitions.length ?? 0))),
     columns: [
       sortable(column("Partition", "partition", recordsLink)),
       sortable(column("State", "state", (state, partition) => [badge(state, TONES[state]), offlineReason(partition)])),

@@ -1,8 +1,11 @@
 import * as format from "../format.js";
 import { martlet } from "../commands.js";
+import { either, offer } from "../permissions.js";
 import { numeric, prose, serverList, sortable } from "../table.js";
-import { badge, button, empty, link, pageHeader } from "../widgets.js";
+import { badge, button, empty, link, pageHeader, right } from "../widgets.js";
 import { createTopic } from "./topic-changes.js";
+
+export const CREATE_TOPIC = either(right("create", "topic"), right("create", "cluster"));
 
 const COLUMNS = [
   sortable(prose("Topic", "topic", (name, topic) =>
@@ -18,10 +21,12 @@ const COLUMNS = [
 
 export function topicsPage(signal) {
   return [
-    pageHeader("Topics", button("Create topic", createTopic, "primary")),
+    pageHeader("Topics", offer(CREATE_TOPIC, button("Create topic", createTopic, "primary"))),
     serverList(signal, {
       route: "/topics", label: "topics", columns: COLUMNS, toggle: { name: "internal", label: "Show internal topics" },
-      whenEmpty: () => empty("No topics", "Create one with the button above, or in a terminal.", martlet("topic create", ["orders"])),
+      whenEmpty: () => offer(CREATE_TOPIC,
+        empty("No topics", "Create one with the button above, or in a terminal.", martlet("topic create", ["orders"])),
+        empty("No topics", "The topics that you may describe appear here.")),
     }),
   ];
 }

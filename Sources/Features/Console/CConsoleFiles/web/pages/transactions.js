@@ -3,6 +3,7 @@ import { martlet } from "../commands.js";
 import { changeDialog } from "../dialogs.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
+import { offer } from "../permissions.js";
 import { actions, column, numeric, prose, serverList, sortable } from "../table.js";
 import { button, empty, pageHeader, right, stateBadge } from "../widgets.js";
 
@@ -14,7 +15,8 @@ const COLUMNS = [
   prose("Partitions", "partitions", format.topicPartitions),
   sortable(numeric("Open for", "openMs", format.duration)),
   numeric("Timeout", "timeoutMs", format.duration),
-  actions(({ transactionalId, openMs }) => openMs != null && button("Abort", () => abort(transactionalId), "small")),
+  actions(({ transactionalId, openMs }) => openMs != null
+    && offer(right("write", "transactional-id", transactionalId), button("Abort", () => abort(transactionalId), "small"))),
 ];
 
 export function transactionsPage(signal) {

@@ -1,5 +1,6 @@
 import { h, patch } from "../dom.js";
 import * as format from "../format.js";
+import { offer } from "../permissions.js";
 import { addressWith, inPlace } from "../router.js";
 import { tableFrame } from "../table.js";
 import { button, muted, right } from "../widgets.js";
@@ -94,12 +95,12 @@ export class RecordList {
     this.#table.hidden = this.#actions.hidden = !this.#rows.firstChild;
     this.#selectAll.checked = !this.#rows.querySelector("input:not(:checked)");
     this.#selectAll.indeterminate = positions.length > 0 && !this.#selectAll.checked;
-    const replayAll = !this.isLive && button("Replay all", () => replay(topic, query), "small");
+    const replayAll = !this.isLive && offer(right("write", "topic"), button("Replay all", () => replay(topic, query), "small"));
     patch(this.#actions, positions.length === 0 ? replayAll : [
       muted(`${format.number(positions.length)} selected${positions.length === MAXIMUM_SELECTED ? ", the limit" : ""}`),
       button("Clear", () => this.#clearSelection(), "small quiet"),
       button("Download", () => download(signal, topic, positions), "small"),
-      button("Replay", () => replay(topic, { positions, isolation: query.isolation }), "small"),
+      offer(right("write", "topic"), button("Replay", () => replay(topic, { positions, isolation: query.isolation }), "small")),
     ]);
   }
 }
