@@ -148,6 +148,7 @@ def test_a_reader_is_offered_no_change(console, site):
     check_offers(console, ["Records", "Partitions", "Clients"])
     console.open("access")
     check_offers(console, ["Check"])
+    expect(console.main.get_by_label("Principal")).to_be_hidden()
     console.inspect("Why is this refused?")
     console.page.keyboard.press("Control+k")
     expect(console.dialog.locator(".results a span:first-child")).to_have_text(sections.all_inner_texts())

@@ -96,4 +96,4 @@ function account() {
 }
 
 followTheme();
-continueLogin().then(isLeaving => isLeaving || start(), error => showLogin({ error }));
+continueLogin().then(isLeaving => isLeaving || start(), providerError => showLogin({ providerError }));

@@ -14,7 +14,7 @@ export async function registeredAddress() {
 
 /** Leaves for the provider. A login has to begin where it ends, since its cookie and its view are kept there. */
 export async function beginLogin(consoleUrl) {
-  if (new URL(consoleUrl).origin === location.origin) await visitProvider();
+  if (new URL(consoleUrl).origin === location.origin) location.assign(await prepareLogin());
   else location.assign(consoleUrl + BEGIN_QUERY + location.hash);
 }
 
@@ -22,7 +22,7 @@ export async function beginLogin(consoleUrl) {
 export async function continueLogin() {
   if (location.search === BEGIN_QUERY) {
     replaceAddress(location.hash);
-    await visitProvider();
+    location.replace(await prepareLogin());
     return true;
   }
   const response = new URLSearchParams(location.search);
@@ -30,10 +30,11 @@ export async function continueLogin() {
   return false;
 }
 
-async function visitProvider() {
+/** Resolves to the provider's page for a new login. */
+async function prepareLogin() {
   const { authorizationUrl } = await api.post("/session/sso");
   sessionStorage.setItem(VIEW_KEY, location.hash);
-  location.assign(authorizationUrl);
+  return authorizationUrl;
 }
 
 async function finishLogin(response) {

@@ -59,6 +59,7 @@ function accessCheck(signal) {
   const result = h("div.stack", { "aria-live": "polite" });
   const show = slot(result, signal);
   const text = (label, name, placeholder) => field(label, input(name, { value: param(name), placeholder }));
+  const aboutOthers = content => offer([NEEDS, right("describe-configs", "cluster")], content);
 
   function check(values) {
     remember(values);
@@ -73,10 +74,11 @@ function accessCheck(signal) {
   else show(() => empty("Why is this refused?", "Describe what somebody tries to do, and see which rule decides."));
   return [
     form(check, row(
-      text("Principal", "principal", api.session.principal),
+      aboutOthers(text("Principal", "principal", api.session.principal)),
       field("Operation", select("operation", OPERATIONS, param("operation"))),
       field("Resource", select("type", RESOURCE_TYPES, param("type"))),
-      text("Name", "name"), text("Host", "host", "Optional"), text("Member of", "memberOf", "Optional"), submitButton("Check"))),
+      text("Name", "name"), aboutOthers(text("Host", "host", "Optional")),
+      aboutOthers(text("Member of", "memberOf", "Optional")), submitButton("Check"))),
     result,
   ];
 }

@@ -5,16 +5,21 @@ import { field, form, input, select, submitButton, textarea, when } from "../for
 import { beginLogin, registeredAddress } from "../sso.js";
 import { button, muted, notice } from "../widgets.js";
 
-export function loginPage({ reason, cancel, error } = {}) {
+export function loginPage({ reason, cancel, providerError } = {}) {
   const method = select(null, { password: "User and password", token: "OIDC token" });
   const errors = h("div.stack", { role: "alert" });
   const submit = submitButton("Log in");
   const singleSignOn = h("div.single-sign-on", { hidden: true });
-  const showError = ({ message }) => fill(errors, notice("bad", capitalized(message)));
+  const providerErrors = h("div.single-sign-on", { hidden: true });
+
+  function showProviderError({ message }) {
+    fill(providerErrors, h("div.notice.bad", { role: "alert" }, capitalized(message)));
+    providerErrors.hidden = false;
+  }
 
   function offerSingleSignOn(consoleUrl) {
     if (!consoleUrl) return;
-    const begin = button("Log in with single sign-on", () => beginLogin(consoleUrl).catch(showError), "primary");
+    const begin = button("Log in with single sign-on", () => beginLogin(consoleUrl).catch(showProviderError), "primary");
     fill(singleSignOn, begin, muted("or"));
     singleSignOn.hidden = false;
     submit.classList.remove("primary");
@@ -29,17 +34,17 @@ export function loginPage({ reason, cancel, error } = {}) {
       // Nothing that the previous user has seen stays in memory.
       location.reload();
     } catch (error) {
-      showError(error);
+      fill(errors, notice("bad", capitalized(error.message)));
       submit.disabled = false;
     }
   }
 
-  if (error) showError(error);
+  if (providerError) showProviderError(providerError);
   registeredAddress().then(offerSingleSignOn);
   return h("main.login",
     h("img", { src: "console/logo.svg", alt: "" }), h("h1", "Log in to Martlet"), muted(reason ?? location.host),
     !isSecureContext && notice("warn", "This connection is not encrypted. Open the console over HTTPS to log in."),
-    singleSignOn,
+    providerErrors, singleSignOn,
     form(logIn,
       field("Method", method),
       when(method, ["password"],
