@@ -324,6 +324,8 @@ let serverTargets: [Target] = [
 
 /// What the broker offers besides Produce and Fetch.
 let featuresTargets: [Target] = [
+    library("Features/Console/OpenIDConnect", ["Cryptography", "TextFormats"]),
+    tests("Features/Console/OpenIDConnect", ["TextFormats"]),
     cLibrary("Features/Console/CConsoleFiles", exclude: ["openapi.json", "web"]),
     library(
         "Features/Console/ConsoleService",
@@ -331,6 +333,7 @@ let featuresTargets: [Target] = [
             "AdminCore", "Authorization", "BrokerCore", "Bytes", "CConsoleFiles", "Controller", "Cryptography",
             "FilterLanguage", "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
             "MartletCollections",
+            "HTTPClient", "MartletLogging", "OpenIDConnect",
             "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Records", "RegistryProtocol",
             "RegistryService", "Runtime", "SASL", "SchemaClient", "SchemaCore", "SchemaRegistry", "ServerAdmin",
             "TextFormats", "TopicRecords",
@@ -675,7 +678,7 @@ let package = Package(
 let fuzzed: [String] = [
     "Bytes", "CertificatePrincipals", "MartletConfiguration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files",
     "FilterLanguage", "HTTPClient",
-    "KafkaProtocol", "LagHistory",
+    "KafkaProtocol", "LagHistory", "OpenIDConnect",
     "LogStorage", "MessageCodecs", "Metadata", "ObjectStorage", "Records", "RemoteStorage", "SASL", "SimulatedDisk",
     "OTLPMetrics",
     "TLS", "TextFormats",

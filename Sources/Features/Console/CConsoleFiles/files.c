@@ -66,11 +66,17 @@ static const unsigned char overview_css[] = {
 static const unsigned char parse_js[] = {
 #embed "web/parse.js"
 };
+static const unsigned char permissions_js[] = {
+#embed "web/permissions.js"
+};
 static const unsigned char poll_js[] = {
 #embed "web/poll.js"
 };
 static const unsigned char router_js[] = {
 #embed "web/router.js"
+};
+static const unsigned char sso_js[] = {
+#embed "web/sso.js"
 };
 static const unsigned char table_js[] = {
 #embed "web/table.js"
@@ -231,8 +237,10 @@ static const martlet_console_file files[] = {
     FILE_AT("/console/main.js", main_js),
     FILE_AT("/console/overview.css", overview_css),
     FILE_AT("/console/parse.js", parse_js),
+    FILE_AT("/console/permissions.js", permissions_js),
     FILE_AT("/console/poll.js", poll_js),
     FILE_AT("/console/router.js", router_js),
+    FILE_AT("/console/sso.js", sso_js),
     FILE_AT("/console/table.js", table_js),
     FILE_AT("/console/theme.js", theme_js),
     FILE_AT("/console/trend.js", trend_js),

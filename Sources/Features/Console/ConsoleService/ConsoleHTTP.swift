@@ -58,6 +58,16 @@ package final class ConsoleHTTP: Sendable {
                 responder.respond(Problem(error).response)
             }
         }
+        for step in SingleSignOnRequest.Step.allCases {
+            routes.add(step.method, "/api/v1" + step.path, maximumBodyBytes: SingleSignOnRequest.maximumBodyBytes) {
+                [self] request, responder in
+                do {
+                    try post(request, as: step, responder: responder)
+                } catch {
+                    responder.respond(Problem(error).response)
+                }
+            }
+        }
         for pattern in ["/", "/console/{file...}", "/api/v1/openapi.json"] {
             routes.add(.get, pattern, maximumBodyBytes: 0) { [self] request, responder in
                 do {
@@ -79,6 +89,13 @@ package final class ConsoleHTTP: Sendable {
     private func sendToShard(_ message: @escaping @Sendable (ConsoleAPIService) -> Void) throws {
         guard let send = manager.current else { throw Problem(.serviceUnavailable, detail: "the broker is starting") }
         send(message)
+    }
+
+    private func post(_ http: HTTPRequest, as step: SingleSignOnRequest.Step, responder: HTTPResponder) throws {
+        try policy.checkAddresses(http)
+        try policy.checkOrigin(http)
+        let request = try SingleSignOnRequest(http, step: step)
+        try sendToShard { $0.receive(request, responder: responder) }
     }
 
     /// Returns a file that is compiled into the program. No path reaches the file system.

@@ -4,6 +4,7 @@ import { changeDialog } from "../dialogs.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
 import { field, select } from "../forms.js";
+import { offer } from "../permissions.js";
 import { Poll } from "../poll.js";
 import { numeric, prose, table } from "../table.js";
 import { button, detailHeader, empty, muted, notice, part, right, section, topicLinks } from "../widgets.js";
@@ -30,7 +31,7 @@ const WITHOUT_REPORT = {
 export function clientPage(signal, id) {
   const poll = new Poll(signal, request => api.get(api.path`/clients/${id}`, {}, request), REFRESH_INTERVAL);
   return [
-    detailHeader("clients", id, button("Watch this client", () => watch(id), "primary")),
+    detailHeader("clients", id, offer(WATCH_PERMISSION, button("Watch this client", () => watch(id), "primary"))),
     part(signal, poll, report => reportView(id, report), right("describe", "cluster")),
   ];
 }
@@ -58,7 +59,7 @@ function summary({ software, writes, reads }) {
 function watchStatus(id, { watchRemainingMs }) {
   return h("div.toolbar",
     h("span", `Watched for another ${format.duration(watchRemainingMs)}.`),
-    button("Stop watching", () => unwatch(id), "small"));
+    offer(WATCH_PERMISSION, button("Stop watching", () => unwatch(id), "small")));
 }
 
 function brokerFigures({ brokerFigures: figures }) {

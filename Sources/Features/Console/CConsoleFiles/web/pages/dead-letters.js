@@ -4,13 +4,14 @@ import { changeDialog } from "../dialogs.js";
 import { h, patch } from "../dom.js";
 import * as format from "../format.js";
 import { checkbox } from "../forms.js";
+import { offer } from "../permissions.js";
 import { ONCE, Poll } from "../poll.js";
 import { address, addressWith, param } from "../router.js";
 import { actions, column, numeric, prose, table } from "../table.js";
 import {
   badge, button, detailHeader, empty, failure, link, loading, muted, notice, right, section,
 } from "../widgets.js";
-import { inPlaceField, recordLink, recordName, redriveChange } from "./queue.js";
+import { inPlaceField, recordLink, recordName, redriveChange, redrivePermission } from "./queue.js";
 
 const MAXIMUM_REASONS = 1000;
 const FEW_LETTERS = 100;
@@ -98,7 +99,8 @@ function content(group, found, selection) {
 function reasonTable(group, { reasons, ungrouped }) {
   const sorted = [...reasons.values()].sort((left, right) => notRetried(right) - notRetried(left));
   function retryButton(entry) {
-    return notRetried(entry) > 0 && button("Retry these", () => retryReason(group, entry.reason), "small");
+    if (notRetried(entry) === 0) return null;
+    return offer(redrivePermission(group), button("Retry these", () => retryReason(group, entry.reason), "small"));
   }
   const columns = [
     prose("Reason", "reason", (reason, { lastTimestamp }) => [
@@ -125,7 +127,7 @@ function letterList(group, { letters, limit }, { ticked, draw }) {
   retryButton.disabled = chosen.length === 0;
   const toggleRetried = ({ target }) => location.assign(addressWith({ hideRetried: target.checked || null }));
   const toolbar = h("div.toolbar",
-    retryButton,
+    offer(redrivePermission(group), retryButton),
     checkbox("Hide retried", { checked: param("hideRetried") === "true", onchange: toggleRetried }),
     param("reason") && muted(`Only “${param("reason")}”`),
     param("reason") && h("a", { href: addressWith({ reason: null }) }, "Show all reasons"));

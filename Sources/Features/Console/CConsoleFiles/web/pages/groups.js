@@ -1,13 +1,16 @@
 import { martlet } from "../commands.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
+import { either } from "../permissions.js";
 import { address } from "../router.js";
 import { column, numeric, prose, serverList, sortable } from "../table.js";
 import { lagFigure, lagTrend, recordLag } from "../trend.js";
-import { button, empty, link, muted, pageHeader, stateBadge, topicLinks } from "../widgets.js";
-import { createQueue } from "./queue-changes.js";
+import { empty, link, muted, pageHeader, right, stateBadge, topicLinks } from "../widgets.js";
+import { createQueueButton } from "./queue-changes.js";
 
-export const groupsPage = signal => [pageHeader("Groups", button("Create queue", createQueue)), groupList(signal)];
+export const LIST_GROUPS = either(right("describe", "group"), right("describe", "cluster"));
+
+export const groupsPage = signal => [pageHeader("Groups", createQueueButton()), groupList(signal)];
 
 function hasCompleteLag({ lag, uncommitted, topics }) {
   return topics.length > 0 ? lag != null && uncommitted != null : uncommitted > 0;

@@ -3,12 +3,29 @@ import { h, fill } from "../dom.js";
 import { capitalized } from "../format.js";
 import { field, form, input, select, submitButton, textarea, when } from "../forms.js";
 import { clusterName } from "../label.js";
+import { beginLogin, registeredAddress } from "../sso.js";
 import { button, muted, notice } from "../widgets.js";
 
-export function loginPage({ reason, cancel } = {}) {
+export function loginPage({ reason, cancel, providerError } = {}) {
   const method = select(null, { password: "User and password", token: "OIDC token" });
   const errors = h("div.stack", { role: "alert" });
   const submit = submitButton("Log in");
+  const singleSignOn = h("div.single-sign-on", { hidden: true });
+  const providerErrors = h("div.single-sign-on", { hidden: true });
+
+  function showProviderError({ message }) {
+    fill(providerErrors, h("div.notice.bad", { role: "alert" }, capitalized(message)));
+    providerErrors.hidden = false;
+  }
+
+  function offerSingleSignOn(consoleUrl) {
+    if (!consoleUrl) return;
+    const begin = button("Log in with single sign-on", () => beginLogin(consoleUrl).catch(showProviderError), "primary");
+    fill(singleSignOn, begin, muted("or"));
+    singleSignOn.hidden = false;
+    submit.classList.remove("primary");
+    if (!document.activeElement.value) begin.focus();
+  }
 
   async function logIn({ user, password, token }) {
     submit.disabled = true;
@@ -23,9 +40,12 @@ export function loginPage({ reason, cancel } = {}) {
     }
   }
 
+  if (providerError) showProviderError(providerError);
+  registeredAddress().then(offerSingleSignOn);
   return h("main.login",
     h("img", { src: "console/logo.svg", alt: "" }), h("h1", "Log in to Martlet"), clusterName(), muted(reason ?? location.host),
     !isSecureContext && notice("warn", "This connection is not encrypted. Open the console over HTTPS to log in."),
+    providerErrors, singleSignOn,
     form(logIn,
       field("Method", method),
       when(method, ["password"],

@@ -3,11 +3,17 @@ import { martlet } from "../commands.js";
 import { changeDialog } from "../dialogs.js";
 import { field, input, row, textarea } from "../forms.js";
 import * as parse from "../parse.js";
+import { offer } from "../permissions.js";
 import { address } from "../router.js";
-import { right } from "../widgets.js";
+import { button, right } from "../widgets.js";
+import { CREATE_TOPIC } from "./topic-changes.js";
 
-/** Opens the dialog that does what `martlet queue create` does. */
-export function createQueue() {
+/** The button for the dialog that does what `martlet queue create` does. */
+export function createQueueButton() {
+  return offer([CREATE_TOPIC, right("alter-configs", "group")], button("Create queue", createQueue));
+}
+
+function createQueue() {
   const optionalCount = { type: "number", min: 1, placeholder: "The broker's default" };
   changeDialog({
     title: "Create queue",

@@ -5,6 +5,7 @@ import { changeDialog } from "../dialogs.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
 import { checkbox, field, input, row } from "../forms.js";
+import { offer } from "../permissions.js";
 import { address } from "../router.js";
 import { actions, column, numeric, prose, shortTable } from "../table.js";
 import { badge, button, muted, notice, right, section, stats } from "../widgets.js";
@@ -44,9 +45,10 @@ export function queue({ group, partitions, members }) {
     problem && notice("warn", `${format.count(total("pendingDeadLetters"), "dead letter")} cannot be written: ${problem}`),
     total("rewound") > 0 && notice("warn", `A log has lost records, so the group went back by ${format.count(total("rewound"), "offset")}.`),
     h("div.toolbar",
-      h("a.button", { href: address("groups", group, { tab: "dead-letters" }), class: total("dead") > 0 && "primary" },
-        "Show dead letters"),
-      button("Redrive dead letters", () => changeDialog(redriveChange(group)))),
+      offer(right("describe-configs", "group", group),
+        h("a.button", { href: address("groups", group, { tab: "dead-letters" }), class: total("dead") > 0 && "primary" },
+          "Show dead letters")),
+      offer(redrivePermission(group), button("Redrive dead letters", () => changeDialog(redriveChange(group))))),
     total("blockedKeyCount") > 0 && section("Blocked keys", blockedKeys(group, partitions, total("blockedKeyCount"))),
     total("inFlight") > 0 && section("In flight", jobsInFlight(partitions, members, total("inFlight"))),
   ];
@@ -92,7 +94,7 @@ function blockedKeys(group, partitions, count) {
     column("Which is", "reason", reason => badge(REASONS[reason], reason === "dead" && "warn")),
     prose("Key", "key", key => (key === null ? format.NONE : h("code", format.visible(key)))),
     numeric("Waiting", "waiting"),
-    actions(key => key.reason === "dead" && button("Skip", () => skip(group, key))),
+    actions(key => key.reason === "dead" && offer(right("read", "group", group), button("Skip", () => skip(group, key)))),
   ];
   return [shortTable("blocked keys", columns, shown), count > shown.length && muted(`and ${format.number(count - shown.length)} more`)];
 }
@@ -110,6 +112,9 @@ function skip(group, { record, topic, partition, offset }) {
   });
 }
 
+/** The permission that a redrive needs to store its progress. */
+export const redrivePermission = group => right("read", "group", `${group}.redrive`);
+
 /** The checkbox for a redrive's parameter `inPlace`. */
 export function inPlaceField() {
   return checkbox("In place: write nothing, and deliver the originals to this group alone", { name: "inPlace" });
@@ -124,15 +129,17 @@ export function redriveChange(group) {
     fields: [
       row(field("Key", input("key", { placeholder: "Any" })), field("Text", input("text", { placeholder: "Any" }))),
       row(field("Died since", input("time", { placeholder: "Any time, or like 15m" })), field("Record", input("record", { placeholder: "Any, or like jobs-0@17" }))),
+      field("Filter", input("filter", { placeholder: "Any, or like total > 500" })),
       inPlaceField(),
     ],
-    read: ({ key, text, time, record, inPlace }) => ({
+    read: ({ key, text, time, record, filter, inPlace }) => ({
+      filter: filter || undefined,
       key: key || undefined, text: text || undefined, time: time || undefined, records: record ? [record] : undefined, inPlace: Boolean(inPlace),
     }),
-    command: ({ key, text, time, records, letters, reason, inPlace }) => commands.martlet("group redrive", [group], {
-      key, grep: text, from: time, record: records, letter: letters, reason, "in-place": inPlace, execute: true,
+    command: ({ key, text, time, records, letters, reason, filter, inPlace }) => commands.martlet("group redrive", [group], {
+      key, grep: text, from: time, record: records, letter: letters, reason, filter, "in-place": inPlace, execute: true,
     }),
-    needs: () => right("read", "group", `${group}.redrive`),
+    needs: () => redrivePermission(group),
     async preview(request, { signal, show }) {
       const plan = await steps(cursor => api.post(route, { ...request, cursor, dryRun: true }, signal), signal, show);
       show(

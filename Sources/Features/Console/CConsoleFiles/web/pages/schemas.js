@@ -4,6 +4,7 @@ import { h, patch, slot } from "../dom.js";
 import * as format from "../format.js";
 import { field, select } from "../forms.js";
 import * as parse from "../parse.js";
+import { offer } from "../permissions.js";
 import { ONCE, Poll } from "../poll.js";
 import { param, remember } from "../router.js";
 import { configureCompatibility, levelName } from "../schemas/compatibility.js";
@@ -22,8 +23,8 @@ const COLUMNS = [
 export function schemasPage(signal) {
   return [
     pageHeader("Schemas",
-      button("Default compatibility", () => configureCompatibility(signal)),
-      button("Register schema", registerSubject, "primary")),
+      offer(right("alter-configs", "cluster"), button("Default compatibility", () => configureCompatibility(signal))),
+      offer(right("write", "subject"), button("Register schema", registerSubject, "primary"))),
     serverList(signal, {
       route: "/schemas", label: "subjects", columns: COLUMNS,
       whenEmpty: () => empty("No schemas", "Register an Avro, Protobuf or JSON schema, and its records are shown decoded.",
@@ -53,8 +54,9 @@ export function schemaPage(signal, subject) {
     });
   }, signal);
   const header = detailHeader("schemas", subject,
-    button("Compatibility", () => configureCompatibility(signal, subject)),
-    button("New version", () => registerVersion(signal, subject), "primary"));
+    offer(right("alter-configs", "subject", subject),
+      button("Compatibility", () => configureCompatibility(signal, subject))),
+    offer(right("write", "subject", subject), button("New version", () => registerVersion(signal, subject), "primary")));
   return [header, part(signal, poll, summary, needs), choices, body];
 }
 

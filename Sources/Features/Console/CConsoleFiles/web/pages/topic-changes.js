@@ -4,10 +4,12 @@ import { changeDialog } from "../dialogs.js";
 import * as format from "../format.js";
 import { field, input, row, select, textarea, when } from "../forms.js";
 import * as parse from "../parse.js";
+import { either } from "../permissions.js";
 import { address } from "../router.js";
 import { column, numeric, shortTable } from "../table.js";
 import { notice, right } from "../widgets.js";
 
+export const CREATE_TOPIC = either(right("create", "topic"), right("create", "cluster"));
 const TRIMS = [column("Partition", "partition"), numeric("Start offset", "from"), numeric("New start offset", "to")];
 
 export function createTopic() {

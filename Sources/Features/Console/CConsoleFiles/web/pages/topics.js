@@ -1,11 +1,12 @@
 import * as format from "../format.js";
 import { martlet } from "../commands.js";
 import { h } from "../dom.js";
+import { offer } from "../permissions.js";
 import { address } from "../router.js";
 import { column, numeric, prose, serverList, sortable } from "../table.js";
 import { badge, button, empty, link, muted, pageHeader } from "../widgets.js";
-import { createQueue } from "./queue-changes.js";
-import { createTopic } from "./topic-changes.js";
+import { createQueueButton } from "./queue-changes.js";
+import { CREATE_TOPIC, createTopic } from "./topic-changes.js";
 
 const SCHEMA_TYPES = { AVRO: "Avro", PROTOBUF: "Protobuf", JSON: "JSON" };
 
@@ -25,11 +26,13 @@ const COLUMNS = [
 
 export function topicsPage(signal) {
   return [
-    pageHeader("Topics", button("Create queue", createQueue), button("Create topic", createTopic, "primary")),
+    pageHeader("Topics", createQueueButton(), offer(CREATE_TOPIC, button("Create topic", createTopic, "primary"))),
     serverList(signal, {
       route: "/topics", query: { details: true }, label: "topics", columns: COLUMNS,
       toggle: { name: "internal", label: "Show internal topics" },
-      whenEmpty: () => empty("No topics", "Create one with the button above, or in a terminal.", martlet("topic create", ["orders"])),
+      whenEmpty: () => offer(CREATE_TOPIC,
+        empty("No topics", "Create one with the button above, or in a terminal.", martlet("topic create", ["orders"])),
+        empty("No topics", "The topics that you may describe appear here.")),
     }),
   ];
 }

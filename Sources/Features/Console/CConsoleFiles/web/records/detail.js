@@ -3,6 +3,7 @@ import { martlet } from "../commands.js";
 import { openDialog } from "../dialogs.js";
 import { h, patch, slot } from "../dom.js";
 import * as format from "../format.js";
+import { offer } from "../permissions.js";
 import { param, remember } from "../router.js";
 import { badge, button, copyButton, empty, facts, failure, iconButton, loading, muted, right, section, stats } from "../widgets.js";
 import { editRecord } from "./edit.js";
@@ -118,7 +119,8 @@ class RecordPanel {
       this.#partView(record, "key", readRaw),
       this.#partView(record, "value", readRaw),
       section("Headers", headers.length > 0 ? h("div.code", inSteps(headers, 100, headerList)) : muted("None")),
-      h("footer.actions", button("Edit and send again", () => this.#edit(record, readRaw))),
+      offer(right("write", "topic", record.topic),
+        h("footer.actions", button("Edit and send again", () => this.#edit(record, readRaw)))),
     ];
   }
 

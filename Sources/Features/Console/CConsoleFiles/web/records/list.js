@@ -1,5 +1,6 @@
 import { h, fill, patch } from "../dom.js";
 import * as format from "../format.js";
+import { offer } from "../permissions.js";
 import { addressWith, inPlace } from "../router.js";
 import { tableFrame } from "../table.js";
 import { button, failure, muted, right } from "../widgets.js";
@@ -164,7 +165,7 @@ export class RecordList {
   #listActions() {
     return [
       button("Columns", () => chooseColumns(this.#view), "small"),
-      !this.isLive && button("Replay all", () => replay(this.topic, this.query), "small"),
+      !this.isLive && offer(right("write", "topic"), button("Replay all", () => replay(this.topic, this.query), "small")),
     ];
   }
 
@@ -175,7 +176,8 @@ export class RecordList {
       muted(`${format.number(positions.length)} selected${positions.length === MAXIMUM_SELECTED ? ", the limit" : ""}`),
       button("Clear", () => this.#clearSelection(), "small quiet"),
       button("Download", () => download(this.signal, this.topic, positions), "small"),
-      button("Replay", () => replay(this.topic, { positions, isolation, keyFormat, valueFormat }), "small"),
+      offer(right("write", "topic"),
+        button("Replay", () => replay(this.topic, { positions, isolation, keyFormat, valueFormat }), "small")),
     ];
   }
 }
