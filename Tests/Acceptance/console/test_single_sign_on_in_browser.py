@@ -141,6 +141,7 @@ def test_a_reader_is_offered_no_change(console, site):
     expect(sections).to_have_text(["Overview", "Topics", "Schemas", "Clients", "Access"])
     check_offers(console)
     console.open("topics", "orders")
+    expect(console.records).to_have_count(1)
     console.main.get_by_label("Select all shown").check()
     check_offers(console, ["Records", "Partitions", "Clients"], ["Clear", "Download"])
     console.inspect("first order")
