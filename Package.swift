@@ -24,26 +24,23 @@ let variant = Context.environment["MARTLET_BUILD"]
 let optimizedInDevelopment: Set = [
     "Authorization", "AvroSchemas", "Benchmarking", "BrokerCore", "BugInjection", "Bytes", "ConsoleService",
     "Coordination", "DiskScheduler", "Files", "FilterLanguage", "GroupCoordinator", "GroupService", "JSONSchemas",
-    "KafkaClientCore",
-    "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections", "MartletMetrics",
-    "Metadata", "Networking", "Partitions", "Quotas", "RecordStreams", "Records", "RegistryProtocol", "Replication",
-    "Runtime",
-    "SchemaCore", "ShareDelivery", "ShareService", "SimulatedDisk", "TLS", "TextFormats", "TopicRecords",
-    "WriteAheadLog",
+    "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
+    "MartletMetrics", "Metadata", "Networking", "Partitions", "Quotas", "RecordStreams", "Records", "RegistryProtocol",
+    "Replication", "Runtime", "SchemaCore", "ShareDelivery", "ShareService", "SimulatedDisk", "TLS", "TextFormats",
+    "TopicRecords", "WriteAheadLog",
 ]
 /// Targets that do nothing for each record or request. Even a release compiles them without optimization.
 let unoptimized: Set = [
-    "ArgumentParsing", "Broker", "CommandSession", "Diagnostics", "EtcdGateway",
-    "HTTPClient", "MartletCommands", "MartletConfiguration", "MirrorService", "ObjectStorage",
-    "ObjectStoreGateway", "OfflineTools", "RemoteService", "SASL", "SchemaClient", "ServerEnvironment",
+    "ArgumentParsing", "Broker", "CommandSession", "Diagnostics", "EtcdGateway", "HTTPClient", "MartletCommands",
+    "MartletConfiguration", "MirrorService", "ObjectStorage", "ObjectStoreGateway", "OfflineTools", "OpenIDConnect",
+    "RemoteService", "SASL", "SchemaClient", "ServerEnvironment",
 ]
 /// Targets that are not on the path of a plain produce or fetch. A release optimizes them for size, which saves memory.
 let optimizedForSize: Set = [
-    "AdminCore", "AvroSchemas", "BalancerService", "Balancing", "ConsoleService", "ControlPlane", "Controller",
-    "EmbeddedStore", "EtcdStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages", "Metadata",
-    "MirrorTools", "Mirroring", "ProtobufSchemas", "RegistryProtocol", "RegistryService", "RemoteStorage",
-    "SchemaRegistry", "ServerAdmin", "LagHistory", "LagHistoryService",
-    "ClientTelemetry", "OTLPMetrics", "TelemetryService",
+    "AdminCore", "AvroSchemas", "BalancerService", "Balancing", "ClientTelemetry", "ConsoleService", "ControlPlane",
+    "Controller", "EmbeddedStore", "EtcdStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages",
+    "LagHistory", "LagHistoryService", "Metadata", "MirrorTools", "Mirroring", "OTLPMetrics", "ProtobufSchemas",
+    "RegistryProtocol", "RegistryService", "RemoteStorage", "SchemaRegistry", "ServerAdmin", "TelemetryService",
 ]
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
 let openSSL = [":libssl.a", ":libcrypto.a"]
@@ -304,13 +301,10 @@ let serverTargets: [Target] = [
         "Server/Broker",
         [
             "BalancerService", "BrokerCore", "Bytes", "ConsoleService", "ControlPlane", "DiskScheduler",
-            "EmbeddedStore", "EtcdGateway",
-            "EtcdStore",
-            "Files", "GroupService", "HTTPServer", "LagHistoryService", "LogStorage", "MartletConfiguration",
-            "MartletLogging",
-            "MartletMetrics", "Metadata", "MirrorService", "Partitions", "RegistryService", "RemoteService",
-            "Replication", "Runtime",
-            "SASL", "SchemaRegistry", "ShareService", "TLS", "TelemetryService", "TransactionService",
+            "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "GroupService", "HTTPServer", "LagHistoryService",
+            "LogStorage", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "MirrorService",
+            "Partitions", "RegistryService", "RemoteService", "Replication", "Runtime", "SASL", "SchemaRegistry",
+            "ShareService", "TLS", "TelemetryService", "TransactionService",
         ]),
     tests(
         "Server/Broker",
@@ -331,12 +325,10 @@ let featuresTargets: [Target] = [
         "Features/Console/ConsoleService",
         [
             "AdminCore", "Authorization", "BrokerCore", "Bytes", "CConsoleFiles", "Controller", "Cryptography",
-            "FilterLanguage", "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
-            "MartletCollections",
-            "HTTPClient", "MartletLogging", "OpenIDConnect",
-            "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Records", "RegistryProtocol",
-            "RegistryService", "Runtime", "SASL", "SchemaClient", "SchemaCore", "SchemaRegistry", "ServerAdmin",
-            "TextFormats", "TopicRecords",
+            "FilterLanguage", "HTTPClient", "HTTPServer", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
+            "KafkaProtocol", "MartletCollections", "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring",
+            "OpenIDConnect", "PlainText", "Records", "RegistryProtocol", "RegistryService", "Runtime", "SASL",
+            "SchemaClient", "SchemaCore", "SchemaRegistry", "ServerAdmin", "TextFormats", "TopicRecords",
         ]),
     tests("Features/Console/ConsoleService", ["Bytes", "HTTPServer", "TextFormats", "TopicRecords"]),
     library(
@@ -505,10 +497,8 @@ let clientTargets: [Target] = [
         "Client/ServerAdmin",
         [
             "AdminCore", "Authorization", "Balancing", "Bytes", "ClientTelemetry", "Cryptography", "KafkaClientCore",
-            "KafkaConnections",
-            "KafkaMessages",
-            "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Runtime", "SASL",
-            "TextFormats",
+            "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring",
+            "PlainText", "Runtime", "SASL", "TextFormats",
         ]),
     library(
         "Client/MartletClient",
@@ -542,9 +532,8 @@ let clientTargets: [Target] = [
         "Client/TopicRecords",
         [
             "AdminCore", "AvroSchemas", "Bytes", "FilterLanguage", "KafkaClientCore", "KafkaConnections",
-            "KafkaMessages", "PlainText",
-            "KafkaProtocol", "ProtobufSchemas", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaCore",
-            "SchemaRegistry", "TextFormats",
+            "KafkaMessages", "KafkaProtocol", "PlainText", "ProtobufSchemas", "Records", "RegistryProtocol", "Runtime",
+            "SchemaClient", "SchemaCore", "SchemaRegistry", "TextFormats",
         ]),
     tests("Client/TopicRecords", ["Bytes", "KafkaClientCore"]),
     library(
@@ -600,15 +589,12 @@ let cliTargets: [Target] = [
         "CLI/MartletCommands",
         [
             "AdminCore", "ArgumentParsing", "Authorization", "Benchmarking", "Broker", "BrokerCore", "Bytes",
-            "CProgram",
-            "CommandSession", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "FilterLanguage", "KafkaClientCore",
-            "KafkaConnections",
-            "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata",
-            "MirrorTools", "Mirroring", "ObjectStorage", "ObjectStoreGateway", "OfflineTools", "PlainText",
-            "ProtobufSchemas", "RecordStreams", "Records", "RegistryProtocol", "RegularExpressions", "RemoteService",
-            "RemoteStorage", "Runtime",
-            "SchemaClient", "SchemaCore", "SchemaRegistry", "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats",
-            "TopicRecords",
+            "CProgram", "CommandSession", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "FilterLanguage",
+            "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
+            "MartletConfiguration", "MartletLogging", "Metadata", "MirrorTools", "Mirroring", "ObjectStorage",
+            "ObjectStoreGateway", "OfflineTools", "PlainText", "ProtobufSchemas", "RecordStreams", "Records",
+            "RegistryProtocol", "RegularExpressions", "RemoteService", "RemoteStorage", "Runtime", "SchemaClient",
+            "SchemaCore", "SchemaRegistry", "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats", "TopicRecords",
         ]),
     executable(
         "Sources/CLI/martlet", ["MartletCommands"] + (variant == "thread" ? ["CThreadSanitizer"] : []),
@@ -676,13 +662,10 @@ let package = Package(
 // The sources in Fuzz are a program that links only with libFuzzer, which contains the main function, or else a part of its tests;
 // see Fuzz/README.md.
 let fuzzed: [String] = [
-    "Bytes", "CertificatePrincipals", "MartletConfiguration", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files",
-    "FilterLanguage", "HTTPClient",
-    "KafkaProtocol", "LagHistory", "OpenIDConnect",
-    "LogStorage", "MessageCodecs", "Metadata", "ObjectStorage", "Records", "RemoteStorage", "SASL", "SimulatedDisk",
-    "OTLPMetrics",
-    "TLS", "TextFormats",
-    "WriteAheadLog",
+    "Bytes", "CertificatePrincipals", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "FilterLanguage",
+    "HTTPClient", "KafkaProtocol", "LagHistory", "LogStorage", "MartletConfiguration", "MessageCodecs", "Metadata",
+    "OTLPMetrics", "ObjectStorage", "OpenIDConnect", "Records", "RemoteStorage", "SASL", "SimulatedDisk", "TLS",
+    "TextFormats", "WriteAheadLog",
 ]
 if variant == "fuzz" {
     package.targets.append(

@@ -9,7 +9,8 @@ public enum BrokerKeys {
     private static let byName: [String: ConfigurationKey] = {
         let tables = [
             identity, log, network, replication, cleaner, groups, shareAndStreamsGroups, coordinators, quorum, tiered,
-            quotas, operations, telemetry, security, tls, javaTLS, sasl, singleSignOn, access, observability, cluster, followers,
+            quotas, operations, telemetry, security, tls, javaTLS, sasl, singleSignOn, access, observability, cluster,
+            followers,
             registry,
             transactions, remote, balancer, topicDefaults,
         ]

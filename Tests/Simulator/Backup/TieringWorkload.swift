@@ -59,7 +59,8 @@ final class TieringWorkload {
                 try check(read, from: max(read.logStartOffset, bounds.lowerBound), "\(partition) on broker \(broker)")
                 driver.note("broker \(broker) has served \(bounds), and has the offsets from \(localStart) on its disk")
             }
-            let shown = try CommittedRead(of: partition, bySearch: generator.chance(0.5), site.client)
+            let view: CommittedRead.ConsoleView = generator.chance(0.5) ? .newestMatches : .pages
+            let shown = try CommittedRead(of: partition, as: view, site.client)
             try check(shown, from: shown.logStartOffset, "\(partition) in the console")
         }
     }

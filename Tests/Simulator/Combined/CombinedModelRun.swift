@@ -51,6 +51,8 @@ package final class CombinedModelRun: ModelRun {
     private let hasQuietPeriods: Bool
     private let hasQueues: Bool
     private var queues: [QueueWorkload] = []
+    private let hasLagAudits: Bool
+    private var lagAudits: [LagHistoryAudit] = []
     private var httpQueues: [HTTPQueueWorkload] = []
     private let hasWriters: Bool
     /// nil for a run without an `orderedQueue`.
@@ -84,11 +86,13 @@ package final class CombinedModelRun: ModelRun {
         let hasEverything = seed.isMultiple(of: 32)
         hasQueues = hasWorkloads && (!seed.isMultiple(of: 2) || hasEverything)
         hasRedrives = hasWorkloads && (seed % 4 >= 2 || hasEverything)
+        hasLagAudits = hasWorkloads && seed % 8 == 7
         hasWriters = focus != .orderedQueues
         let hasOrderedQueue = focus == .orderedQueues || (hasWorkloads && (seed % 8 == 3 || hasEverything))
         orderedQueueSeed = hasOrderedQueue ? ~seed : nil
         var settings = QueueWorkload.shortLocks
         if hasQuietPeriods { settings.merge(Self.shortExpiry) { $1 } }
+        if hasLagAudits { settings.merge(LagHistoryAudit.frequentSamples) { $1 } }
         if hasWorkloads { settings.merge(BalancerSettings.settings(withSeed: seed)) { $1 } }
         var backup: (workload: BackupWorkload, site: Int)?
         if hasWorkloads, [4, 5, 6].contains(seed % 8) || hasEverything {
@@ -205,8 +209,9 @@ package final class CombinedModelRun: ModelRun {
         for site in sites {
             try site.createTopics()
             if hasQueues {
-                queues.append(
-                    try QueueWorkload(in: site, firstMachine: 220 + 2 * queues.count, driver, using: &generator))
+                let queue = try QueueWorkload(in: site, firstMachine: 220 + 2 * queues.count, driver, using: &generator)
+                queues.append(queue)
+                if hasLagAudits { lagAudits.append(LagHistoryAudit(of: queue.group, in: site)) }
                 let machine = 235 + 2 * httpQueues.count
                 httpQueues.append(
                     try HTTPQueueWorkload(in: site, firstMachine: machine, driver, seed: generator.next()))
@@ -433,6 +438,7 @@ extension CombinedModelRun {
             }
         }
         for queue in queues { try driver.eventually("queue") { try queue.compare(with: history) } }
+        for index in lagAudits.indices { try driver.eventually("lag history") { try lagAudits[index].check() } }
         for queue in httpQueues { try driver.eventually("http queue") { try queue.compare(with: history) } }
         if let orderedQueue { try driver.eventually("ordered queue") { try orderedQueue.compare() } }
         for (site, catalog) in zip(sites, catalogs) {
@@ -510,8 +516,9 @@ extension CombinedModelRun {
             }
         }
         guard isStable else { return }
+        let search: CommittedRead.ConsoleView = life.isMultiple(of: 2) ? .oldestMatches : .newestMatches
         try verify(
-            CommittedRead(of: partition, bySearch: .random(using: &generator), site.client),
+            CommittedRead(of: partition, as: Bool.random(using: &generator) ? search : .pages, site.client),
             "\(partition) in the console of \(site.name)")
     }
 }

@@ -56,8 +56,20 @@ struct CommittedRead: Sendable {
 extension CommittedRead {
     typealias Row = (offset: Int64, number: Int)
 
-    /// What the console shows of a partition, by a search or by pages from the newest record back, at most 150 records at a time.
-    init(of partition: TopicPartition, bySearch: Bool, _ client: SiteClient) throws {
+    /// The ways in which the console and the HTTP API go through a topic.
+    enum ConsoleView {
+        /// From the newest record back.
+        case pages
+        case oldestMatches
+        case newestMatches
+    }
+
+    /// The rows of one response, and the offsets that remain.
+    private typealias Step = (records: [Row], rest: OffsetRanges)
+    private static let rowsPerStep = 150
+
+    /// What the console shows of a partition.
+    init(of partition: TopicPartition, as view: ConsoleView, _ client: SiteClient) throws {
         let wanted = PartitionSelection(topic: partition.topic, partitions: [partition.partition])
         var rest: RecordSelection = try client.call {
             RecordSelection.resolve(wanted, isolationLevel: .readCommitted, client: $0.client, completion: $1)
@@ -66,26 +78,41 @@ extension CommittedRead {
             throw NotYet("\(partition) is not stable")
         }
         while !rest.ranges.isEmpty {
-            let step: (records: [Row], rest: OffsetRanges) = try client.call { [rest] links, done in
-                guard bySearch else {
-                    return PageReader(client: links.client, isolationLevel: .readCommitted)
-                        .read(RecordMerge(rest.ranges, .newest, limit: 150), copy: Self.row, completion: done)
-                }
-                var found: [Row] = []
-                RecordSearch(rest, RecordFilter(), isolationLevel: .readCommitted, client: links.client).step {
-                    guard found.count < 150 else { return false }
-                    found.append(Self.row($0, $1))
-                    return true
-                } completion: {
-                    done($0.map { (found, $0.rest.ranges) })
-                }
+            let step: Step = try client.call { [rest] links, done in
+                Self.readStep(of: rest, as: view, client: links.client, completion: done)
             }
-            (records, rest.ranges) = (bySearch ? records + step.records : step.records.reversed() + records, step.rest)
+            records = view == .oldestMatches ? records + step.records : step.records.reversed() + records
+            rest.ranges = step.rest
         }
         guard zip(records, records.dropFirst()).allSatisfy({ $0.offset < $1.offset }) else {
             throw ModelFailure("contents: the console shows records of \(partition) twice, or out of order")
         }
         logStartOffset = try client.bounds(of: partition).lowerBound
+    }
+
+    private static func readStep(
+        of selection: RecordSelection, as view: ConsoleView, client: Client, completion: @escaping AdminCompletion<Step>
+    ) {
+        switch view {
+        case .pages:
+            let merge = RecordMerge(selection.ranges, .newest, limit: rowsPerStep)
+            PageReader(client: client, isolationLevel: .readCommitted).read(merge, copy: row, completion: completion)
+        case .oldestMatches:
+            var found: [Row] = []
+            RecordSearch(selection, RecordFilter(), isolationLevel: .readCommitted, client: client).step {
+                guard found.count < rowsPerStep else { return false }
+                found.append(row($0, $1))
+                return true
+            } completion: { result in
+                completion(result.map { (found, $0.rest.ranges) })
+            }
+        case .newestMatches:
+            let search = NewestFirstSearch<Row>(
+                selection, filter: RecordFilter(), isolationLevel: .readCommitted, limit: rowsPerStep,
+                maximumBytes: 1 << 20, client: client, makeCopier: { row },
+                completion: { result in completion(result.map { ($0.records, $0.coverage.rest.ranges) }) })
+            search.start()
+        }
     }
 
     static func row(_ record: ConsumedRecord, _: TopicPartition) -> Row {

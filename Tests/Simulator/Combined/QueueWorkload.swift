@@ -15,7 +15,7 @@ final class QueueWorkload {
     ]
 
     private let site: Site
-    private let group: String
+    let group: String
     private let deadLetters: TopicPartition
     private let history = Shared(QueueHistory())
     private var workers: [SiteClient] = []
@@ -131,7 +131,7 @@ private final class QueueWorker: ShareConsumerDelegate {
         var ended: [String] = []
         for (place, (receipt, number)) in exchange(&held, with: [:]) where !generator.chance(0.01) {
             let type: AcknowledgeType = generator.chance(0.1) ? .release : number.isMultiple(of: 7) ? .reject : .accept
-            consumer.acknowledge(receipt, as: type)
+            consumer.acknowledge(receipt, as: type, reason: type == .reject ? "job \(number) is bad" : nil)
             if type == .accept { history.change { $0.accepted.insert(place) } }
             if type != .release { ended.append(place) }
         }

@@ -182,7 +182,7 @@ final class SharePositionWorkload {
     }
 
     private func read(_ partition: TopicPartition) throws -> [CommittedRead.Row] {
-        try driver.eventually("positions") { try CommittedRead(of: partition, bySearch: true, jobs.client).records }
+        try driver.eventually("positions") { try CommittedRead(of: partition, as: .oldestMatches, jobs.client).records }
     }
 
     @discardableResult

@@ -4,15 +4,15 @@ import MartletKafkaProtocol
 import MartletTextFormats
 
 /// A group's lag over the last 24 hours, as its coordinator has sampled it. Times are in milliseconds since 1970.
-package struct LagTimeline: Equatable {
-    package struct Sample: Equatable {
+package struct LagTimeline: Equatable, Sendable {
+    package struct Sample: Equatable, Sendable {
         package let time: Int64
         /// Records; nil if no sample was taken.
         package let lag: Int64?
     }
 
     /// A period in which the lag was far above its usual level.
-    package struct Episode: Equatable {
+    package struct Episode: Equatable, Sendable {
         /// The last sample with the usual lag; nil if the history begins within the episode.
         package let beganAfter: Int64?
         /// The first sample of the episode.

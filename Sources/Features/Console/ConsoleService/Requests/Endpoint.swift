@@ -56,8 +56,8 @@ struct Endpoint: Sendable {
     static var all: [Endpoint] {
         [
             SessionEndpoints.all, ClusterEndpoints.all, TopicEndpoints.all, RecordEndpoints.all, GroupEndpoints.all,
-            QueueEndpoints.all, QueueAdminEndpoints.all, SchemaEndpoints.all, SchemaChangeEndpoints.all, AccessEndpoints.all,
-            ClientEndpoints.all,
+            QueueEndpoints.all, QueueAdminEndpoints.all, SchemaEndpoints.all, SchemaChangeEndpoints.all,
+            AccessEndpoints.all, ClientEndpoints.all,
         ].flatMap(\.self)
     }
 

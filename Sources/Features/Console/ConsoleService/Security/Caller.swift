@@ -42,7 +42,7 @@ struct Caller: Sendable {
     ///
     /// - Parameter audit: records the refusal, which no broker's handler gets to see.
     func require(_ operation: AclOperation, on resource: Resource, audit: (Refusal) -> Void) throws(Problem) {
-        guard isEnforced, let authorizer else { return }
+        guard let authorizer = restrictingAuthorizer else { return }
         let ruling = authorizer.decide(requester, operation, resource)
         if ruling.isAllowed { return }
         audit(Refusal(request: "HTTP", operation: operation, resource: resource, ruling: ruling))
@@ -51,7 +51,7 @@ struct Caller: Sendable {
 
     /// Whether a list may include something that the user has not asked for by name. Nothing is audited.
     func may(_ operation: AclOperation, on resource: Resource) -> Bool {
-        guard isEnforced, let authorizer else { return true }
+        guard let authorizer = restrictingAuthorizer else { return true }
         return authorizer.decide(requester, operation, resource).isAllowed
     }
 
