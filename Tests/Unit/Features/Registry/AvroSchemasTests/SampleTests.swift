@@ -1,7 +1,8 @@
-import MartletAvroSchemas
 import MartletSchemaCore
 import MartletTextFormats
 import Testing
+
+@testable import MartletAvroSchemas
 
 struct SampleTests {
     /// Returns the sample after checking that it encodes to a valid payload.
@@ -16,21 +17,36 @@ struct SampleTests {
     @Test func theSchemasOfTheTablesHaveValidSamples() throws {
         var schemas = try table("payloads").map { try $0.schema("schema") }
         schemas += try table("pairs").flatMap { try [$0.schema("reader"), $0.schema("writer")] }
-        for row in try table("texts") where row["canonical"] != nil {
+        for row in try table("texts") where row["canonical"]?.stringValue != nil {
             let texts = row["dependencies"]?.elements?.compactMap(\.stringValue) ?? []
             let dependencies = texts.map { SchemaDependency(name: "", text: $0) }
             schemas.append(try AvroSchema(#require(row["text"]?.stringValue), dependencies: dependencies))
         }
         var seen: Set<String> = []
-        var withoutValue: Set<String> = []
         for schema in schemas where seen.insert(schema.canonicalText).inserted {
-            guard schema.sample(messageIndexes: []).value != nil else {
-                withoutValue.insert(schema.canonicalText)
-                continue
+            if hasValues(schema.graph) {
+                _ = try validSample(of: schema)
+            } else {
+                #expect(schema.sample(messageIndexes: []).problem != nil, "\(schema.canonicalText)")
             }
-            _ = try validSample(of: schema)
         }
-        #expect(withoutValue == [])
+    }
+
+    /// A record that has to contain itself has no value, and neither has an empty union or enum.
+    private func hasValues(_ graph: TypeGraph) -> Bool {
+        var inhabited: Set<TypeID> = []
+        for _ in graph.types {
+            let found = graph.types.indices.filter { id -> Bool in
+                switch graph[id].shape {
+                case .record(let record): return record.fields.allSatisfy { inhabited.contains($0.type) }
+                case .union(let union): return !inhabited.isDisjoint(with: union.branches)
+                case .enumeration(let enumeration): return !enumeration.symbols.isEmpty
+                case .primitive, .fixed, .array, .map: return true
+                }
+            }
+            inhabited = Set(found)
+        }
+        return inhabited.contains(graph.root)
     }
 
     @Test(arguments: [

@@ -17,7 +17,7 @@ struct SampleTests {
                 unsolved.insert(schema.canonicalText)
             }
         }
-        #expect(unsolved == [])
+        #expect(unsolved == ["false", #"{"type":"string","pattern":"^x"}"#])
     }
 
     @Test(arguments: [

@@ -14,8 +14,9 @@ struct SampleTests {
     }
 
     @Test func theSchemasOfTheTablesHaveValidSamples() throws {
-        var schemas = try ["defaults", "groups", "options", "shop"].map { name in
-            try ProtobufSchema(table("\(name).proto"), dependencies: [])
+        let options = SchemaDependency(name: "options.proto", text: try table("options.proto"))
+        var schemas = try ["defaults", "groups", "shop"].map { name in
+            try ProtobufSchema(table("\(name).proto"), dependencies: [options])
         }
         for pair in try rows(of: "pairs.jsonl", as: CompatibilityTests.Pair.self) {
             schemas.append(try schema(pair.old, syntax: pair.syntax, imports: ["i.proto": pair.imports?.first ?? ""]))
