@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 """What the console and the HTTP API cost, on one broker with default settings.
 
-    Benchmarks/console.py lists      4,000 topics, 40,000 partitions and 10,000 groups: each list, each page, ten tabs
-    Benchmarks/console.py search     5 million JSON records: beside kcat | grep, and a producer's p99 meanwhile
-    Benchmarks/console.py filters    the same with comparisons and regular expressions: beside a field, and kcat | jq
-    Benchmarks/console.py newest     the newest 100 matches of 20 million records, beside a whole search
-    Benchmarks/console.py produce    100 records with keys in each request, beside Kafka's protocol
-    Benchmarks/console.py idle       start and memory, with and without a console that nobody uses
+    Benchmarks/console.py lists        4,000 topics, 40,000 partitions, 10,000 groups: each list, each page, ten tabs
+    Benchmarks/console.py search       5 million JSON records: beside kcat | grep, and a producer's p99 meanwhile
+    Benchmarks/console.py filters      the same with comparisons and regular expressions: beside a field, and kcat | jq
+    Benchmarks/console.py newest       the newest 100 matches of 20 million records, beside a whole search
+    Benchmarks/console.py lag_history  the memory and processor time for 24 hours of 10,000 groups
+    Benchmarks/console.py produce      100 records with keys in each request, beside Kafka's protocol
+    Benchmarks/console.py idle         start and memory, with and without a console that nobody uses
 
 Needs cc, kcat and jq; for the pages Playwright and Chromium, which `make nightly PARTS=console` installs.
 """
@@ -26,6 +27,7 @@ import time
 
 import producing
 import run
+from lag_history import lag_history
 from scale import HERE, Broker
 from testkit.paths import RELEASE_BINARY
 from testkit.record_batches import build_batch
@@ -332,7 +334,7 @@ def idle(options, start, _):
 
 
 def main():
-    parts = {part.__name__: part for part in (lists, search, filters, newest, produce, idle)}
+    parts = {part.__name__: part for part in (lists, search, filters, newest, lag_history, produce, idle)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("what", choices=parts)
     parser.add_argument("--binary", default=str(RELEASE_BINARY))
