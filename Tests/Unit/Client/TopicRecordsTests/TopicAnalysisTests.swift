@@ -51,8 +51,9 @@ import Testing
             let count = counts.removeValue(forKey: counter.text ?? "") ?? 0
             #expect((counter.count...counter.maximumCount).contains(count))
         }
-        #expect(counts.values.allSatisfy { $0 <= analysis.frequentKeys.maximumCountOfOthers })
-        #expect(analysis.frequentKeys.maximumCountOfOthers < 2 * 40_000 / Int64(FrequentKeys.capacity))
+        let limitOfOthers = analysis.frequentKeys.maximumCountOfOthers
+        #expect(counts.values.allSatisfy { $0 <= limitOfOthers })
+        #expect(limitOfOthers < 2 * 40_000 / Int64(FrequentKeys.capacity))
     }
 
     @Test func percentilesAreAtMostAThirtySecondTooHigh() {
