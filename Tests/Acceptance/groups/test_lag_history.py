@@ -1,5 +1,6 @@
 """The lag history of groups, and the other figures of the console's overview and lists."""
 
+import contextlib
 import json
 import time
 
@@ -89,6 +90,26 @@ def test_the_history_is_turned_off_and_on_at_run_time(make_broker):
     turned_on = queues.now_ms()
     cli.call(broker, "config", "set", "--broker", "default", "martlet.lag.history.enable=true")
     assert min(measured(await_lag(api, "billing", 1))) >= turned_on
+
+
+@pytest.mark.nightly
+def test_a_full_disk_leaves_a_gap_and_the_offsets_as_they_were(make_broker, small_disk):
+    disk = small_disk(64)
+    broker = make_broker(settings=SETTINGS | {"martlet.lag.history.interval.ms": 50})
+    broker.data = disk / "data"
+    api = Api(broker.start())
+    api.produce(api.create("orders"), *"abc")
+    groups.commit(broker, "billing", {("orders", 0): 1})
+    await_lag(api, "billing", 2)
+    with open(disk / "ballast", "wb", buffering=0) as ballast, contextlib.suppress(OSError):
+        while True:
+            ballast.write(bytes(1 << 16))
+    wait_until(lambda: "could not be stored" in broker.log_text(), 30)
+    wait_until(lambda: set(lags(api, "billing")[-20:-1]) <= {None})
+    (disk / "ballast").unlink()
+    wait_until(lambda: lags(api, "billing")[-3:-1] == [2, 2])
+    assert groups.committed(broker, "billing", [("orders", 0)]) == {("orders", 0): 1}
+    assert broker.stop() == 0
 
 
 @pytest.mark.nightly
