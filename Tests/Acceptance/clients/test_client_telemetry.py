@@ -165,9 +165,10 @@ def test_a_user_without_permissions_sees_only_their_own_clients(tmp_path):
         api = Api(broker.start())
         admin, ann, eve = (api.basic(user, password_of(user)) for user in ("admin", "ann", "eve"))
         admin.create("orders")
+        admin.post("/acls", permission="allow", principal="User:ann", operation="write", type="topic", pattern="orders")
         assert refusal(ann.call, "PUT", "/clients/shop/watch") == 403
         admin.call("PUT", "/clients/shop/watch")
-        with steady_producer(broker, "shop", "orders", broker.client("SASL_PLAINTEXT", "ann") | {"log_level": 0}):
+        with steady_producer(broker, "shop", "orders", broker.client("SASL_PLAINTEXT", "ann")):
             await_report(ann, "shop", lambda report: report["instances"])
             assert admin.get("/clients/shop")["instances"]
             hidden = eve.get("/clients/shop")
