@@ -62,10 +62,9 @@ enum Exceptions {
     /// The modules that may import a library of the system. All others reach the system through these.
     static let systemImports: [String: Set<String>] = [
         "Glibc": [
-            "Bytes", "CommandSession", "Diagnostics", "Files", "MartletClient", "MartletCommands", "MartletLogging",
-            "MartletTesting", "Networking", "ObjectStoreGateway", "OfflineTools", "POSIXEventLoop", "PlainText",
-            "RecordStreams", "Runtime",
-            "ServerEnvironment", "TLS", "TextFormats", "TopicRecords",
+            "Bytes", "CommandSession", "Diagnostics", "Files", "FilterLanguage", "MartletClient", "MartletCommands",
+            "MartletLogging", "MartletTesting", "Networking", "ObjectStoreGateway", "OfflineTools", "POSIXEventLoop",
+            "PlainText", "RecordStreams", "Runtime", "ServerEnvironment", "TLS", "TextFormats",
         ],
         "FoundationEssentials": ["MartletClient", "MartletSchemas", "MartletStreams"],
     ]

@@ -54,10 +54,10 @@ export class ExpressionField {
     if (!isShown) return;
     const fields = this.#knownFields();
     const example = ([text, meaning]) => [h("dt", snippet(text, () => this.#replaceWith(text))), h("dd", meaning)];
-    const offer = name => snippet(name, () => this.#insert(name));
+    const fieldSnippet = name => snippet(name, () => this.#insert(name));
     fill(this.examples,
       h("dl", EXAMPLES.map(example)),
-      fields.length > 0 && h("p", muted("In these records:"), fields.map(offer)));
+      fields.length > 0 && h("p", muted("In these records:"), fields.map(fieldSnippet)));
   }
 
   #replaceWith(text) {
