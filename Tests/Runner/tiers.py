@@ -46,7 +46,7 @@ ACCEPTANCE_FILES = {
     "ecosystem": ["test_*ecosystem.py"],
     "migration": ["test_migration.py", "test_import.py", "test_mirrors_export.py", "test_mirrors_sources.py"],
     "packaging": ["test_installed.py"],
-    "console": ["test_console.py", "test_single_sign_on_in_browser.py", "test_http_api_schemathesis.py"],
+    "console": ["test_console*.py", "test_single_sign_on_in_browser.py", "test_http_api_schemathesis.py"],
     "client": ["test_swift_client.py", "test_swift_streams.py"],
     "bounds": ["test_*bounds.py", "test_fuzz.py"],
     "mixed": ["test_mixed.py"],
