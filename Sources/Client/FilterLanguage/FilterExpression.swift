@@ -9,6 +9,8 @@ package struct FilterExpression {
     package let usesKey: Bool
     /// Whether the expression looks at the value, which then has to be decoded.
     package let usesValue: Bool
+    /// Whether the expression has a `has()`.
+    let testsPresence: Bool
     let root: Expression
     /// The fields that the expression names, in the order of their first mention.
     let fields: [FieldPath]
@@ -27,6 +29,7 @@ package struct FilterExpression {
         root = try parser.parseWhole()
         fields = parser.fields
         literals = parser.literals
+        testsPresence = parser.testsPresence
         usesKey = parser.usedVariables.contains(.key) || parser.usedVariables.contains(.keyAsText)
         usesValue = parser.usedVariables.contains(.value) || parser.usedVariables.contains(.valueAsText)
     }

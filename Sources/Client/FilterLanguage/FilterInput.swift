@@ -9,6 +9,8 @@ package struct FilterInput {
         case bytes(UnsafeRawBufferPointer)
         /// The JSON text that a schema or a format has made of the stored bytes.
         case decoded(UnsafeRawBufferPointer)
+        /// The two JSON texts of a Protobuf message. `count == 0` needs the first, and `has(count)` the second.
+        case message(withDefaults: UnsafeRawBufferPointer, withoutDefaults: UnsafeRawBufferPointer)
 
         @inlinable
         package init(stored bytes: UnsafeRawBufferPointer?) {
@@ -19,8 +21,12 @@ package struct FilterInput {
         var text: UnsafeRawBufferPointer {
             switch self {
             case .null: UnsafeRawBufferPointer(start: nil, count: 0)
-            case .bytes(let text), .decoded(let text): text
+            case .bytes(let text), .decoded(let text), .message(let text, _): text
             }
+        }
+
+        var isMessage: Bool {
+            if case .message = self { true } else { false }
         }
     }
 

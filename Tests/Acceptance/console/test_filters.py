@@ -113,6 +113,28 @@ def test_a_filter_sees_the_fields_of_a_schema(api, broker, topic, tmp_path):
     assert json.loads(consume(broker, topic, "--decode", "--filter", condition).stdout) == wanted
 
 
+def test_protobuf_has_only_the_fields_that_are_set_and_its_long_integers_are_numbers(api, broker, topic, tmp_path):
+    schema = tmp_path / "order.proto"
+    schema.write_text("""
+        syntax = "proto3";
+        message Order { int64 ordered = 1; int64 shipped = 2; string error = 3; repeated Item items = 4; }
+        message Item { string note = 1; }
+    """)
+    martlet("schema", "register", f"{topic}-value", schema, broker=broker, status=0)
+    orders = [
+        {"ordered": 10, "shipped": 9, "items": [{}, {"note": "gift"}]},
+        {"ordered": 9, "shipped": 10, "error": "late", "items": [{}]},
+    ]
+    api.produce(api.create(topic), *({"value": order} for order in orders))
+    expected = {
+        "shipped < ordered": [0],
+        "has(error)": [1],
+        'not has(error) and error == ""': [0],
+        "items.exists(item, has(item.note))": [0],
+    }
+    assert {condition: column(api.search(topic, filter=condition), "offset") for condition in expected} == expected
+
+
 def test_a_redrive_sends_only_the_letters_that_a_filter_selects(api, broker):
     queue = queues.Queue(broker)
     queue.add(range(4))

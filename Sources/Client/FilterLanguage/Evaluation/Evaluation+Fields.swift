@@ -13,9 +13,9 @@ extension Evaluation {
         case .keyAsText: text(of: record.key)
         case .valueAsText: text(of: record.value)
         case .headers: .headers
-        case .partition: .integer(Int64(record.partition))
-        case .offset: .integer(record.offset)
-        case .timestamp, .timestampMs: .integer(record.timestamp)
+        case .partition: .integer(Int128(record.partition))
+        case .offset: .integer(Int128(record.offset))
+        case .timestamp, .timestampMs: .integer(Int128(record.timestamp))
         }
     }
 
@@ -27,6 +27,8 @@ extension Evaluation {
             let decoded = value(ofJSON: json)
             if case .container = decoded { return .payload(json) }
             return decoded
+        case .message(let withDefaults, let withoutDefaults):
+            return value(of: FilterInput.Part.decoded(omitsDefaults ? withoutDefaults : withDefaults))
         }
     }
 

@@ -11,8 +11,16 @@ struct Evaluation {
     let arena: ByteArena
     var hasSeenMalformedJSON = false
     private var workLeft: Int
-    /// The values of the variables of the enclosing `exists` and `all`, outermost first.
-    private var elements: [Value] = []
+    /// Whether Protobuf's messages are seen without the fields that have their default values.
+    private(set) var omitsDefaults = false
+    /// The enclosing `exists` and `all`, outermost first.
+    private var iterations: [Iteration] = []
+
+    private struct Iteration {
+        let collection: Expression
+        let index: Int
+        let element: Value
+    }
 
     init(of record: FilterInput, arena: ByteArena, workLimit: Int) {
         self.record = record
@@ -33,12 +41,12 @@ struct Evaluation {
         switch expression {
         case .literal(let literal): return literal
         case .variable(let variable): return value(of: variable)
-        case .element(let level): return elements[level]
+        case .element(let level): return element(of: iterations[level])
         case .select(let container, let key):
             let container = value(of: container)
             let key = value(of: key)
             return select(key, in: container)
-        case .has(let field): return .bool(isPresent(field))
+        case .has(let field): return presence(of: field)
         case .not(let condition):
             guard case .bool(let isTrue) = value(of: condition) else { return .unknown }
             return .bool(!isTrue)
@@ -70,7 +78,6 @@ struct Evaluation {
             let subject = value(of: subject)
             return match(subject, against: regularExpression)
         case .quantify(let quantifier, let collection, let condition):
-            let collection = value(of: collection)
             return quantify(quantifier, over: collection, condition: condition)
         }
     }
@@ -112,22 +119,43 @@ struct Evaluation {
         return junction.result
     }
 
-    private mutating func quantify(_ quantifier: Quantifier, over collection: Value, condition: Expression) -> Value {
+    private mutating func quantify(_ quantifier: Quantifier, over collection: Expression, condition: Expression)
+        -> Value
+    {
         var junction = Junction(decidedBy: quantifier == .exists)
-        let isCollection = forEachElement(of: collection) { evaluation, element in
-            evaluation.elements.append(element)
+        let elements = value(of: collection)
+        var index = 0
+        let isCollection = forEachElement(of: elements) { evaluation, element in
+            evaluation.iterations.append(Iteration(collection: collection, index: index, element: element))
             junction.add(evaluation.value(of: condition))
-            evaluation.elements.removeLast()
+            evaluation.iterations.removeLast()
+            index += 1
             return !junction.isDecided
         }
         return isCollection ? junction.result : .unknown
     }
 
-    /// A field that is null is present. A key or a value that is null is not, as in Kafbat.
-    private mutating func isPresent(_ field: Expression) -> Bool {
+    private mutating func element(of iteration: Iteration) -> Value {
+        guard omitsDefaults, case .container = iteration.element else { return iteration.element }
+        let array = value(of: iteration.collection)
+        return select(.integer(Int128(iteration.index)), in: array)
+    }
+
+    /// A field that is null is present. A key or a value that is null is not, as in Kafbat. Neither is a field of Protobuf
+    /// that is not set, as in CEL. Malformed JSON may hide a field, so its absence is unknown.
+    private mutating func presence(of field: Expression) -> Value {
+        let wasMalformed = hasSeenMalformedJSON
+        let omittedDefaults = omitsDefaults
+        hasSeenMalformedJSON = false
+        omitsDefaults = record.key.isMessage || record.value.isMessage
+        defer {
+            hasSeenMalformedJSON = hasSeenMalformedJSON || wasMalformed
+            omitsDefaults = omittedDefaults
+        }
         switch (field, value(of: field)) {
-        case (_, .unknown), (.variable, .null): false
-        default: true
+        case (_, .unknown): return hasSeenMalformedJSON ? .unknown : .bool(false)
+        case (.variable, .null): return .bool(false)
+        default: return .bool(true)
         }
     }
 
@@ -186,13 +214,14 @@ struct Evaluation {
         case .string: return string(of: argument)
         case .int:
             if case .integer(let integer) = argument.asNumber { return .integer(integer) }
-            guard let double = argument.asDouble, let integer = Int64(exactly: double.rounded(.towardZero)) else {
+            guard let double = argument.asDouble, let integer = Int128(exactly: double.rounded(.towardZero)) else {
                 return .unknown
             }
             return .integer(integer)
         case .timestamp:
             guard let text = argument.asText else { return .unknown }
-            return Instant.milliseconds(String(decoding: text, as: UTF8.self)).map(Value.integer) ?? .unknown
+            guard let time = Instant.milliseconds(String(decoding: text, as: UTF8.self)) else { return .unknown }
+            return .integer(Int128(time))
         case .lowerAscii:
             guard let text = argument.asText else { return .unknown }
             return .string(arena.copy(text.lazy.map(\.asciiLowercased)))
@@ -204,14 +233,14 @@ struct Evaluation {
 
     /// Counts the elements of a collection, or the Unicode code points of a text.
     private mutating func size(of argument: Value) -> Value {
-        var count: Int64 = 0
+        var count: Int128 = 0
         let isCollection = forEachElement(of: argument) { _, _ in
             count += 1
             return true
         }
         if isCollection { return .integer(count) }
         guard let text = argument.asText else { return .unknown }
-        return .integer(Int64(text.count { !UTF8.isContinuation($0) }))
+        return .integer(Int128(text.count { !UTF8.isContinuation($0) }))
     }
 
     private mutating func string(of argument: Value) -> Value {

@@ -30,6 +30,8 @@ package final class FilterEvaluator {
 
     package var usesKey: Bool { expression.usesKey }
     package var usesValue: Bool { expression.usesValue }
+    /// Whether a Protobuf message has to be given as `FilterInput.Part.message`.
+    package var testsPresence: Bool { expression.testsPresence }
 
     /// The fields of the expression that no record has had so far, such as `value.items[*].sku`.
     package var missingFields: [String] { unseenFields.map(\.description) }

@@ -6,7 +6,8 @@ enum Value {
     case unknown
     case null
     case bool(Bool)
-    case integer(Int64)
+    /// Ids are often unsigned, or have 20 digits. As a `Double` such an id would be equal to its neighbours.
+    case integer(Int128)
     case double(Double)
     /// UTF-8 without escapes, or any bytes.
     case string(UnsafeRawBufferPointer)
@@ -36,13 +37,14 @@ enum Value {
 
     var asDouble: Double? {
         switch asNumber {
-        case .integer(let integer): Double(integer)
+        // Converting 64 bits is one instruction, and converting 128 bits is many.
+        case .integer(let integer): Int64(exactly: integer).map { Double($0) } ?? Double(integer)
         case .double(let double): double
         default: nil
         }
     }
 
-    /// Parses a decimal number. An integer that fits into 64 bits keeps all its digits.
+    /// Parses a decimal number. An integer that fits into 128 bits keeps all its digits.
     init?(number text: UnsafeRawBufferPointer) {
         if let short = Self.shortNumber(text) {
             self = short
@@ -52,7 +54,7 @@ enum Value {
             return nil
         }
         let digits = String(decoding: text, as: UTF8.self)
-        if let integer = Int64(digits) {
+        if let integer = Int128(digits) {
             self = .integer(integer)
         } else if let double = Double(digits) {
             self = .double(double)
@@ -82,7 +84,7 @@ enum Value {
                 return nil
             }
         }
-        guard let divisor else { return .integer(digits) }
+        guard let divisor else { return .integer(Int128(digits)) }
         return divisor > 1 ? .double(Double(digits) / Double(divisor)) : nil
     }
 }
@@ -90,7 +92,7 @@ enum Value {
 extension Comparison {
     /// Compares numbers by value and strings by their bytes. Values of different kinds are unequal, and have no order.
     func apply(to left: Value, and right: Value) -> Value {
-        if let leftText = left.asText, let rightText = right.asText {
+        if let leftText = left.asText, let rightText = right.asText, !ordersAsNumbers(left, right) {
             return .bool(holds(between: order(of: leftText, and: rightText), and: 0))
         }
         switch (left, right) {
@@ -106,6 +108,11 @@ extension Comparison {
         }
         guard let left = left.asDouble, let right = right.asDouble else { return .unknown }
         return .bool(holds(between: left, and: right))
+    }
+
+    /// Protobuf's 64-bit integers are strings, and by their bytes 10 would come before 9. But `"007"` is not equal to `"7"`.
+    private func ordersAsNumbers(_ left: Value, _ right: Value) -> Bool {
+        self != .equal && self != .notEqual && left.asNumber != nil && right.asNumber != nil
     }
 
     /// Returns the result for values that can be equal, but have no order.
@@ -157,7 +164,7 @@ extension Arithmetic {
         return result.isFinite ? .double(result) : .unknown
     }
 
-    private func apply(toIntegers left: Int64, and right: Int64) -> Value {
+    private func apply(toIntegers left: Int128, and right: Int128) -> Value {
         let result =
             switch self {
             case .add: left.addingReportingOverflow(right)

@@ -63,7 +63,7 @@ enum Quantifier: String, CaseIterable {
 struct FieldPath: Equatable, CustomStringConvertible {
     enum Step: Equatable {
         case name([UInt8])
-        case index(Int64)
+        case index(Int128)
         /// The variable of an `exists` or `all`, or an index that is calculated.
         case anyElement
     }

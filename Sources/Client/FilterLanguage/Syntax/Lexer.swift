@@ -2,7 +2,7 @@
 struct Token {
     enum Kind: Equatable {
         case identifier(String)
-        case integer(Int64)
+        case integer(Int128)
         case double(Double)
         case string(String)
         case symbol(String)
@@ -100,7 +100,7 @@ struct Lexer {
         skip(while: \.continuesIdentifier)
         let number = text(from: start)
         if position == digitsEnd {
-            if let integer = Int64(number) { return .integer(integer) }
+            if let integer = Int128(number) { return .integer(integer) }
             if let double = Double(number), double.isFinite { return .double(double) }
         }
         throw FilterError("\(number) is not a number; a text needs quotes", at: start..<position)

@@ -42,13 +42,14 @@ extension Parser {
             guard arguments[0].path != nil else {
                 throw FilterError("has() needs a field, as in has(value.coupon)", at: arguments[0].position)
             }
+            testsPresence = true
             return try combine(arguments, into: .has(arguments[0].expression), kind: .boolean, from: start)
         case "duration":
             try require(arguments, count: 1, for: name)
             guard let milliseconds = arguments[0].literalText.flatMap(Self.milliseconds(ofDuration:)) else {
                 throw FilterError("a duration like \"90s\", \"1h30m\" or \"7d\" is expected", at: arguments[0].position)
             }
-            return try combine(arguments, into: .literal(.integer(milliseconds)), kind: .number, from: start)
+            return try combine(arguments, into: .literal(.integer(Int128(milliseconds))), kind: .number, from: start)
         default:
             let names =
                 StringTest.allCases.map(\.rawValue) + ["matches", "has", "duration"]
@@ -93,7 +94,7 @@ extension Parser {
             guard let milliseconds = Instant.milliseconds(text) else {
                 throw FilterError("a time like \"2026-11-25T20:45:56Z\" is expected", at: argument.position)
             }
-            expression = .literal(.integer(milliseconds))
+            expression = .literal(.integer(Int128(milliseconds)))
         }
         return try combine([argument], into: expression, kind: kind, from: start)
     }

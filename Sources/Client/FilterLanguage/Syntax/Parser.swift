@@ -43,6 +43,7 @@ struct Parser {
     let literals = ByteArena()
     private(set) var fields: [FieldPath] = []
     private(set) var usedVariables: Set<RecordVariable> = []
+    var testsPresence = false
     var elementVariables: [ElementVariable] = []
     var regularExpressionCount = 0
     private let tokens: [Token]
@@ -103,6 +104,11 @@ struct Parser {
     private mutating func parseRelation() throws(FilterError) -> Operand {
         let left = try parseSum()
         if skip(keyword: "in") { return try parseCollection(containing: left) }
+        if skip(keyword: "not") {
+            guard skip(keyword: "in") else { throw FilterError("in is expected after not", at: next.position) }
+            let membership = try parseCollection(containing: left)
+            return try negation(of: membership, from: left.position.lowerBound)
+        }
         guard case .symbol(let symbol) = next.kind, let comparison = Comparison(rawValue: symbol) else { return left }
         index += 1
         let right = try parseSum()
@@ -245,7 +251,8 @@ struct Parser {
         case "true": return Operand(expression: .literal(.bool(true)), kind: .boolean, position: name.position)
         case "false": return Operand(expression: .literal(.bool(false)), kind: .boolean, position: name.position)
         case "null": return Operand(expression: .literal(.null), kind: .dynamic, position: name.position)
-        case "now": return Operand(expression: .literal(.integer(nowMs)), kind: .number, position: name.position)
+        case "now":
+            return Operand(expression: .literal(.integer(Int128(nowMs))), kind: .number, position: name.position)
         case "record":
             try expect(symbol: ".")
             let part = try parseName(expected: "a part of the record, such as value")

@@ -185,6 +185,11 @@ package final class RecordFilter {
         guard decodes, let decoded = decoder.decode(part, of: record, in: partition, withDefaults: true) else {
             return body(FilterInput.Part(stored: part == .key ? record.key : record.value))
         }
-        return decoded.json.serialized.withUnsafeBytes { body(.decoded($0)) }
+        return decoded.json.serialized.withUnsafeBytes { json in
+            guard evaluator?.testsPresence == true, case .schema(_, message: .some) = decoded.encoding,
+                let setFields = decoder.decode(part, of: record, in: partition)
+            else { return body(.decoded(json)) }
+            return setFields.json.serialized.withUnsafeBytes { body(.message(withDefaults: json, withoutDefaults: $0)) }
+        }
     }
 }

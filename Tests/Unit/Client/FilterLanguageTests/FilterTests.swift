@@ -61,7 +61,8 @@ final class SampleRecord {
         "'gift' in tags", "'total' in value", "status in ['x', 'Failed']", "partition in [1, 2]", "tags[1] == 'gift'",
         "items[0].sku == 'A7'", "items[size(items) - 1].count == 0", "items.exists(i, i.sku == 'B1' && i.count == 0)",
         "items.all(i, has(i.sku))", "items.exists(i, i.parts.exists(p, p == 2 && i.count == 0))",
-        "items.exists(key, key.count == 2)", "has(note)", "has(value.items[1].parts)", "!has(value.a.b)",
+        "status not in ['paid']", "items.exists(key, key.count == 2)", "has(note)", "has(value.items[1].parts)",
+        "!has(value.a.b)",
         "size(이름) == 1", "tags.size() == 2", "key == 42", "key == '42'", "int(key) % 5 == 2", "int(total) == 512",
         "double(key) / 8 == 5.25", "string(partition) == '2'", "1 + 2 * 3 == 7", "7 - 2 - 1 == 4", "-offset == -17",
         "headers.source == 'web'", "headers['attempt'] > 3", "'attempt' in headers", "!has(headers.trace)",
@@ -75,7 +76,7 @@ final class SampleRecord {
         "total > 512.5", "status == 'failed'", "missing == 1", "missing != 1", "!(missing == 1)", "not missing",
         "status > 5", "!(status > 5)", "total", "tags[2] == 'x'", "tags[-1] == 'gift'", "items.sku == 'A7'",
         "items.exists(i, i.sku == 'A7' && i.count == 0)", "items.all(i, i.parts[0] == 1)", "tags.contains('gif')",
-        "has(missing)", "headers.source == 'app'", "total / 0 > 1", "id % 0 == 0", "id * id > 0", "int(1e30) > 0",
+        "has(missing)", "headers.source == 'app'", "total / 0 > 1", "id % 0 == 0", "id * id * id > 0", "int(1e40) > 0",
         "tags == tags", "timestamp(status) > 0", "total.matches('5')", "status in []",
     ])
     func doesNotMatch(filter: String) throws { #expect(try order.verdict(of: filter) == .mismatch) }
@@ -88,6 +89,9 @@ final class SampleRecord {
             ("\u{FEFF} {\"a\": 1}", "a == 1"), ("[[1], [2, 3]]", "value[1][1] == 3"), ("{}", "size(value) == 0"),
             (#"{"\u0061": "caf\u00e9"}"#, "a == 'café'"), (#"{"a": "x\\", "b": 1}"#, "b == 1"),
             (#"{"a": 1, "b": "trunc"#, "a == 1"), (#"{"a": 0.5e1}"#, "a == '5'"),
+            (#"{"a": "9", "b": "10", "c": "09"}"#, "a < b && b >= '9.5' && a != c && a < 'x'"),
+            (#"{"a": 18446744073709551615}"#, "a > 18446744073709551614 && string(a) == '18446744073709551615'"),
+            (#"{"a": "89014103211118510721"}"#, "a != 89014103211118510720 && a % 2 == 1"),
             (#"{"a": "diſputed K"}"#, "a.matches('(?i)disputed k')"),
         ] as [(String?, String)])
     func findsUnusualValues(value: String?, filter: String) throws {
@@ -97,6 +101,7 @@ final class SampleRecord {
     @Test(arguments: [#"{"a": 12"#, #"{"b" 1, "a": 12}"#, #"{"a": 12x}"#, #"{"b": [, "a": 12"#])
     func reportsMalformedJSON(value: String) throws {
         #expect(try SampleRecord(value: value).verdict(of: "a == 12") == .malformed)
+        #expect(try SampleRecord(value: value).verdict(of: "not has(a)") == .malformed)
     }
 
     @Test(arguments: [("-5", "value < 0 && valueAsText == '-5'"), (#""a\"b""#, #"value == 'a"b' && size(value) == 3"#)])
