@@ -11,6 +11,7 @@ import pytest
 
 from testkit import consoles
 from testkit.consoles import Console, expect
+from testkit.http_api import Api
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
@@ -230,6 +231,21 @@ def test_an_edited_value_keeps_its_schema_and_partition(console, site, name, use
     lines = site.call("consume", name, "--partition", "3", "--until-end", "--decode", "--json").splitlines()
     first, second = map(json.loads, lines)
     assert (second["value"], second["valueSchema"]) == ({"total": 2}, first["valueSchema"])
+
+
+def test_an_edit_keeps_the_other_numbers_of_an_avro_record(console, site, name):
+    site.create(name)
+    site.register(f"{name}-value", {"name": "note", "type": "string"}, {"name": "total", "type": ["long", "double"]})
+    site.call("produce", name, "--schema", f"{name}-value", stdin='{"note": "old", "total": 5.0}\n')
+    console.open("topics", name, record="0:0")
+    console.begin("Edit and send again")
+    text = console.dialog.get_by_label("Value", exact=True).last.input_value()
+    console.fill({"Value": text.replace("old", "new")})
+    console.confirm("Send")
+    original, copy = (
+        base64.b64decode(record["valueBase64"]) for record in Api(site.brokers[0]).read(name, encoding="base64")
+    )
+    assert original.endswith(struct.pack("<d", 5)) and copy == original.replace(b"old", b"new")
 
 
 def test_the_analysis_names_the_skew_and_leads_to_its_key(console, site, name):

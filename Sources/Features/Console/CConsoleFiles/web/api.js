@@ -23,6 +23,8 @@ export class Problem extends Error {
 export const path = (parts, ...names) => String.raw(parts, ...names.map(encodeURIComponent));
 
 export const get = (route, query, signal) => call("GET", route, { query, signal });
+/** Keeps each number as it is written, such as 1.50 or -0.0. */
+export const getExact = (route, query, signal) => call("GET", route, { query, signal, parseText: parse.json });
 export const post = (route, body = {}, signal) => call("POST", route, { body, signal });
 export const put = (route, body) => call("PUT", route, { body });
 export const patch = (route, body) => call("PATCH", route, { body });
@@ -77,10 +79,10 @@ async function* lines(response) {
   }
 }
 
-async function call(method, route, options) {
+async function call(method, route, { parseText = decode, ...options }) {
   const response = await send(method, route, options);
   const text = await response.text().catch(unreachable);
-  return text ? decode(text) : null;
+  return text ? parseText(text) : null;
 }
 
 async function send(method, route, { query, body, signal, headers = {} }) {

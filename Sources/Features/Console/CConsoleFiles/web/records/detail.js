@@ -192,7 +192,7 @@ class RecordPanel {
 async function readRecord(signal, topic, id, shape) {
   const [partition, offset] = id.split(":");
   const query = { partition, offset, ...shape, limit: 1, isolation: "uncommitted" };
-  const read = () => api.get(api.path`/topics/${topic}/records`, query, signal);
+  const read = () => api.getExact(api.path`/topics/${topic}/records`, query, signal);
   const { records: [record], unavailable } = await api.retrying(read, signal);
   if (unavailable.length > 0) throw new Error(`Partition ${partition} has no leader.`);
   if (String(record?.offset) !== offset) throw new Error(`There is no record ${id}. It may have been deleted or compacted.`);

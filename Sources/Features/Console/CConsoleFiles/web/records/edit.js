@@ -91,9 +91,10 @@ function editableForm(part, record) {
   const base64 = record[`${part}Base64`];
   if (schema) {
     const origin = { [`${part}Schema`]: schema, [`${part}Message`]: record[`${part}Message`] };
+    const warning = record[`${part}Message`] ? " An edit drops any fields that this schema does not know." : "";
     return {
       text: JSON.stringify(content, null, 2),
-      hint: `JSON, written with the schema with ${schema}.`,
+      hint: `JSON, written with the schema with ${schema}.${warning}`,
       encode: text => ({ [part]: parseJSON(text, part), ...origin }),
     };
   }
@@ -142,7 +143,7 @@ class HeaderEditor extends Editor {
   read() {
     const unused = Map.groupBy(this.#originals, headerLine);
     const lines = this.control.value.split("\n").filter(line => line.trim());
-    return lines.map(line => unused.get(line)?.shift() ?? parseHeader(line));
+    return lines.map(line => unused.get(line)?.shift() ?? parseHeader(line, this.#originals));
   }
 }
 
@@ -154,8 +155,11 @@ function headerLine(header) {
   return value == null || /[\r\n\0‹]/.test(value) ? `${name}=‹base64 ${header.valueBase64}›` : `${name}=${value}`;
 }
 
-function parseHeader(line) {
-  const [[key, value]] = parse.pairs(line);
+function parseHeader(line, originals) {
+  // The name of an original may have an equals sign, or spaces around it.
+  const names = originals.map(header => header.key).filter(name => line.startsWith(`${name}=`));
+  const [name] = names.toSorted((a, b) => b.length - a.length);
+  const [key, value] = name == null ? parse.pairs(line)[0] : [name, line.slice(name.length + 1)];
   if (value === "‹null›") return { key, value: null };
   const [, valueBase64] = value.match(/^‹base64 (.*)›$/) ?? [];
   return valueBase64 == null ? { key, value } : { key, valueBase64 };
