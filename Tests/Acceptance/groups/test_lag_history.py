@@ -189,6 +189,15 @@ def test_the_overview_lists_groups_that_are_behind_and_dead_letters_until_they_a
     await_lag(api, "workers", 3)
 
 
+def test_dead_letters_still_need_attention_after_a_reset_of_the_offsets(make_broker):
+    broker = make_broker(settings=queues.SETTINGS).start()
+    queue = queues.Queue(broker)
+    queue.add(range(3))
+    queues.reject(queue, 3)
+    cli.call(broker, "group", "reset-offsets", "workers", "--all-topics", "--to-current", "--execute")
+    assert column(Api(broker).get("/attention")["deadLetters"], "group", "deadLetters") == [("workers", 3)]
+
+
 def test_the_list_of_topics_has_retention_and_schemas(make_broker):
     broker = make_broker(settings=SETTINGS).start()
     api = Api(broker)

@@ -77,6 +77,13 @@ def test_a_repetition_finishes_a_queue(broker):
     assert (created["resources"][0]["otherSettings"], created["startedPartitions"]) == (["martlet.share.order=key"], 2)
 
 
+def test_a_repetition_accepts_a_retention_that_was_raised(broker):
+    results(broker)
+    call(broker, "config", "set", "--topic", "jobs", "retention.ms=30d")
+    topic = json.loads(call(broker, *CREATE, "--json"))["resources"][2]
+    assert (topic["result"], topic["otherSettings"]) == ("unchanged", [f"retention.ms={30 * DAY_MS}"])
+
+
 def test_nothing_with_other_settings_is_changed_or_adopted(broker):
     call(broker, "topic", "create", "jobs", "--config", "retention.ms=1h")
     refused = run(broker, *CREATE)
@@ -132,6 +139,15 @@ def test_deleted_jobs_are_reported_although_no_worker_has_ever_run(broker):
     assert "queue.deleted" in findings(broker)
     call(broker, "group", "reset-offsets", "workers", "--all-topics", "--to-current", "--execute")
     assert "queue.deleted" not in findings(broker)
+
+
+@nightly
+def test_deleted_jobs_are_reported_for_a_topic_that_was_made_anew(broker):
+    results(broker)
+    call(broker, "topic", "delete", "jobs", "--yes")
+    call(broker, "topic", "create", "jobs", "--config", "retention.ms=1d")
+    add(broker, range(3), timestamp=now_ms() - 2 * DAY_MS)
+    wait_until(lambda: 'martlet_sharegroup_deleted_records_total{consumergroup="workers"} 3' in metrics(broker))
 
 
 def test_jobs_in_flight_have_their_keys_attempts_and_time_left(broker, queue):

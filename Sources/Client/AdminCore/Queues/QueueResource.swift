@@ -82,10 +82,21 @@ package struct QueueResource: Sendable {
         for (key, wanted) in sortedSettings {
             let value = found.first { $0.name == key }?.value?.trimmed
             guard value != wanted else { continue }
+            // Somebody may have raised it to save jobs, and the advice to lower it again would delete them.
+            if key == "retention.ms", let value, Self.isRetention(value, longerThan: wanted) {
+                otherSettings.append("\(key)=\(value)")
+                continue
+            }
             differingSettings.append(key)
             differences.append("\(key) is \(value ?? "unset"), not \(wanted)")
         }
         return differences
+    }
+
+    /// Compares two values of `retention.ms`. A negative `actual` one means forever.
+    private static func isRetention(_ actual: String, longerThan wanted: String) -> Bool {
+        guard let actual = Int64(actual), let wanted = Int64(wanted) else { return false }
+        return actual < 0 || actual > wanted
     }
 }
 

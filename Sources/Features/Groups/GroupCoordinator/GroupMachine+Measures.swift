@@ -57,6 +57,11 @@ extension GroupMachine {
     /// The stored states of the partitions of share groups, by group.
     public var shares: [Name: ShareStates] { store.shares.groups }
 
+    /// The same with the states that added partitions and recreated topics will begin with.
+    public var sharesWithAddedPartitions: [(key: Name, value: ShareStates)] {
+        store.shares.groups.keys.map { ($0, ShareStateManager(store: store, group: $0).statesWithAddedPartitions) }
+    }
+
     public func has(_ group: Name) -> Bool { store.groups[group] != nil }
 
     public var counts: GroupCounts {

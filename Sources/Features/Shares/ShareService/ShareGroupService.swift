@@ -35,7 +35,8 @@ package final class ShareGroupService: ShardService {
         shard.environment.closeObservers.append { [sessions] in sessions.connectionClosed($0) }
         shard.loop.repeat(every: .seconds(10)) { [unowned self] in
             resumeIdleStates()
-            deletionCheck.runRound(over: storedStates, environment: environment)
+            let states = groups.groups.running.values.flatMap { $0.machine?.sharesWithAddedPartitions ?? [] }
+            deletionCheck.runRound(over: states, environment: environment)
         }
     }
 

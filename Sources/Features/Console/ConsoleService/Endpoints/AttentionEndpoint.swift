@@ -28,13 +28,13 @@ enum AttentionEndpoint {
 
     private static func candidates(among summaries: [GroupSummary]) -> [GroupSummary] {
         func largest(by figure: (GroupSummary) -> Int64?) -> ArraySlice<Int> {
-            let figures = summaries.map { figure($0) ?? 0 }
-            let positive = figures.indices.filter { figures[$0] > 0 }
-            return positive.sorted { figures[$0] > figures[$1] }.prefix(maximumCandidates)
+            let figures = summaries.map { figure($0) ?? -1 }
+            let known = figures.indices.filter { figures[$0] >= 0 }
+            return known.sorted { figures[$0] > figures[$1] }.prefix(maximumCandidates)
         }
         // Abandoned groups have the largest lags, and must not crowd out those that have members.
-        let active = largest { $0.details.memberCount == 0 ? nil : $0.lag }
-        let empty = largest { $0.details.memberCount == 0 ? $0.lag : nil }
+        let active = largest { $0.details.memberCount != 0 && $0.lag != 0 ? $0.lag : nil }
+        let empty = largest { $0.details.memberCount == 0 && $0.lag != 0 ? $0.lag : nil }
         let indices = Set(active).union(empty).union(largest(by: \.details.deadCount))
         return indices.sorted().map { summaries[$0] }
     }

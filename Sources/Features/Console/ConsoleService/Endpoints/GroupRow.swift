@@ -45,10 +45,10 @@ extension APICall {
 
     private func countDeadLetters(of summaries: [GroupSummary], completion: @escaping ([Name: Int64]) -> Void) {
         var counts: [Name: Int64] = [:]
-        for summary in summaries where summary.details.deadCount == 0 { counts[Name(summary.group.name)] = 0 }
+        // A group that counts no dead record may have letters too, because a reset of its offsets clears that count.
         let affected = summaries.filter { summary in
             let group = summary.group.name
-            return summary.details.deadCount ?? 0 > 0 && caller.may(.describeConfigs, on: .group(group))
+            return summary.details.deadCount != nil && caller.may(.describeConfigs, on: .group(group))
                 && caller.may(.describe, on: .group(redriveProgressGroup(of: group)))
         }
         findDeadLetterTopics(of: affected.map(\.group.name)) { [self] topics in
@@ -59,10 +59,13 @@ extension APICall {
                     counted.put((), at: index)
                     continue
                 }
+                // Only the group's own count tells its letters from those of others.
+                let isShared = topics.count { $0?.name == topic.name } > 1
+                let limit = isShared ? summary.details.deadCount ?? 0 : .max
                 client.committedOffsets(of: redriveProgressGroup(of: group)) { result in
                     if let progress = try? result.get(), let unsent = countUnsentLetters(in: topic, progress: progress)
                     {
-                        counts[Name(group)] = min(unsent, summary.details.deadCount ?? 0)
+                        counts[Name(group)] = min(unsent, limit)
                     }
                     counted.put((), at: index)
                 }
