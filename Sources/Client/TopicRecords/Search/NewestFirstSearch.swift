@@ -51,7 +51,21 @@ package final class NewestFirstSearch<Copy> {
         scan = BackwardScan(ranges, limit: limit, maximumBytes: maximumBytes)
     }
 
-    package func start() { readNextWindows() }
+    /// If a log was truncated into a range, a reader would wait for the range's end. So new leaders are asked for their ends.
+    package func start() {
+        let withNewLeaders = scan.windows.keys.filter { partition in
+            client.metadata.partition(partition)?.leaderEpoch != selection.leaderEpochs[partition]
+        }
+        guard !withNewLeaders.isEmpty else { return readNextWindows() }
+        let found = orFail(completion) { [self] (logs: OffsetRanges) in
+            for (partition, log) in logs where log.upperBound < scan.windows[partition]?.upperBound ?? 0 {
+                let message = "\(partition) was truncated to offset \(log.upperBound) during the search"
+                return completion(.failure(ClientError(.logTruncated, message)))
+            }
+            readNextWindows()
+        }
+        client.bounds(of: withNewLeaders, completion: found)
+    }
 
     private func readNextWindows() {
         let elapsed = client.loop.now - startedAt

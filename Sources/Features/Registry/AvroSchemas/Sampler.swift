@@ -29,7 +29,8 @@ struct Sampler {
 
     private mutating func value(of id: TypeID) -> JSON? {
         let type = graph[id]
-        guard budget.spend(type.size ?? 0) else { return nil }
+        let size = type.size ?? 0
+        guard size <= SchemaSample.maximumBytes, budget.spend(size) else { return nil }
         switch type.shape {
         case .union(let union): return value(of: union)
         case .record, .array, .map: return container(id)

@@ -2,6 +2,7 @@ import MartletArgumentParsing
 import MartletCommandSession
 import MartletKafkaClientCore
 import MartletServerAdmin
+import MartletTextFormats
 
 struct ClientCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -61,12 +62,14 @@ struct ClientUnwatchCommand: ParsableCommand {
 
     @Argument(valueName: "CLIENT-ID", help: "The client id.")
     var clientID: String
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.run(connection) { session in
             let ended = session.requiringClientReports { (_: Void) in
-                session.write("The client is not watched any more.\n")
+                let text = "The client is not watched any more.\n"
+                session.write(output.choose(text, result: "unwatched", ["clientId": .string(clientID)]))
                 session.finish()
             }
             ClientAdmin(client: session.client, clientID: clientID).unwatch(completion: ended)

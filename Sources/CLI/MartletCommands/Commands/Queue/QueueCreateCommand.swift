@@ -114,8 +114,8 @@ extension QueueCreation {
     private func purpose(of kind: QueueResource.Kind) -> String {
         switch kind {
         case .group: "it skips no jobs, retries failed ones, and copies dead ones to \(deadLetterTopic)"
-        case .deadLetterTopic: "it keeps dead letters for \(Waiting.text(queue.deadLetterRetentionMs))"
-        case .topic: "it keeps jobs for \(Waiting.text(queue.retentionMs)), finished or not"
+        case .deadLetterTopic: "it keeps dead letters for at least \(Waiting.text(queue.deadLetterRetentionMs))"
+        case .topic: "it keeps jobs for at least \(Waiting.text(queue.retentionMs)), finished or not"
         }
     }
 

@@ -27,6 +27,7 @@ struct SchemaSampleCommand: ParsableCommand {
     var target: VersionArgument
     @Option(valueName: "NAME", help: "The Protobuf message. (default: the file's first)")
     var message: String?
+    @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -34,7 +35,10 @@ struct SchemaSampleCommand: ParsableCommand {
         let client = try registry.client(connection)
         let encoder = try SchemaEncoder(subject: target.subject, version: target.version, message: message, client)
         let sample = encoder.sample()
-        if let value = sample.value { try Terminal.current().write("\(value)\n") }
+        if let value = sample.value {
+            let object = JSON(members: ["value": value, "valid": .bool(sample.problem == nil)])
+            try Terminal.current().write(output.choose("\(value)\n", object: object))
+        }
         if let problem = sample.problem {
             throw SchemaFailure("no valid sample of \(target.argumentText) can be made: \(problem.printable)")
         }
