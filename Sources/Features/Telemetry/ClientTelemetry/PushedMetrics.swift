@@ -35,7 +35,8 @@ package struct PushedMetrics: Sendable {
         for point in try Self.dataPoints(in: payload, codec: codec, maximumBytes: maximumBytes) {
             guard point.value.isFinite, assignment.requests(point.metric) else { continue }
             let key = SeriesKey(point)
-            if points[key] == nil { bytes += key.bytes }
+            // A repeated series counts again, so that the limit bounds the work too.
+            bytes += key.bytes
             guard bytes <= StoredInstance.maximumBytes else {
                 throw .tooLarge("it has too many series; subscribe to fewer metrics")
             }

@@ -13,6 +13,8 @@ package struct SeriesKey: Hashable, Sendable {
     package let name: String
     /// Each name begins with a lowercase letter, and has only those, digits and underscores.
     package private(set) var labels: [String: String] = [:]
+    /// Hashing a string that is not ASCII is slow. So a worker does it once, and the shard that stores the series does not.
+    private var storedHash = 0
 
     init(_ point: DataPoint) {
         let isStandard = point.metric.hasPrefix(Self.standardPrefix)
@@ -25,7 +27,13 @@ package struct SeriesKey: Hashable, Sendable {
             let isJavaNode = label == "node_id" && attribute.value.hasPrefix("node-")
             labels[label] = isJavaNode ? String(attribute.value.dropFirst("node-".count)) : attribute.value
         }
+        var hasher = Hasher()
+        hasher.combine(name)
+        hasher.combine(labels)
+        storedHash = hasher.finalize()
     }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(storedHash) }
 
     /// An estimate of the memory that the series takes.
     var bytes: Int {
