@@ -164,6 +164,7 @@ extension Evaluation {
         case UInt8(ascii: "f") where text.elementsEqual("false".utf8): return .bool(false)
         case UInt8(ascii: "n") where text.elementsEqual("null".utf8): return .null
         default:
+            charge(work: 8 * text.count)
             if let number = Value(number: text) { return number }
             hasSeenMalformedJSON = true
             return .unknown

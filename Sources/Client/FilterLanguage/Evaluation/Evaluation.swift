@@ -1,16 +1,28 @@
 import MartletPlainText
 import MartletRegularExpressions
 
+/// How much an evaluation may do. A unit is about one byte that is read.
+struct WorkLimits {
+    static let none = WorkLimits(general: .max, patterns: .max)
+
+    let general: Int
+    /// For the worst cases of regular expressions. They have a limit of their own, since they usually need far less.
+    let patterns: Int
+}
+
 /// The evaluation of an expression for one record.
 struct Evaluation {
     /// The work of one operation, apart from the bytes that it reads.
     private static let workPerOperation = 16
+    private static let workPerTimestamp = 1_000
 
     let record: FilterInput
     /// For strings that are made on the way.
     let arena: ByteArena
     var hasSeenMalformedJSON = false
-    private var workLeft: Int
+    private let limits: WorkLimits
+    private var work = 0
+    private var patternWork = 0
     /// Whether Protobuf's messages are seen without the fields that have their default values.
     private(set) var omitsDefaults = false
     /// The enclosing `exists` and `all`, outermost first.
@@ -22,17 +34,19 @@ struct Evaluation {
         let element: Value
     }
 
-    init(of record: FilterInput, arena: ByteArena, workLimit: Int) {
+    init(of record: FilterInput, arena: ByteArena, limits: WorkLimits) {
         self.record = record
         self.arena = arena
-        workLeft = workLimit
+        self.limits = limits
     }
 
     /// Once this is true, every result is unknown.
-    var isOverLimit: Bool { workLeft < 0 }
+    var isOverLimit: Bool { work > limits.general || patternWork > limits.patterns }
+
+    var totalWork: Int { work &+ patternWork }
 
     mutating func charge(work: Int) {
-        if !isOverLimit { workLeft -= work }
+        self.work &+= work
     }
 
     mutating func value(of expression: Expression) -> Value {
@@ -86,6 +100,7 @@ struct Evaluation {
     private mutating func operand(_ expression: Expression) -> Value {
         let result = value(of: expression)
         charge(work: result.asText?.count ?? 0)
+        charge(work: result.numberParsingWork)
         return isOverLimit ? .unknown : result
     }
 
@@ -165,6 +180,7 @@ struct Evaluation {
         // A long text is read to its end only beside another long one.
         let numberBytes = Value.maximumNumberBytes
         charge(work: min(left.asText?.count ?? numberBytes, right.asText?.count ?? numberBytes) / 8)
+        charge(work: left.numberParsingWork + right.numberParsingWork)
         return comparison.apply(to: left, and: right)
     }
 
@@ -202,7 +218,7 @@ struct Evaluation {
     private mutating func match(_ subject: Value, against regularExpression: RegularExpression) -> Value {
         guard let text = subject.asText else { return .unknown }
         // RE2 cannot be interrupted, so its worst case is charged in advance.
-        charge(work: (text.count + 1) * regularExpression.programSize)
+        patternWork &+= (text.count + 1) * regularExpression.programSize
         guard !isOverLimit else { return .unknown }
         return .bool(text.withMemoryRebound(to: UInt8.self, regularExpression.occurs))
     }
@@ -219,6 +235,7 @@ struct Evaluation {
             }
             return .integer(integer)
         case .timestamp:
+            charge(work: Self.workPerTimestamp)
             guard let text = argument.asText else { return .unknown }
             guard let time = Instant.milliseconds(String(decoding: text, as: UTF8.self)) else { return .unknown }
             return .integer(Int128(time))

@@ -13,14 +13,18 @@ package final class FilterEvaluator {
     private static let workPerRecord = 500_000
     private static let workPerByte = 256
     private static let maximumWork = 32_000_000
+    private static let maximumPatternWork = 100_000_000
+    private static let costlyWork = 1_000_000
 
+    /// Whether the last evaluation may have taken more than a few milliseconds.
+    package private(set) var wasCostly = false
     private let expression: FilterExpression
     private let limitsWork: Bool
     private let prefilter: Prefilter
     private let arena = ByteArena()
     private var unseenFields: [FieldPath]
 
-    /// - Parameter limitsWork: whether a record may take only some milliseconds, or a large one some hundreds.
+    /// - Parameter limitsWork: whether the work for a record is bounded, to about a second in the worst case.
     package init(_ expression: FilterExpression, limitsWork: Bool) {
         self.expression = expression
         self.limitsWork = limitsWork
@@ -37,15 +41,17 @@ package final class FilterEvaluator {
     package var missingFields: [String] { unseenFields.map(\.description) }
 
     package func evaluate(_ record: FilterInput) -> Verdict {
+        wasCostly = false
         if !unseenFields.isEmpty { findFields(in: record) }
         guard prefilter.mayMatch(value: record.value.text) else { return .mismatch }
         return evaluateWithoutPrefilter(record)
     }
 
     func evaluateWithoutPrefilter(_ record: FilterInput) -> Verdict {
-        var evaluation = Evaluation(of: record, arena: arena, workLimit: workLimit(for: record))
+        var evaluation = Evaluation(of: record, arena: arena, limits: limits(for: record))
         let result = evaluation.value(of: expression.root)
         arena.removeAll()
+        wasCostly = evaluation.totalWork > Self.costlyWork
         if evaluation.isOverLimit { return .tooCostly }
         if case .bool(true) = result { return .match }
         return evaluation.hasSeenMalformedJSON ? .malformed : .mismatch
@@ -53,13 +59,14 @@ package final class FilterEvaluator {
 
     /// This is a pass of its own, since the prefilter, `&&` and `||` keep an evaluation from reaching every field.
     private func findFields(in record: FilterInput) {
-        var evaluation = Evaluation(of: record, arena: arena, workLimit: workLimit(for: record))
+        var evaluation = Evaluation(of: record, arena: arena, limits: limits(for: record))
         unseenFields.removeAll { evaluation.has($0) }
         arena.removeAll()
     }
 
-    private func workLimit(for record: FilterInput) -> Int {
-        guard limitsWork else { return .max }
-        return min(Self.workPerRecord + Self.workPerByte * record.size, Self.maximumWork)
+    private func limits(for record: FilterInput) -> WorkLimits {
+        guard limitsWork else { return .none }
+        let general = min(Self.workPerRecord + Self.workPerByte * record.size, Self.maximumWork)
+        return WorkLimits(general: general, patterns: Self.maximumPatternWork)
     }
 }

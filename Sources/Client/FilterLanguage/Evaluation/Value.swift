@@ -50,7 +50,7 @@ enum Value {
             self = short
             return
         }
-        guard text.count <= Self.maximumNumberBytes, text.allSatisfy("0123456789+-.eE".utf8.contains) else {
+        guard text.count <= Self.maximumNumberBytes, text.allSatisfy(\.isInNumber) else {
             return nil
         }
         let digits = String(decoding: text, as: UTF8.self)
@@ -65,6 +65,12 @@ enum Value {
 
     /// A longer text is not taken for a number.
     static let maximumNumberBytes = 400
+
+    /// The work of finding out which number this value's text spells, in the units of `Evaluation.charge`.
+    var numberParsingWork: Int {
+        guard let text = asText, text.count <= Self.maximumNumberBytes, text.first?.isInNumber == true else { return 0 }
+        return 32 * text.count
+    }
 
     /// Parses up to 15 digits with at most one point, without making a `String`.
     ///
@@ -174,5 +180,14 @@ extension Arithmetic {
             case .remainder: left.remainderReportingOverflow(dividingBy: right)
             }
         return result.overflow ? .unknown : .integer(result.partialValue)
+    }
+}
+
+extension UInt8 {
+    fileprivate var isInNumber: Bool {
+        switch Unicode.Scalar(self) {
+        case "0"..."9", "+", "-", ".", "e", "E": true
+        default: false
+        }
     }
 }

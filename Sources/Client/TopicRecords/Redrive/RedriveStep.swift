@@ -23,6 +23,7 @@ final class RedriveStep {
     }
 
     private static let maximumBytes = 1 << 20
+    private static let longestTick = Interval.milliseconds(500)
     /// What an original counts before it is read.
     private static let assumedOriginalBytes = 10 << 10
     /// A leader may have to download each of these records from a bucket before it responds.
@@ -72,6 +73,10 @@ final class RedriveStep {
 
     private func visit(_ record: ConsumedRecord, in partition: TopicPartition) -> Bool {
         guard bytes < Self.maximumBytes, letters.count < options.lettersPerStep else { return false }
+        // The search has no filter, so it does not know how long a letter takes.
+        if options.filter.wasCostly, !progress.isEmpty, MonotonicTime.current() - client.loop.now > Self.longestTick {
+            return false
+        }
         let letter = DeadLetter(
             record, in: partition, of: group.name, groupCopiesRecords: group.copiesRecords)
         if progress[partition] == nil {

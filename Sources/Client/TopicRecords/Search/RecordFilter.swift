@@ -66,6 +66,19 @@ package final class RecordFilter {
 
     var undecodedCount: Int { malformedCount + (decoder.schemas?.mismatchCount ?? 0) }
 
+    /// Whether the expression may have taken more than a few milliseconds for the last record.
+    var wasCostly: Bool { evaluator?.wasCostly == true }
+
+    /// Whether a search should look at the clock before it compares a record.
+    ///
+    /// One response of compressed batches may take seconds, and a schema or an expression can make a small record costly.
+    /// The first record is always compared, so that a search advances.
+    @inline(__always)
+    func isWorthReadingClock(before record: ConsumedRecord, comparedCount: Int) -> Bool {
+        guard comparedCount > 0 else { return false }
+        return comparedCount % 32 == 31 || record.size > 4_096 || record.namesSchema || wasCostly
+    }
+
     /// The part of the ranges that can have a match.
     package func narrow(_ ranges: OffsetRanges) -> OffsetRanges {
         guard let offsets else { return ranges }

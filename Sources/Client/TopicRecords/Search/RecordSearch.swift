@@ -65,7 +65,8 @@ package final class RecordSearch {
     private func visit(
         _ record: ConsumedRecord, _ partition: TopicPartition, _ accept: (ConsumedRecord, TopicPartition) -> Bool
     ) -> Bool {
-        if record.isWorthReadingClock(after: coverage.records), MonotonicTime.current() > deadline { return false }
+        let checksTime = filter.isWorthReadingClock(before: record, comparedCount: coverage.records)
+        if checksTime, MonotonicTime.current() > deadline { return false }
         let undecoded = filter.undecodedCount
         let isMatch = filter.matches(record, in: partition)
         let isUndecoded = filter.undecodedCount != undecoded
@@ -104,17 +105,6 @@ package final class RecordSearch {
         coverage.deleted = reader.deletedCount
         coverage.missingFields = filter.missingFields
         return .success(coverage)
-    }
-}
-
-extension ConsumedRecord {
-    /// Whether a search should look at the clock before it compares this record, after `count` others.
-    ///
-    /// One response of compressed batches may take seconds, and a schema can make a small record costly. The first record is
-    /// always compared, so that a search advances.
-    @inline(__always)
-    func isWorthReadingClock(after count: Int) -> Bool {
-        count % 32 == 31 || count > 0 && (size > 4_096 || namesSchema)
     }
 }
 

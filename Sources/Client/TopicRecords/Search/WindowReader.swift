@@ -49,7 +49,7 @@ final class WindowReader {
     }
 
     private func visit(_ record: ConsumedRecord, in partition: TopicPartition) -> Bool {
-        if record.isWorthReadingClock(after: comparedCount) {
+        if filter.isWorthReadingClock(before: record, comparedCount: comparedCount) {
             guard filter.failure == nil, MonotonicTime.current() - client.loop.now < longestTick else { return false }
         }
         // A selection has one topic.

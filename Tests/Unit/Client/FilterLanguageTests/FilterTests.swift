@@ -146,9 +146,12 @@ final class SampleRecord {
         let nested = "value.exists(a, value.exists(b, value.exists(c, a + b + c == 120)))"
         #expect(try record.verdict(of: nested) == .tooCostly)
         #expect(try record.verdict(of: nested, limitsWork: false) == .match)
-        let long = SampleRecord(value: String(repeating: "a", count: 100_000))
+        let long = SampleRecord(value: String(repeating: "a", count: 200_000))
         #expect(try long.verdict(of: "value.matches('a{900}')") == .tooCostly)
         #expect(try long.verdict(of: "value.matches('(?i)^a.*a$')") == .match)
+        #expect(try long.verdict(of: "value.matches('^a.{0,30}a')") == .match)
+        let longNumber = String(repeating: "7", count: 400)
+        #expect(try record.verdict(of: "value.all(a, value.all(b, '\(longNumber)' > 1))") == .tooCostly)
     }
 }
 
