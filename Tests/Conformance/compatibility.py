@@ -45,6 +45,7 @@ Not among the scenarios, and different:
 * The address of an `ip` quota is numbers, not a host's name.
 * A fetch counts with its records' bytes for a quota, and not with what is around them.
 * The time of a request, for `request_percentage`, is that of its shard and of the worker threads that check its batches, without the disk's.
+* `__consumer_offsets` also has each group's [lag history](OBSERVABILITY.md#the-lag-history), in records of a type that Kafka lacks.
 * A classic group that has not had a generation yet is not written to `__consumer_offsets`.
 * An address's `connection_creation_rate` counts for this machine's own addresses too; other limits of connections do not.
 

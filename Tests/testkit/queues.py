@@ -140,6 +140,13 @@ def state(queue):
     return queue.describe()["partitions"][0]["share"]
 
 
+def state_if_any(queue):
+    """Empty until the group has a state. A worker's first request can end while the coordinator is still loading."""
+    described = run(queue.servers, "group", "describe", "workers", "--json")
+    rows = json.loads(described.stdout)["partitions"] if described.returncode == 0 else []
+    return (rows and rows[0].get("share")) or {}
+
+
 def in_flight(queue):
     """How many jobs are locked; 0 until the group exists."""
     described = run(queue.servers, "group", "describe", "workers", "--json")

@@ -238,7 +238,7 @@ def test_each_way_to_name_a_time(broker, queue):
         assert before + HOUR <= int(dict(record["headers"])[DELIVER_AT]) <= now_ms() + HOUR
     for fields in [{"delayMs": -1}, {"deliverAt": "soon"}, {"delayMs": 1, "deliverAt": 1}]:
         assert refusal(api.post, "/topics/jobs/records", records=[{"value": "3"} | fields]) == 400
-    wait_until(lambda: offered(broker) == [] and state(queue)["scheduled"] == 3)
+    wait_until(lambda: offered(broker) == [] and queues.state_if_any(queue).get("scheduled") == 3)
 
 
 def test_a_worker_releases_a_job_with_its_own_delay(broker, queue):
@@ -274,7 +274,7 @@ def test_a_time_that_cannot_be_kept_makes_a_dead_letter(broker, queue):
 def test_a_redrive_in_place_is_not_early(broker, queue):
     queue.set(DELAYS)
     add(queue, (0, None, now_ms() + 25 * HOUR), (1, None, "soon"))
-    wait_until(lambda: offered(broker) == [] and state(queue)["dead"] == 2)
+    wait_until(lambda: offered(broker) == [] and queues.state_if_any(queue).get("dead") == 2)
     for is_dry_run in (True, False):
         result = Api(broker).post("/groups/workers/redrive", inPlace=True, dryRun=is_dry_run)
         assert (result["count"], column(result["refused"], "record")) == (1, ["jobs-0@0"])
@@ -285,7 +285,7 @@ def test_a_redrive_in_place_waits_for_the_fixed_delay(broker, queue):
     queue.set(f"retention.ms={HOUR}", topic="jobs")
     queue.set(f"martlet.share.delay.ms={2 * HOUR}")
     queue.add([0])
-    wait_until(lambda: offered(broker) == [] and state(queue)["dead"] == 1)
+    wait_until(lambda: offered(broker) == [] and queues.state_if_any(queue).get("dead") == 1)
     for is_dry_run in (True, False):
         result = Api(broker).post("/groups/workers/redrive", inPlace=True, dryRun=is_dry_run)
         assert (result["count"], column(result["refused"], "record")) == (0, ["jobs-0@0"])
@@ -308,7 +308,7 @@ def test_deleted_jobs_are_reported(broker, queue):
     queue.set(ORDERED, DELAYS)
     late = now_ms() + HOUR
     add(queue, (0, None, late), (1, "ann", late), (2, "ann"), (3, None, late), (4, "ann"))
-    wait_until(lambda: offered(broker) == [] and state(queue)["scheduled"] == 5)
+    wait_until(lambda: offered(broker) == [] and queues.state_if_any(queue).get("scheduled") == 5)
     queue.call("topic", "trim", "jobs", "--before-offset", "3", "--yes")
     assert numbers(take(broker, 1)) == [4]
     wait_until(lambda: (state(queue)["deleted"], state(queue)["scheduled"]) == (3, 1))
@@ -544,7 +544,7 @@ def test_due_jobs_in_a_bucket_that_is_away_hold_up_no_local_job(make_broker, tmp
     # More jobs than the group admits at a time.
     due, count = now_ms() + 20_000, 2_500
     add(queue, *[(job, None, due) for job in range(count)])
-    wait_until(lambda: offered(broker) == [] and state(queue)["scheduled"] == count)
+    wait_until(lambda: offered(broker) == [] and queues.state_if_any(queue).get("scheduled") == count)
     queue.call("remote", "checkpoint")
     wait_until(
         lambda: (
@@ -586,7 +586,7 @@ def test_beyond_the_limit_of_keys_the_partition_waits_and_doctor_says_why(broker
     queue.set(ORDERED, DELAYS)
     late = now_ms() + HOUR
     add(queue, *[(job, f"key-{job}", late) for job in range(10_000)], (10_000, "another"))
-    wait_until(lambda: offered(broker) == [] and state(queue)["deliveryProblem"])
+    wait_until(lambda: offered(broker) == [] and queues.state_if_any(queue).get("deliveryProblem"))
     assert "10000 keys wait" in findings(run(broker, "doctor").stdout)["queue.waiting"]
     queue.call("topic", "trim", "jobs", "--before-offset", "1", "--yes")
     assert numbers(take(broker, 1)) == [10_000]

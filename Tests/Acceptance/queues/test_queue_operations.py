@@ -1,5 +1,6 @@
 """Creating a queue, its retention, its jobs in flight, and its dead letters by reason."""
 
+import concurrent.futures
 import json
 import re
 
@@ -75,6 +76,12 @@ def test_a_repetition_finishes_a_queue(broker):
     created = Api(broker).post("/queues", queue="jobs", group="workers")
     assert column(created["resources"], "result") == ["created", "created", "unchanged"]
     assert (created["resources"][0]["otherSettings"], created["startedPartitions"]) == (["martlet.share.order=key"], 2)
+
+
+def test_several_instances_may_create_a_queue_at_once(broker):
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        list(pool.map(lambda _: Api(broker).post("/queues", queue="jobs", group="workers"), range(4)))
+    assert results(broker) == (["unchanged"] * 3, 0)
 
 
 def test_a_repetition_accepts_a_retention_that_was_raised(broker):

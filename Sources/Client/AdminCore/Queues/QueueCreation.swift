@@ -19,6 +19,7 @@ package final class QueueCreation {
     package private(set) var startedPartitionCount = 0
     private let client: Client
     private var hasWorkers = false
+    private var retriesLeft = 5
 
     package init(_ queue: NewQueue, client: Client) {
         self.queue = queue
@@ -30,7 +31,15 @@ package final class QueueCreation {
     /// - Parameter completion: fails with POLICY_VIOLATION if a part exists with other properties.
     package func run(completion: @escaping AdminCompletion<Void>) {
         let steps = [nameResources, examineGroup, examineTopics, refuseDifferences, validateTopics, create, startGroup]
-        client.changeEach(steps, completion: completion) { step, next in step(next) }
+        let finished: AdminCompletion<Void> = { [self] result in
+            // Several instances of an application may each create their queue when they start.
+            guard case .failure(let error) = result, error.code == .broker(.topicAlreadyExists), retriesLeft > 0 else {
+                return completion(result)
+            }
+            retriesLeft -= 1
+            run(completion: completion)
+        }
+        client.changeEach(steps, completion: finished) { step, next in step(next) }
     }
 
     /// Brokers write dead letters only to topics with their prefix. A user who may not read it gets the default.
@@ -139,17 +148,21 @@ package final class QueueCreation {
     /// worker has come. Workers that run already take their positions themselves.
     private func startGroup(completion: @escaping AdminCompletion<Void>) {
         guard !hasWorkers else { return completion(.success(())) }
-        let found = orFail(completion) { [self] (partitions: [TopicPartition]) in
+        let listed = orFail(completion) { [self] (starts: [TopicPartition: Int64]) in
+            // This is read last, because a worker that comes between it and the write is set back to the start.
             let described = orFail(completion) { [self] (progress: [TopicPartition: ShareProgress]) in
-                startAtLogStart(in: partitions.filter { progress[$0] == nil }, completion: completion)
+                setStartOffsets(starts.filter { progress[$0.key] == nil }, completion: completion)
             }
             client.admin.groups.progress(ofShareGroup: queue.group, completion: described)
+        }
+        let found = orFail(completion) { [self] (partitions: [TopicPartition]) in
+            client.admin.topics.offsets(of: partitions, at: .earliest, completion: listed)
         }
         client.admin.topics.find(PartitionSelection(topic: queue.name, partitions: nil), completion: found)
     }
 
-    private func startAtLogStart(in partitions: [TopicPartition], completion: @escaping AdminCompletion<Void>) {
-        guard !partitions.isEmpty else { return completion(.success(())) }
+    private func setStartOffsets(_ starts: [TopicPartition: Int64], completion: @escaping AdminCompletion<Void>) {
+        guard !starts.isEmpty else { return completion(.success(())) }
         let stored = orFail(completion) { [self] (outcomes: [TopicPartition: Result<Void, ClientError>]) in
             var failure: ClientError?
             for outcome in outcomes.values {
@@ -160,10 +173,7 @@ package final class QueueCreation {
             }
             completion(failure.map(Result.failure) ?? .success(()))
         }
-        let listed = orFail(completion) { [self] (starts: [TopicPartition: Int64]) in
-            client.admin.groups.setStartOffsets(of: queue.group, to: starts, completion: stored)
-        }
-        client.admin.topics.offsets(of: partitions, at: .earliest, completion: listed)
+        client.admin.groups.setStartOffsets(of: queue.group, to: starts, completion: stored)
     }
 }
 

@@ -42,7 +42,10 @@ enum AttentionEndpoint {
     private static func json(_ rows: [GroupRow], problems: [ClientError]) -> JSON {
         let age = { (row: GroupRow) -> Int64 in row.timeBehind?.milliseconds ?? 0 }
         let letters = { (row: GroupRow) -> Int64 in row.deadLetters ?? 0 }
-        let isAbandoned = { (row: GroupRow) -> Bool in row.summary.details.memberCount == 0 && age(row) > abandonedAge }
+        let isAbandoned = { (row: GroupRow) -> Bool in
+            // The workers of a share group are no members if they use HTTP.
+            row.summary.group.type != "share" && row.summary.details.memberCount == 0 && age(row) > abandonedAge
+        }
         let behind = rows.filter { age($0) >= minimumAge && !isAbandoned($0) }.sorted { age($0) > age($1) }
         let withLetters = rows.filter { letters($0) > 0 }.sorted { letters($0) > letters($1) }
         return JSON(members: [
