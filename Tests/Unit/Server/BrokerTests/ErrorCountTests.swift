@@ -61,7 +61,7 @@ import Testing
         try ErrorCountTests.askOfTheCluster(&asker)
 
         let after = try ErrorCountTests.counted(broker)
-        let withoutErrorCodes: [ApiKey] = [.describeUsage, .impersonate]
+        let withoutErrorCodes: [ApiKey] = [.describeUsage, .describeClientTelemetry, .impersonate]
         for key in try ErrorCountTests.servedKeys(broker.server) where !withoutErrorCodes.contains(key) {
             let responded = asker.responded[key] ?? [:]
             #expect(!responded.isEmpty, "the test asks \(key)")
