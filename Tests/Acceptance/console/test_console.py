@@ -263,11 +263,13 @@ def test_a_hidden_tab_does_not_poll(console):
     console.open("topics", filter="none")
     console.shows("No topics match")
     console.set_hidden(True)
-    console.page.evaluate("() => { window.requests = 0; window.fetch = () => new Promise(() => requests++); }")
-    for is_hidden, requests in ((True, 0), (False, 1)):
+    console.page.evaluate(
+        "() => { window.requests = []; window.fetch = url => new Promise(() => requests.push(url.split('?')[0])); }"
+    )
+    for is_hidden, requests in ((True, []), (False, ["api/v1/label.json", "api/v1/topics"])):
         console.set_hidden(is_hidden)
         console.page.clock.run_for(30_000)
-        assert console.page.evaluate("requests") == requests
+        assert sorted(console.page.evaluate("requests")) == requests
 
 
 @on_one
@@ -667,7 +669,8 @@ def test_a_queue_is_shown_and_redriven(console, site, name, both_ways):
         wait_until(lambda: len(worker.poll(1)))
         site.produce(name, orders(4))
         console.open("groups", filter=name)
-        expect(console.rows.locator("td.numeric")).to_have_text("7")
+        members, lag, behind, dead_letters = "1", "7", re.compile(r"\d d"), "3"
+        expect(console.rows.locator("td.numeric")).to_have_text([members, lag, behind, dead_letters])
         console.open("groups", group)
         for label, count in {"In flight": "1", "Retrying": "2", "Dead": "3", "Waiting": "4"}.items():
             expect(console.stat(label)).to_have_text(count)
