@@ -1,8 +1,8 @@
 """What the lag history of many groups costs, when it is full. `console.py` runs this.
 
-Two brokers get the same groups and records, and one of them keeps no history. The other one takes a sample each second
-instead of every five minutes, so its 288 samples are there after five minutes. Each group reads ten partitions, and its
-lag changes from each sample to the next, which is the most costly case.
+Two brokers get the same groups and records, and one of them keeps no history. The other one takes a sample every three
+seconds instead of every five minutes, so its 288 samples are there after 15 minutes. Each group reads ten partitions,
+and its lag changes from each sample to the next, which is the most costly case.
 """
 
 import concurrent.futures
@@ -81,7 +81,7 @@ def time_restart(broker):
         restarted.kill()
 
 
-def lag_history(_options, start, _folder, groups=10_000, interval_seconds=1.0):
+def lag_history(_options, start, _folder, groups=10_000, interval_seconds=3.0):
     """Prints the memory and the processor time of the history. `start(*settings)` starts a broker."""
     topics = [f"topic-{number}" for number in range(max(groups // GROUPS_PER_TOPIC, 1))]
     plain = start(WITHOUT_HISTORY)

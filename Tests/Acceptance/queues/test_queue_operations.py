@@ -189,6 +189,24 @@ def test_retrying_one_reason_leaves_the_others(broker, queue):
     assert numbers(take(broker, 6)) == [1, 3, 5, 2, 0, 4]
 
 
+def test_letters_that_were_chosen_in_a_deleted_topic_are_not_retried(broker):
+    def kill(job):
+        add(broker, [job])
+        fail(broker, take(broker, 1), f"job {job}")
+        wait_until(lambda: column(Api(broker).get(LETTERS)["letters"], "message") == [f"job {job}"])
+        return Api(broker).get(LETTERS)["topicId"]
+
+    results(broker)
+    old_id = kill(0)
+    call(broker, "topic", "delete", "dlq.jobs", "--yes")
+    results(broker)
+    new_id = kill(1)
+
+    route, letters = "/groups/workers/redrive", ["dlq.jobs-0@0"]
+    assert problem(Api(broker).post, route, letters=letters, letterTopicId=old_id)["status"] == 410
+    assert Api(broker).post(route, letters=letters, letterTopicId=new_id)["count"] == 1
+
+
 def test_the_last_release_gives_the_reason(broker, queue):
     queue.set("share.delivery.count.limit=2")
     queue.add([0])

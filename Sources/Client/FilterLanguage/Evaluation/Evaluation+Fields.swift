@@ -185,5 +185,5 @@ extension Evaluation {
 }
 
 extension UnsafeRawBufferPointer {
-    fileprivate var withoutQuotes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: dropFirst().dropLast()) }
+    fileprivate var withoutQuotes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: self[1..<count - 1]) }
 }

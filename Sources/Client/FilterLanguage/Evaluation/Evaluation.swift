@@ -29,9 +29,9 @@ struct Evaluation {
     private var iterations: [Iteration] = []
 
     private struct Iteration {
-        let collection: Expression
-        let index: Int
         let element: Value
+        /// It differs from `element` only for a Protobuf message.
+        var elementWithoutDefaults: Value
     }
 
     init(of record: FilterInput, arena: ByteArena, limits: WorkLimits) {
@@ -55,10 +55,12 @@ struct Evaluation {
         switch expression {
         case .literal(let literal): return literal
         case .variable(let variable): return value(of: variable)
-        case .element(let level): return element(of: iterations[level])
+        case .element(let level):
+            return omitsDefaults ? iterations[level].elementWithoutDefaults : iterations[level].element
         case .select(let container, let key):
             let container = value(of: container)
-            let key = value(of: key)
+            // In `has(items[index])`, an index that has its default value is still 0.
+            let key = omitsDefaults ? value(of: key, omittingDefaults: false) : value(of: key)
             return select(key, in: container)
         case .has(let field): return presence(of: field)
         case .not(let condition):
@@ -139,35 +141,43 @@ struct Evaluation {
     {
         var junction = Junction(decidedBy: quantifier == .exists)
         let elements = value(of: collection)
-        var index = 0
+        var withoutDefaults = scannerWithoutDefaults(of: collection)
         let isCollection = forEachElement(of: elements) { evaluation, element in
-            evaluation.iterations.append(Iteration(collection: collection, index: index, element: element))
+            var iteration = Iteration(element: element, elementWithoutDefaults: element)
+            if let item = withoutDefaults?.next(), case .container = element {
+                iteration.elementWithoutDefaults = .container(item.value)
+            }
+            evaluation.iterations.append(iteration)
             junction.add(evaluation.value(of: condition))
             evaluation.iterations.removeLast()
-            index += 1
             return !junction.isDecided
         }
         return isCollection ? junction.result : .unknown
     }
 
-    private mutating func element(of iteration: Iteration) -> Value {
-        guard omitsDefaults, case .container = iteration.element else { return iteration.element }
-        let array = value(of: iteration.collection)
-        return select(.integer(Int128(iteration.index)), in: array)
+    /// Returns a scanner of the form of an array in which its Protobuf messages have only the fields that are set. Both forms
+    /// have the same elements in the same order. It is nil for other collections.
+    private mutating func scannerWithoutDefaults(of collection: Expression) -> JSONScanner? {
+        guard hasMessage, case .container(let text) = value(of: collection, omittingDefaults: true) else { return nil }
+        return JSONScanner(text)
+    }
+
+    private var hasMessage: Bool { record.key.isMessage || record.value.isMessage }
+
+    private mutating func value(of expression: Expression, omittingDefaults: Bool) -> Value {
+        let omittedDefaults = omitsDefaults
+        omitsDefaults = omittingDefaults
+        defer { omitsDefaults = omittedDefaults }
+        return value(of: expression)
     }
 
     /// A field that is null is present. A key or a value that is null is not, as in Kafbat. Neither is a field of Protobuf
     /// that is not set, as in CEL. Malformed JSON may hide a field, so its absence is unknown.
     private mutating func presence(of field: Expression) -> Value {
         let wasMalformed = hasSeenMalformedJSON
-        let omittedDefaults = omitsDefaults
         hasSeenMalformedJSON = false
-        omitsDefaults = record.key.isMessage || record.value.isMessage
-        defer {
-            hasSeenMalformedJSON = hasSeenMalformedJSON || wasMalformed
-            omitsDefaults = omittedDefaults
-        }
-        switch (field, value(of: field)) {
+        defer { hasSeenMalformedJSON = hasSeenMalformedJSON || wasMalformed }
+        switch (field, value(of: field, omittingDefaults: hasMessage)) {
         case (_, .unknown): return hasSeenMalformedJSON ? .unknown : .bool(false)
         case (.variable, .null): return .bool(false)
         default: return .bool(true)

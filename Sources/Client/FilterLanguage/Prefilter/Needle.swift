@@ -2,7 +2,7 @@ import CMartletLinux
 import Glibc
 
 /// Bytes that are searched for.
-package struct Needle {
+package struct Needle: Sendable {
     private enum CaseRule {
         case exact
         case ignoringASCIICase

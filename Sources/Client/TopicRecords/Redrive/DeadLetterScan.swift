@@ -124,6 +124,7 @@ extension DeadLetterScan: JSONRepresentable {
     package var json: JSON {
         let coverage = JSON(members: [
             "topic": .string(rest.topic),
+            "topicId": .string(rest.topicID.description),
             "skipped": .integer(skippedCount),
             "remaining": .integer(rest.count),
         ])

@@ -84,13 +84,19 @@ package final class Redrive {
         return configuration
     }
 
-    /// Fails with INVALID_CONFIG if the group has no dead-letter topic.
+    /// Fails with INVALID_CONFIG if the group has no dead-letter topic, and with UNKNOWN_TOPIC_ID if that does not have the
+    /// `letterTopicID` of the options.
     package static func open(
         _ name: String, _ options: RedriveOptions, client: Client, completion: @escaping AdminCompletion<Redrive>
     ) {
-        DeadLetterSource.find(ofGroup: name, client: client) { result in
-            completion(result.map { Redrive(source: $0, options: options, client: client) })
+        let found = orFail(completion) { (source: DeadLetterSource) in
+            if let id = options.letterTopicID, id != source.letters.topicID {
+                let message = "the letters were chosen in another topic than the present \(source.letters.topic)"
+                return completion(.failure(ClientError(.broker(.unknownTopicId), message)))
+            }
+            completion(.success(Redrive(source: source, options: options, client: client)))
         }
+        DeadLetterSource.find(ofGroup: name, client: client, completion: found)
     }
 
     /// Continues with the `rest` of an earlier instance.

@@ -12,6 +12,8 @@ package struct RedriveOptions {
     package var records: [RecordRange] = []
     /// Only the letters at these places of the dead-letter topic; all, if it is empty.
     package var letters: [RecordRange] = []
+    /// The id of the dead-letter topic in which `letters` were chosen. In a new topic of its name they would be others.
+    package var letterTopicID: UUID?
     /// Only the letters with this reason.
     package var reason: DeadLetterReason?
     /// Whether the group gets the originals again, instead of copies at the end of their topics. It is always so for a

@@ -6,7 +6,9 @@ import MartletTextFormats
 /// A path goes through all elements of an array unless it has an index there. It also finds names that contain dots.
 /// The value equals a string with that content, and a number,
 /// `true`, `false` or `null` that is written so. Numbers with a fraction or an exponent are compared by value.
-package struct FieldCondition {
+///
+/// It is a class, because a search passes it on for each record, and a struct's three arrays would each be retained.
+package final class FieldCondition: Sendable {
     private let path: [UInt8]
     /// The last name of the path, which a text with the field has to contain.
     private let lastName: Needle

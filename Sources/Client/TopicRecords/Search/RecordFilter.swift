@@ -151,7 +151,7 @@ package final class RecordFilter {
 
     private func hasFields(json value: UnsafeRawBufferPointer) -> Bool {
         let mayMatch = fields.allSatisfy { $0.mayBeMet(by: value) }
-        guard mayMatch || unseenFields.contains(where: { $0.mayBePresent(in: value) }) else { return false }
+        guard mayMatch || mayHaveUnseenField(json: value) else { return false }
         let text = UnsafeRawBufferPointer(rebasing: value.dropFirst(value.starts(with: Self.byteOrderMark) ? 3 : 0))
         var isWellFormed = false
         let isMatch =
@@ -166,6 +166,10 @@ package final class RecordFilter {
             malformedCount += 1
         }
         return isMatch
+    }
+
+    private func mayHaveUnseenField(json value: UnsafeRawBufferPointer) -> Bool {
+        !unseenFields.isEmpty && unseenFields.contains { $0.mayBePresent(in: value) }
     }
 
     // MARK: Expressions

@@ -27,6 +27,16 @@ final class SampleRecord {
             value: valuePart, headers: view.headers)
     }
 
+    /// Makes a record whose value is a Protobuf message with these two JSON texts.
+    init(withDefaults: String, withoutDefaults: String) {
+        let value = FilterInput.Part.message(
+            withDefaults: arena.copy(withDefaults.utf8), withoutDefaults: arena.copy(withoutDefaults.utf8))
+        guard let view = try? RecordView(body: arena.copy([0, 0, 0, 1, 1, 0] as [UInt8])) else {
+            preconditionFailure("the body is valid")
+        }
+        input = FilterInput(partition: 0, offset: 0, timestamp: 0, key: .null, value: value, headers: view.headers)
+    }
+
     /// 2026-01-01T00:00:00Z.
     static let nowMs: Int64 = 1_767_225_600_000
 
@@ -35,6 +45,24 @@ final class SampleRecord {
         let verdict = evaluator.evaluate(input)
         #expect((verdict == .match) == (evaluator.evaluateWithoutPrefilter(input) == .match), "\(filter)")
         return verdict
+    }
+}
+
+@Suite struct ProtobufPresenceTests {
+    @Test func findsTheOneSetFieldInALongArray() throws {
+        let unset = String(repeating: #"{"sku":"A7","discount":0},"#, count: 2_000)
+        let omitted = String(repeating: #"{"sku":"A7"},"#, count: 2_000)
+        let last = #"{"sku":"B2","discount":5}"#
+        let order = SampleRecord(
+            withDefaults: #"{"items":[\#(unset)\#(last)]}"#, withoutDefaults: #"{"items":[\#(omitted)\#(last)]}"#)
+        #expect(try order.verdict(of: "items.exists(item, has(item.discount) && item.sku == 'B2')") == .match)
+        #expect(try order.verdict(of: "items.exists(item, has(item.discount) && item.sku == 'A7')") == .mismatch)
+    }
+
+    @Test func usesAnIndexThatHasItsDefaultValue() throws {
+        let order = SampleRecord(
+            withDefaults: #"{"index":0,"items":[{"sku":"A7"}]}"#, withoutDefaults: #"{"items":[{"sku":"A7"}]}"#)
+        #expect(try order.verdict(of: "has(items[index].sku) && !has(index)") == .match)
     }
 }
 

@@ -31,7 +31,7 @@ enum QueueEndpoints {
                 .post, path: "/groups/{group}/redrive", kind: .schemas,
                 parameters: Parameters.conditionNames + [
                     "time", "until", "records", "inPlace", "maxRedrives", "again", "dryRun",
-                    "force", "cursor", "reason", "letters",
+                    "force", "cursor", "reason", "letters", "letterTopicId",
                 ],
                 handler: RedriveCall.start),
             Endpoint(.post, path: "/groups/{group}/skip", parameters: ["topic", "partition", "offset"], handler: skip),

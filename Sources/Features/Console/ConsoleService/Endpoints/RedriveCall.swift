@@ -1,4 +1,5 @@
 import MartletAdminCore
+import MartletBytes
 import MartletHTTPServer
 import MartletKafkaClientCore
 import MartletTextFormats
@@ -46,6 +47,7 @@ struct RedriveCall {
         options.times = start..<max(start, end)
         options.records = try recordRanges(named: "records", in: parameters)
         options.letters = try recordRanges(named: "letters", in: parameters)
+        options.letterTopicID = try parameters.parsedText("letterTopicId", expected: "a topic's id") { UUID($0) }
         options.reason = try parameters.text("reason").map(DeadLetterReason.init)
         return options
     }

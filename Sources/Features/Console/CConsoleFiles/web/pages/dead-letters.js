@@ -50,6 +50,7 @@ async function scan(group, signal, progress) {
   try {
     for await (const page of api.pages(step)) {
       found.topic = page.topic;
+      found.topicId = page.topicId;
       found.skipped ??= page.skipped;
       addReasons(found, page);
       found.letters = [...found.letters, ...page.letters].sort(newestFirst).slice(0, limit);
@@ -121,9 +122,9 @@ function reasonTable(group, { reasons, ungrouped }) {
   ];
 }
 
-function letterList(group, { letters, limit }, { ticked, draw }) {
+function letterList(group, { letters, limit, topicId }, { ticked, draw }) {
   const chosen = letters.filter(({ letter, retried }) => !retried && ticked.has(recordName(letter)));
-  const retryButton = button("Retry ticked letters", () => retryLetters(group, chosen));
+  const retryButton = button("Retry ticked letters", () => retryLetters(group, chosen, topicId));
   retryButton.disabled = chosen.length === 0;
   const toggleRetried = ({ target }) => location.assign(addressWith({ hideRetried: target.checked || null }));
   const toolbar = h("div.toolbar",
@@ -171,9 +172,9 @@ function retryReason(group, reason) {
   retry(group, { reason }, `The jobs that died of “${reason}” are delivered again, unless they were retried before.`);
 }
 
-function retryLetters(group, chosen) {
+function retryLetters(group, chosen, letterTopicId) {
   const letters = chosen.map(({ letter }) => recordName(letter));
-  retry(group, { letters }, "The jobs of the ticked letters are delivered again.");
+  retry(group, { letters, letterTopicId }, "The jobs of the ticked letters are delivered again.");
 }
 
 /** `selection` has the parameters of the redrive that choose its letters. */
