@@ -178,10 +178,10 @@ groups:
         labels: {severity: page}
         annotations: {summary: 'the oldest unfinished job is half as old as retention.ms: add workers, or raise the limit'}
       - alert: JobsNearSizeLimit
-        expr: 'max by (consumergroup, topic) (kafka_consumergroup_lag * on (topic, partition) group_left () max by (topic, partition) (kafka_log_log_size / (kafka_log_log_logendoffset - kafka_log_log_logstartoffset > 0))) / max by (consumergroup, topic) (martlet_sharegroup_retention_bytes) > 0.5'
+        expr: 'max by (consumergroup, topic) ((max by (topic, partition) (kafka_log_log_logendoffset) - on (topic, partition) group_right () (kafka_consumergroup_current_offset >= 0)) * on (topic, partition) group_left () max by (topic, partition) (kafka_log_log_size / (kafka_log_log_logendoffset - kafka_log_log_logstartoffset > 0))) / max by (consumergroup, topic) (martlet_sharegroup_retention_bytes) > 0.5'
         for: 5m
         labels: {severity: page}
-        annotations: {summary: 'unfinished jobs take half of retention.bytes: add workers, or raise the limit'}
+        annotations: {summary: 'the log from the oldest unfinished job on takes half of retention.bytes: add workers, or raise the limit'}
       - alert: JobsDeleted
         expr: 'increase(martlet_share_deleted_records_total[15m]) > 0'
         for: 1m

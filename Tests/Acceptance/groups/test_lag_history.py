@@ -189,6 +189,17 @@ def test_the_overview_lists_groups_that_are_behind_and_dead_letters_until_they_a
     await_lag(api, "workers", 3)
 
 
+def test_the_jobs_that_were_finished_after_a_slow_one_are_no_lag(make_broker):
+    broker = make_broker(settings=queues.SETTINGS | FAST).start()
+    queues.Queue(broker).add(range(10))
+    slow, *others = queues.take(broker, 10)
+    await_lag(Api(broker), "workers", 10)
+    queues.acknowledge(broker, accept=others)
+    await_lag(Api(broker), "workers", 1)
+    queues.acknowledge(broker, accept=[slow])
+    await_lag(Api(broker), "workers", 0)
+
+
 def test_dead_letters_still_need_attention_after_a_reset_of_the_offsets(make_broker):
     broker = make_broker(settings=queues.SETTINGS).start()
     queue = queues.Queue(broker)

@@ -96,8 +96,9 @@ STORIES = {
     "a dead job blocks its key": ("KeysBlocked", {"martlet_sharegroup_blocking_records": "0x5 1x25"}, 25, {}),
     "a job nears the retention": ("JobsNearRetention", {SECONDS: "1800+60x20", RETENTION: "3600x20"}, 10, QUEUE),
     "a job is far from the retention": ("JobsNearRetention", {SECONDS: "0+60x20", RETENTION: "3600x20"}, 10, None),
-    "jobs near the size limit": ("JobsNearSizeLimit", SIZE_LIMIT | {PARTITION_LAG: "600x20"}, 10, QUEUE),
-    "finished jobs fill the size limit": ("JobsNearSizeLimit", SIZE_LIMIT | {PARTITION_LAG: "100x20"}, 10, None),
+    "jobs near the size limit": ("JobsNearSizeLimit", SIZE_LIMIT | {OFFSET: "400x20"}, 10, QUEUE),
+    "one old job": ("JobsNearSizeLimit", SIZE_LIMIT | {OFFSET: "400x20", PARTITION_LAG: "1x20"}, 10, QUEUE),
+    "finished jobs fill the size limit": ("JobsNearSizeLimit", SIZE_LIMIT | {OFFSET: "900x20"}, 10, None),
     "retention takes jobs": ("JobsDeleted", {"martlet_share_deleted_records_total": "0x10 90x20"}, 15, {}),
     # 400 GB of 1,000, and 2 GB less each minute: 200 minutes.
     "a disk is full in three hours": (

@@ -23,7 +23,7 @@ public struct MeasuredGroup: Sendable {
         public var partition: Int32
         /// nil if a member reads the partition and no offset was committed.
         public var committed: Int64?
-        /// For a share group with deferred records, whose start offset says nothing about its lag.
+        /// For a share group. One slow job holds its start offset back, so that offset says little about its lag.
         public var backlog: ShareBacklog?
 
         /// The number of unread records; nil without a committed offset.
@@ -83,11 +83,9 @@ extension GroupMachine {
             guard let topic = store.image.topics[key.topic] else { continue }
             var partition = MeasuredGroup.Partition(
                 topic: Name(topic.name), partition: key.partition, committed: state.startOffset)
-            if state.hasDeferredRecords {
-                partition.backlog = MeasuredGroup.ShareBacklog(
-                    firstOffset: state.lagStartOffset, nextOffset: state.nextOffset, earlierCount: state.unfinishedCount
-                )
-            }
+            partition.backlog = MeasuredGroup.ShareBacklog(
+                firstOffset: state.hasDeferredRecords ? state.lagStartOffset : state.startOffset,
+                nextOffset: state.nextOffset, earlierCount: state.unfinishedCount)
             measured.partitions.append(partition)
         }
         // A redrive's offset stays at the first unsent letter, however many behind it were sent, so it gives no lag.
