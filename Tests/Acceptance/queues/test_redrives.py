@@ -134,6 +134,15 @@ def test_letters_in_a_restored_log_are_not_taken_for_sent_ones(broker, queue, tm
     assert numbers(sent_back(broker)) == list(range(6))
 
 
+def test_a_negated_filter_does_not_select_a_letter_whose_record_it_cannot_see(broker, queue):
+    queue.set(NO_COPY)
+    queue.add(['{"paid": true}'])
+    reject(queue, 1)
+    step = Api(broker).post(ROUTE, filter="not has(paid)")
+    assert (step["count"], step["withoutCopy"]) == (0, 1)
+    assert Api(broker).post(ROUTE, filter='headers["__dlq.errors.offset"] == 0')["count"] == 1
+
+
 @nightly
 def test_a_record_in_a_restored_log_is_not_taken_for_the_original(broker, queue, tmp_path):
     queue.set(NO_COPY)

@@ -89,7 +89,8 @@ package final class DeadLetterScan {
             let letter = DeadLetter(record, in: partition, of: group.name, groupCopiesRecords: group.copiesRecords)
             if progress[partition] == nil {
                 let log = source.letters.ranges[partition] ?? 0..<0
-                progress[partition] = RedriveProgress(stored: source.offsets[partition], log: log)
+                progress[partition] = RedriveProgress(
+                    stored: source.offsets[partition], log: log, topicID: rest.topicID)
             }
             let stamp = RedriveProgress.Stamp(
                 offset: record.offset, leaderEpoch: record.leaderEpoch, timestamp: record.timestamp)

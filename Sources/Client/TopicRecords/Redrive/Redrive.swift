@@ -44,7 +44,7 @@ package final class Redrive {
             let refusals = refused.map { JSON(members: ["record": .string($0.record), "reason": .string($0.reason)]) }
             return JSON(members: [
                 "count": .integer(sent), "looping": .integer(looping), "gone": .strings(gone),
-                "refused": .array(refusals), "resolved": .integer(resolved),
+                "refused": .array(refusals), "resolved": .integer(resolved), "withoutCopy": .integer(withoutCopy),
             ])
         }
     }
@@ -108,9 +108,8 @@ package final class Redrive {
 
     /// What the user has to confirm if stored progress is ignored; nil if none is.
     package var repetitionWarning: String? {
-        guard logs.contains(where: { RedriveProgress(stored: offsets[$0.key], log: $0.value).isUntrusted }) else {
-            return nil
-        }
+        let progress = logs.map { RedriveProgress(stored: offsets[$0.key], log: $0.value, topicID: rest.topicID) }
+        guard progress.contains(where: \.isUntrusted) else { return nil }
         return """
             the stored progress is of an earlier build or damaged, so letters that were sent before are sent again; to leave \
             out those before its offsets: martlet group reset-offsets \(group.progressGroup) --all-topics --to-current --execute
@@ -175,7 +174,7 @@ package final class Redrive {
         mode: RedriveStep.Mode, progress: [TopicPartition: GroupOffset], completion: @escaping (Tally) -> Void
     ) {
         let step = RedriveStep(
-            mode: mode, group: group, options: options, logs: logs, offsets: progress, client: client)
+            mode: mode, group: group, options: options, logs: source.letters, offsets: progress, client: client)
         step.run(reading: rest) { [self] result in
             var tally = Tally()
             for letter in step.letters { tally.count(letter) }

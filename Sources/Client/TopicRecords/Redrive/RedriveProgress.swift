@@ -1,3 +1,4 @@
+import MartletBytes
 import MartletKafkaClientCore
 
 /// Which of a group's letters in one partition of the dead-letter topic were sent back. It does no I/O.
@@ -5,8 +6,8 @@ import MartletKafkaClientCore
 /// A step of a redrive makes it from what is stored, shows it each record that it reads, and stores `committed(afterSending:)`.
 /// It knows offsets and no filters, so it does not matter how the letters were chosen.
 ///
-/// The committed offset is not beyond the first unsent letter. Its metadata is `2;OFFSET;SPANS;RUNS`: the version, that offset
-/// again, the `SeenSpan`s, and the finished offsets as `OffsetRuns`.
+/// The committed offset is not beyond the first unsent letter. Its metadata is `2;OFFSET;SPANS;RUNS;TOPIC`: the version, that
+/// offset again, the `SeenSpan`s, the finished offsets as `OffsetRuns`, and the topic's id, which earlier builds left out.
 struct RedriveProgress {
     /// What tells a record from another one that gets its offset after the log was truncated.
     struct Stamp {
@@ -35,12 +36,15 @@ struct RedriveProgress {
     private var scanned: Range<Int64>?
     private var letters: [(offset: Int64, wasSent: Bool)] = []
     private let logStartOffset: Int64
+    private let topicID: UUID
 
     /// - Parameters:
     ///   - stored: an offset without metadata was set by an operator, and means that all letters before it are finished.
     ///   - log: the offsets that the partition has.
-    init(stored: GroupOffset?, log: Range<Int64>) {
+    ///   - topicID: that of the dead-letter topic.
+    init(stored: GroupOffset?, log: Range<Int64>, topicID: UUID) {
         logStartOffset = log.lowerBound
+        self.topicID = topicID
         guard let stored, stored.offset >= 0 else { return }
         let fields = stored.metadata.split(separator: ";", omittingEmptySubsequences: false)
         let isCurrentVersion = fields.count >= 4 && fields[0] == Self.version
@@ -48,7 +52,9 @@ struct RedriveProgress {
         if wasReset, stored.offset <= log.upperBound {
             finished = RangeSet(0..<stored.offset)
         } else if isCurrentVersion, let spans = SeenSpan.decode(fields[2]), let runs = OffsetRuns.decode(fields[3]) {
-            self.spans = spans
+            // A mirror's copy of a topic has the same records, but another id and leader epochs of its own.
+            let storedTopicID = fields.dropFirst(4).first.flatMap { UUID(String($0)) } ?? topicID
+            self.spans = storedTopicID == topicID ? spans : spans.map(\.inAnyLeaderEpoch)
             finished = RangeSet(runs.filter { $0.upperBound > log.lowerBound })
         } else {
             isUntrusted = !log.isEmpty
@@ -92,7 +98,8 @@ struct RedriveProgress {
             spans[0].formUnion(oldest)
         }
         let offset = finished.ranges.first { $0.contains(logStartOffset) }?.upperBound ?? logStartOffset
-        let fields = [Self.version, "\(offset)", SeenSpan.encode(spans), OffsetRuns.encode(Array(finished.ranges))]
+        let runs = OffsetRuns.encode(Array(finished.ranges))
+        let fields = [Self.version, "\(offset)", SeenSpan.encode(spans), runs, topicID.description]
         return GroupOffset(offset: offset, metadata: fields.joined(separator: ";"))
     }
 
@@ -144,6 +151,10 @@ private struct SeenSpan {
 
     func admits(_ record: RedriveProgress.Stamp) -> Bool {
         leaderEpochs.contains(Int64(record.leaderEpoch)) && timestamps.contains(record.timestamp)
+    }
+
+    var inAnyLeaderEpoch: SeenSpan {
+        SeenSpan(offsets: offsets, leaderEpochs: -1...Int64(Int32.max), timestamps: timestamps)
     }
 
     func truncated(to end: Int64) -> SeenSpan? {

@@ -38,13 +38,13 @@ final class RedriveStep {
     private let group: RedrivenGroup
     private let options: RedriveOptions
     /// The offsets of the dead-letter topic when the redrive was opened.
-    private let logs: OffsetRanges
+    private let logs: RecordSelection
     private let client: Client
     private var progress: [TopicPartition: RedriveProgress] = [:]
     private var bytes = 0
 
     init(
-        mode: Mode, group: RedrivenGroup, options: RedriveOptions, logs: OffsetRanges,
+        mode: Mode, group: RedrivenGroup, options: RedriveOptions, logs: RecordSelection,
         offsets: [TopicPartition: GroupOffset], client: Client
     ) {
         self.mode = mode
@@ -80,13 +80,16 @@ final class RedriveStep {
         let letter = DeadLetter(
             record, in: partition, of: group.name, groupCopiesRecords: group.copiesRecords)
         if progress[partition] == nil {
-            progress[partition] = RedriveProgress(stored: offsets[partition], log: logs[partition] ?? 0..<0)
+            progress[partition] = RedriveProgress(
+                stored: offsets[partition], log: logs.ranges[partition] ?? 0..<0, topicID: logs.topicID)
         }
         let stamp = RedriveProgress.Stamp(
             offset: record.offset, leaderEpoch: record.leaderEpoch, timestamp: record.timestamp)
         let wasSent = progress[partition]?.observe(stamp, isLetter: letter != nil) == true
         guard var letter, !wasSent || options.includesSent, options.selects(letter) else { return true }
-        guard options.filter.matches(record, in: partition) else {
+        // `not has(paid)` is true of every letter without a copy, also if its original has that field.
+        let isUndecidable = letter.needsOriginal && options.filter.expressionUsesKeyOrValue
+        guard !isUndecidable, options.filter.matches(record, in: partition) else {
             if letter.needsOriginal { unmatchedWithoutCopy += 1 }
             return true
         }

@@ -64,6 +64,8 @@ package final class RecordFilter {
         return unseenFields.map(\.field) + (evaluator?.missingFields ?? [])
     }
 
+    var expressionUsesKeyOrValue: Bool { evaluator?.usesKey == true || evaluator?.usesValue == true }
+
     var undecodedCount: Int { malformedCount + (decoder.schemas?.mismatchCount ?? 0) }
 
     /// Whether the expression may have taken more than a few milliseconds for the last record.

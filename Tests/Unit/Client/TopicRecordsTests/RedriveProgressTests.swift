@@ -9,6 +9,7 @@ import Testing
 private struct Letters {
     var records: [(stamp: RedriveProgress.Stamp, isLetter: Bool)] = []
     var stored: GroupOffset?
+    var topicID = UUID(high: 1, low: 1)
 
     var log: Range<Int64> { (records.first?.stamp.offset ?? 0)..<(records.last?.stamp.offset ?? -1) + 1 }
 
@@ -19,7 +20,7 @@ private struct Letters {
     }
 
     func scan(_ offsets: Range<Int64> = 0..<Int64.max) -> (progress: RedriveProgress, unsent: [Int64]) {
-        var progress = RedriveProgress(stored: stored, log: log)
+        var progress = RedriveProgress(stored: stored, log: log, topicID: topicID)
         var unsent: [Int64] = []
         for (stamp, isLetter) in records where offsets.contains(stamp.offset) {
             let wasSent = progress.observe(stamp, isLetter: isLetter)
@@ -80,6 +81,16 @@ struct RedriveProgressTests {
         letters.send { $0 > 1_000 }
         let stored = try #require(letters.stored)
         #expect(stored.offset == 1 && stored.metadata.count < 50)
+    }
+
+    @Test(arguments: [(Int64(100), [Int64(2)]), (Int64(101), [Int64(0), 1, 2])])
+    func inAnotherTopicOnlyTheTimesTellTheLetters(time: Int64, unsent: [Int64]) {
+        var source = Letters()
+        source.append(3, epoch: 2, time: 100)
+        source.send { $0 < 2 }
+        var other = Letters(stored: source.stored, topicID: UUID(high: 2, low: 2))
+        other.append(3, epoch: 0, time: time)
+        #expect(other.scan().unsent == unsent)
     }
 
     @Test(arguments: ["[]", #"[{"key":"a","end":"9"}]"#, "2;3;9,1,0,0,0,0;", "2;3;;AAAAAAAAAAAAAAAA", "2;3;;?"])

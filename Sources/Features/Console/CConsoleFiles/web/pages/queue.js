@@ -145,6 +145,7 @@ export function redriveChange(group) {
       show(
         notice("info", `${format.count(plan.count, "record")} will be sent back${plan.inPlace ? ", in place" : ""}.`),
         plan.resolved > 0 && notice("info", `Left out, because they no longer block their keys: ${format.count(plan.resolved, "record")}`),
+        plan.withoutCopy > 0 && notice("warn", `Left out, because the filters cannot see a record without a copy: ${format.count(plan.withoutCopy, "record")}`),
         plan.readers.length > 0 && notice("warn", `These groups get them too: ${plan.readers.join(", ")}`),
         ...plan.warnings.map(warning => notice("warn", warning)),
         plan.refused.length > 0 && notice("warn", refusals(plan.refused)),
@@ -166,11 +167,12 @@ function refusals(refused) {
 }
 
 async function steps(step, signal, show) {
-  const total = { count: 0, looping: 0, resolved: 0, gone: [], refused: [], warnings: [], readers: [] };
+  const total = { count: 0, looping: 0, resolved: 0, withoutCopy: 0, gone: [], refused: [], warnings: [], readers: [] };
   for await (const page of api.pages(step)) {
     total.count += page.count;
     total.looping += page.looping;
     total.resolved += page.resolved;
+    total.withoutCopy += page.withoutCopy;
     total.inPlace = page.inPlace;
     total.gone.push(...page.gone);
     total.refused.push(...page.refused);
