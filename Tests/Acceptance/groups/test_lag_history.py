@@ -155,6 +155,7 @@ def test_the_history_counts_other_brokers_partitions_and_moves_with_the_coordina
         assert coordinator.stop() == 0
         # One partition is offline now. A sum without it would look like progress.
         wait_until(lambda: lags(survivor, "billing")[-6:] == [None] * 6)
+        assert "a partition of billing has no leader" in " ".join(survivor.get("/attention")["problems"])
         coordinator.start()
         stopped_at = max(measured(before))
         wait_until(lambda: lags(survivor, "billing")[-3:-1] == [30, 30])

@@ -13,9 +13,12 @@ package struct UnreadRecord: Hashable {
 
 /// The age of the oldest record that a group has not read.
 package struct TimeBehind {
-    package let milliseconds: Int64
+    /// nil if nothing is known, as from Kafka's brokers.
+    package let milliseconds: Int64?
     /// Whether all partitions with unread records were looked at. If not, the group may be further behind.
     package let isComplete: Bool
+    /// Whether a partition has no leader, or its leader has not responded in time.
+    package let hasFailedLookup: Bool
 }
 
 extension GroupAdmin {
@@ -26,17 +29,18 @@ extension GroupAdmin {
     ///
     /// - Parameters:
     ///   - summaries: made with `includesDetails`. Each gets an equal share of the lookups, for its largest lags.
-    ///   - completion: gets an element for each group; nil where nothing is known, as from Kafka's brokers.
-    package func timesBehind(of summaries: [GroupSummary], completion: @escaping ([TimeBehind?]) -> Void) {
+    ///   - completion: gets an element for each group.
+    package func timesBehind(of summaries: [GroupSummary], completion: @escaping ([TimeBehind]) -> Void) {
         let laggingCount = summaries.count { !$0.details.unread.isEmpty }
         let share = Self.maximumLookups / max(laggingCount, 1)
         let records = Set(summaries.flatMap { $0.details.unread.prefix(share) })
         findTimestamps(of: records) { timestamps in
             let now = client.loop.wallClockMs
-            completion(summaries.map { $0.timeBehind(timestamps: timestamps, now: now) })
+            completion(summaries.map { $0.timeBehind(lookups: share, timestamps: timestamps, now: now) })
         }
     }
 
+    /// - Parameter completion: gets -1 for a record without a timestamp, and nothing for one whose lookup has failed.
     private func findTimestamps(of records: Set<UnreadRecord>, completion: @escaping ([UnreadRecord: Int64]) -> Void) {
         guard !records.isEmpty else { return completion([:]) }
         client.describeCluster(topics: Array(Set(records.map(\.partition.topic)))) { result in
@@ -55,7 +59,9 @@ extension GroupAdmin {
                 }
                 client.attempt(DescribeLagRequest(logs: queries), to: .node(leader), timeout: .seconds(5)) { result in
                     let rows = (try? result.get().logs) ?? []
-                    for (record, row) in zip(led, rows) where row.timestamp >= 0 { timestamps[record] = row.timestamp }
+                    for (record, row) in zip(led, rows) where row.errorCode == .none {
+                        timestamps[record] = row.timestamp
+                    }
                     responses.put((), at: index)
                 }
             }
@@ -64,11 +70,14 @@ extension GroupAdmin {
 }
 
 extension GroupSummary {
-    fileprivate func timeBehind(timestamps: [UnreadRecord: Int64], now: Int64) -> TimeBehind? {
-        if lag == 0 { return TimeBehind(milliseconds: 0, isComplete: true) }
-        let found = details.unread.compactMap { timestamps[$0] }
-        guard let oldest = found.min() else { return nil }
+    /// - Parameter lookups: for how many of its unread records a timestamp was requested.
+    fileprivate func timeBehind(lookups: Int, timestamps: [UnreadRecord: Int64], now: Int64) -> TimeBehind {
+        if lag == 0 { return TimeBehind(milliseconds: 0, isComplete: true, hasFailedLookup: false) }
+        let found = details.unread.compactMap { timestamps[$0] }.filter { $0 >= 0 }
+        let isUnanswered = details.unread.prefix(lookups).contains { timestamps[$0] == nil }
         return TimeBehind(
-            milliseconds: max(now - oldest, 0), isComplete: lag != nil && found.count == details.unread.count)
+            milliseconds: found.min().map { max(now - $0, 0) },
+            isComplete: lag != nil && found.count == details.unread.count,
+            hasFailedLookup: isUnanswered || details.hasUnknownLag)
     }
 }

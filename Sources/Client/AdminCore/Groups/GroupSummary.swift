@@ -23,6 +23,8 @@ package struct GroupSummary {
         package var memberCount: Int?
         /// The records of a share group that were ever rejected or delivered too often; nil for other groups.
         package var deadCount: Int64?
+        /// Whether the group has an offset in a partition whose end is not known.
+        package var hasUnknownLag = false
         /// For each partition with a lag, the largest lag first.
         var unread: [UnreadRecord] = []
     }
@@ -72,6 +74,7 @@ private struct GroupPositions {
         var details = GroupSummary.Details(memberCount: group.state == "Empty" ? 0 : memberCount)
         if group.type == "share" { details.deadCount = shares.values.sum { $0.details?.dead ?? 0 } }
         guard group.protocolType != GroupLock.protocolType else { return details }
+        details.hasUnknownLag = !topicsWithOffsets.isEmpty && lag(in: logs) == nil
         var lags: [UnreadRecord: Int64] = [:]
         for (partition, progress) in shares {
             let oldest = progress.details?.deferral?.lagStart ?? progress.start

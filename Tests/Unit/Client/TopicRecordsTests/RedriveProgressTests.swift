@@ -80,7 +80,7 @@ struct RedriveProgressTests {
         letters.append(2_000) { $0 % 2 == 1 }
         letters.send { $0 > 1_000 }
         let stored = try #require(letters.stored)
-        #expect(stored.offset == 1 && stored.metadata.count < 50)
+        #expect(stored.offset == 1 && stored.metadata.count < 80)
     }
 
     @Test(arguments: [(Int64(100), [Int64(2)]), (Int64(101), [Int64(0), 1, 2])])

@@ -11,8 +11,10 @@ enum AttentionEndpoint {
     private static let minimumAge: Int64 = 60_000
     /// A group without members that is so far behind was probably abandoned, and would otherwise be listed for a week.
     private static let abandonedAge: Int64 = 86_400_000
-    /// Only so many groups of each kind are looked at closely: those with the largest lags, or the most dead records.
+    /// Only so many groups of each kind are looked at closely: those with the largest lags, an unknown lag, or the most
+    /// dead records.
     private static let maximumCandidates = 100
+    private static let maximumNames = 5
 
     private static func handle(_ call: APICall, parameters _: Parameters) {
         let listed = call.onSuccess { (groups: PartialList<ListedGroup>) in
@@ -35,12 +37,13 @@ enum AttentionEndpoint {
         // Abandoned groups have the largest lags, and must not crowd out those that have members.
         let active = largest { $0.details.memberCount != 0 && $0.lag != 0 ? $0.lag : nil }
         let empty = largest { $0.details.memberCount == 0 && $0.lag != 0 ? $0.lag : nil }
-        let indices = Set(active).union(empty).union(largest(by: \.details.deadCount))
+        let unknown = largest { $0.details.hasUnknownLag ? 0 : nil }
+        let indices = Set(active).union(empty).union(unknown).union(largest(by: \.details.deadCount))
         return indices.sorted().map { summaries[$0] }
     }
 
     private static func json(_ rows: [GroupRow], problems: [ClientError]) -> JSON {
-        let age = { (row: GroupRow) -> Int64 in row.timeBehind?.milliseconds ?? 0 }
+        let age = { (row: GroupRow) -> Int64 in row.timeBehind.milliseconds ?? 0 }
         let letters = { (row: GroupRow) -> Int64 in row.deadLetters ?? 0 }
         let isAbandoned = { (row: GroupRow) -> Bool in
             // The workers of a share group are no members if they use HTTP.
@@ -48,10 +51,20 @@ enum AttentionEndpoint {
         }
         let behind = rows.filter { age($0) >= minimumAge && !isAbandoned($0) }.sorted { age($0) > age($1) }
         let withLetters = rows.filter { letters($0) > 0 }.sorted { letters($0) > letters($1) }
+        let messages = problems.map(\.message) + failedLookups(among: rows)
         return JSON(members: [
             "behind": .array(behind.map(\.json)),
             "deadLetters": .array(withLetters.map(\.json)),
-            "problems": problems.isEmpty ? nil : .strings(problems.map(\.message)),
+            "problems": messages.isEmpty ? nil : .strings(messages),
         ])
+    }
+
+    /// Without this message, the overview would say that all is well just when a leader or a bucket is away.
+    private static func failedLookups(among rows: [GroupRow]) -> [String] {
+        let names = rows.filter(\.timeBehind.hasFailedLookup).map(\.summary.group.name)
+        guard !names.isEmpty else { return [] }
+        let listed = names.prefix(maximumNames).joined(separator: ", ")
+        let rest = names.count > maximumNames ? " and others" : ""
+        return ["a partition of \(listed)\(rest) has no leader, or cannot be read now"]
     }
 }

@@ -12,7 +12,7 @@ import MartletTopicRecords
 /// A group in a list, with the figures that cost requests of their own. Only the groups that are shown get them.
 struct GroupRow {
     let summary: GroupSummary
-    let timeBehind: TimeBehind?
+    let timeBehind: TimeBehind
     /// The dead letters that no redrive has sent back; nil if the group keeps none, or the user may not see them.
     let deadLetters: Int64?
 }
@@ -21,8 +21,8 @@ extension GroupRow: JSONRepresentable {
     var json: JSON {
         let details = JSON(members: [
             "members": .nullable(summary.details.memberCount),
-            "lagSeconds": .nullable(timeBehind.map { $0.milliseconds / 1_000 }),
-            "lagSecondsComplete": .bool(timeBehind?.isComplete ?? false),
+            "lagSeconds": .nullable(timeBehind.milliseconds.map { $0 / 1_000 }),
+            "lagSecondsComplete": .bool(timeBehind.isComplete),
             "dead": .nullable(summary.details.deadCount),
             "deadLetters": .nullable(deadLetters),
         ])

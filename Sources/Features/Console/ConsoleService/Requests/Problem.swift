@@ -107,6 +107,7 @@ extension ErrorCode {
         case .unknownTopicId: .gone
         case .messageTooLarge, .recordListTooLarge: .contentTooLarge
         case .throttlingQuotaExceeded: .tooManyRequests
+        case .rebalanceInProgress: .serviceUnavailable
         case .unknownServerError, .corruptMessage: .internalServerError
         default: isRetriable ? .serviceUnavailable : .badRequest
         }

@@ -37,9 +37,10 @@ function groupCards({ behind, deadLetters, problems = [] }) {
 
 function behindRow(group) {
   const members = group.members === 0 && ", no members";
+  const records = group.lag !== null && ` · ${format.count(group.lag, "record")}`;
   return h("li", { key: group.group },
     link("groups", group.group),
-    h("span", timeBehind(group), muted(` · ${format.count(group.lag, "record")}`, members)));
+    h("span", timeBehind(group), muted(records, members)));
 }
 
 function deadLettersRow(group) {
