@@ -416,7 +416,9 @@ def test_a_fetch_waits_for_its_minimum_of_bytes(broker):
     queue = queues.Queue(broker, partitions=3)
     queue.set("share.record.lock.duration.ms=60000")
     queue.add([0], partition=0)
-    with queues.consumer(broker.address, **{"fetch.min.bytes": 1_000, "fetch.wait.max.ms": 15_000}) as worker:
+    # Any other request on the connection ends the wait, and the one for telemetry can come just after the first fetch.
+    settings = {"fetch.min.bytes": 1_000, "fetch.wait.max.ms": 15_000, "enable.metrics.push": False}
+    with queues.consumer(broker.address, **settings) as worker:
         for job in range(1, 4):
             wait_until(lambda: not worker.poll(0.1) and queues.in_flight(queue) == job)
             queue.add([job], partition=job % 2)
@@ -431,21 +433,22 @@ def test_a_record_that_a_waiting_fetch_cannot_add_ends_its_wait(broker, queue):
     queue.add([0])
     held = take(broker, 1)
     queue.add([1])
-    with queues.consumer(broker.address, **{"fetch.min.bytes": 100_000, "fetch.wait.max.ms": 15_000}) as worker:
-        wait_until(lambda: not worker.poll(0.1) and queues.in_flight(queue) == 2)
-        acknowledge(broker, release=held)
-        # A fetch that went on waiting would be the first to be woken for it, again and again.
-        assert numbers(Api(broker).post("/topics/jobs/jobs", group="workers", waitMs=10_000)["records"]) == [0]
+    # A client library would not do: any other request that it sends on the connection ends the wait too.
+    connection = begin_waiting_fetch(queue, broker, 15_000, jobs_in_flight=2)
+    acknowledge(broker, release=held)
+    # A fetch that went on waiting would be the first to be woken for it, again and again.
+    assert numbers(Api(broker).post("/topics/jobs/jobs", group="workers", waitMs=10_000)["records"]) == [0]
+    assert column(acquired_records(connection), "firstOffset", "lastOffset") == [(1, 1)]
 
 
-def begin_waiting_fetch(queue, leader, wait_ms):
-    """Returns a connection whose fetch has the only job, and waits for more."""
+def begin_waiting_fetch(queue, leader, wait_ms, jobs_in_flight=1):
+    """Returns a connection whose fetch has the only available job, and waits for more."""
     connection = Raw(leader, 90)
     topic = connection.call("Metadata", 12, topics=[{"name": "jobs"}])["topics"][0]["topicId"]
     limits = {"maxWaitMs": wait_ms, "minBytes": 10_000, "maxBytes": 1 << 20, "maxRecords": 10}
     topics = [{"topicId": topic, "partitions": [{}]}]
     connection.send("ShareFetch", 1, groupId="workers", memberId="A" * 21 + "Q", topics=topics, **limits)
-    wait_until(lambda: queues.in_flight(queue) == 1)
+    wait_until(lambda: queues.in_flight(queue) == jobs_in_flight)
     return connection
 
 

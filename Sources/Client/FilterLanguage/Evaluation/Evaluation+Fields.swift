@@ -185,5 +185,7 @@ extension Evaluation {
 }
 
 extension UnsafeRawBufferPointer {
-    fileprivate var withoutQuotes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: self[1..<count - 1]) }
+    fileprivate var withoutQuotes: UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(start: baseAddress?.advanced(by: 1), count: Swift.max(count - 2, 0))
+    }
 }
