@@ -17,6 +17,10 @@
 - name: MARTLET_METADATA_STORE_USER
   valueFrom: {secretKeyRef: {name: {{ quote . }}, key: username}}
 {{- end }}
+{{- if eq (include "martlet.etcdTransport" .) "tls" }}
+- name: ETCD_HOSTS
+  value: {{ include "martlet.etcdHosts" . }}
+{{- end }}
 {{- range .Values.extraEnv }}
 - {{ toJson . }}
 {{- end }}
@@ -24,10 +28,11 @@
 
 {{/* The name of the secret for each volume, as YAML. It is empty if there is none. */}}
 {{- define "martlet.secrets" -}}
+{{- $etcd := include "martlet.etcdAccess" . | fromYaml -}}
 tls: {{ quote .Values.tls.secretName }}
-etcd-ca: {{ quote .Values.existingEtcd.caSecretName }}
-etcd-certificate: {{ quote .Values.existingEtcd.certificateSecretName }}
-etcd-user: {{ quote .Values.existingEtcd.userSecretName }}
+etcd-ca: {{ quote $etcd.caSecretName }}
+etcd-certificate: {{ quote $etcd.certificateSecretName }}
+etcd-user: {{ quote $etcd.userSecretName }}
 {{- end }}
 
 {{- define "martlet.settingMounts" -}}
@@ -36,6 +41,9 @@ etcd-user: {{ quote .Values.existingEtcd.userSecretName }}
 {{- range $volume, $secret := include "martlet.secrets" . | fromYaml }}{{ if $secret }}
 - {name: {{ $volume }}, mountPath: /mnt/{{ $volume }}, readOnly: true}
 {{- end }}{{ end }}
+{{- range .Values.extraVolumeMounts }}
+- {{ toJson . }}
+{{- end }}
 {{- end }}
 
 {{- define "martlet.settingVolumes" -}}
@@ -47,4 +55,32 @@ etcd-user: {{ quote .Values.existingEtcd.userSecretName }}
 - name: {{ $volume }}
   secret: {secretName: {{ quote $secret }}}
 {{- end }}{{ end }}
+{{- range .Values.extraVolumes }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{- define "martlet.serviceAccount" -}}
+serviceAccountName: {{ include "martlet.serviceAccountName" . | quote }}
+automountServiceAccountToken: {{ .Values.serviceAccount.automountToken }}
+{{- end }}
+
+{{/*
+etcd's image has no shell, and a hook after the installation would wait for the brokers, which wait for the login.
+So etcd's logins are turned on from here, before anything is stored in it.
+*/}}
+{{- define "martlet.initContainers" -}}
+{{- if eq (include "martlet.etcdTransport" .) "tls" }}
+- name: enable-etcd-login
+  {{- include "martlet.container" (list . .Values.resources) | nindent 2 }}
+  command: [bash, /etc/martlet/enable-etcd-login.sh]
+  env:
+    - name: ETCD_HOSTS
+      value: {{ include "martlet.etcdHosts" . }}
+  volumeMounts:
+    {{- include "martlet.settingMounts" . | nindent 4 }}
+{{- end }}
+{{- range .Values.initContainers }}
+- {{ toJson . }}
+{{- end }}
 {{- end }}

@@ -14,7 +14,6 @@ sasl.enabled.mechanisms: SCRAM-SHA-512
 
 {{/* Those that have to match the rest of the chart. */}}
 {{- define "martlet.fixedSettings" -}}
-{{- $name := include "martlet.name" . }}
 {{- $protocol := include "martlet.protocol" . }}
 log.dirs: /var/lib/kafka/data
 listeners: CLIENT://:9092,INTERNAL://:9093{{ if .Values.external.type }},EXTERNAL://:9094{{ end }}
@@ -35,20 +34,20 @@ authorizer.class.name: org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users: User:inter-broker{{ range .Values.users.superUsers }};User:{{ . }}{{ end }}
 {{- end }}
 
-{{- $members := list }}
-{{- range until 3 }}
-  {{- $members = append $members (printf "%s-etcd-%d.%s:2379" $name . (include "martlet.etcdHost" $)) }}
-{{- end }}
-martlet.metadata.store: {{ .Values.existingEtcd.url | default (printf "etcd://%s/martlet" (join "," $members)) }}
-{{- if .Values.existingEtcd.caSecretName }}
+{{- $etcd := include "martlet.etcdAccess" . | fromYaml }}
+martlet.metadata.store: {{ $etcd.url }}
+{{- if $etcd.caSecretName }}
 martlet.metadata.store.ca.file: /mnt/etcd-ca/ca.crt
 {{- end }}
-{{- if .Values.existingEtcd.certificateSecretName }}
+{{- if $etcd.certificateSecretName }}
 martlet.metadata.store.certificate.file: /mnt/etcd-certificate/tls.crt
 martlet.metadata.store.key.file: /mnt/etcd-certificate/tls.key
 {{- end }}
-{{- if .Values.existingEtcd.userSecretName }}
+{{- if $etcd.userSecretName }}
 martlet.metadata.store.password.file: /mnt/etcd-user/password
+{{- end }}
+{{- if eq (include "martlet.etcdTransport" .) "tls" }}
+martlet.metadata.store.user: root
 {{- end }}
 {{- end }}
 
@@ -58,7 +57,7 @@ martlet.metadata.store.password.file: /mnt/etcd-user/password
 {{- $hosts := get .Values.config "martlet.console.hosts" | toString | nospace | splitList "," }}
 {{- range $service := list (print $name "-http") $name }}
   {{- $namespaced := print $service "." $.Release.Namespace }}
-  {{- $full := print $namespaced ".svc." (include "martlet.clusterDomain" $) }}
+  {{- $full := print $namespaced ".svc." $.Values.clusterDomain }}
   {{- $hosts = concat $hosts (list $service $namespaced (print $namespaced ".svc") $full (print $full ".")) }}
 {{- end }}
 {{- $hosts | compact | uniq | join "," }}
@@ -76,7 +75,7 @@ Kafka's usual "never", arrives as 2^63 and is restored. Any other such number is
   {{- if eq $value 9223372036854775808.0 }}
     {{- $value = "9223372036854775807" }}
   {{- else if or (ge $value 9007199254740992.0) (le $value -9007199254740992.0) }}
-    {{- fail (printf "%s in config has more digits than Helm keeps: put the number in quotes" (first .)) }}
+    {{- fail (printf "%s has more digits than Helm keeps: put the number in quotes" (first .)) }}
   {{- end }}
 {{- end }}
 {{- /* JSON's escapes are those of a properties file, and it writes large numbers without an exponent. */}}

@@ -1,32 +1,39 @@
 {{- $name := include "martlet.name" . }}
-{{- $labels := include "martlet.labels" (list . "broker") }}
 {{- $scheme := include "martlet.scheme" . | upper -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  labels: {{ $labels }}
+  labels: {{ include "martlet.labels" (list . "broker") }}
+  {{- with .Values.admissionPolicy.drainedBrokers }}
+  annotations:
+    martlet/drained-brokers: {{ join "," . | quote }}
+  {{- end }}
 spec:
   serviceName: {{ $name }}
-  replicas: {{ if .Values.restoring }}0{{ else }}{{ .Values.replicas }}{{ end }}
+  replicas: {{ include "martlet.replicas" . }}
   # A broker may need the others to become ready. Updates still take one pod at a time.
   podManagementPolicy: Parallel
   selector:
-    matchLabels: {{ $labels }}
+    matchLabels: {{ include "martlet.selectorLabels" (list . "broker") }}
   template:
     metadata:
-      labels: {{ $labels }}
-      {{- $checksum := include (print .Template.BasePath "/configmap.yaml") . | sha256sum }}
-      annotations: {{ merge (dict "checksum/config" $checksum) .Values.podAnnotations | toJson }}
+      {{- $metadata := include "martlet.podMetadata" (list . "broker") | fromYaml }}
+      {{- $files := (include (print .Template.BasePath "/configmap.yaml") . | fromYaml).data }}
+      {{- $annotations := dict "checksum/config" (toJson $files | sha256sum) "kubectl.kubernetes.io/default-container" "martlet" }}
+      labels: {{ toJson $metadata.labels }}
+      annotations: {{ merge $annotations $metadata.annotations | toJson }}
     spec:
       {{- include "martlet.podSpec" (list . "broker") | nindent 6 }}
-      {{- with .Values.serviceAccountName }}
-      serviceAccountName: {{ quote . }}
-      {{- end }}
+      {{- include "martlet.serviceAccount" . | nindent 6 }}
       terminationGracePeriodSeconds: 120
+      {{- with include "martlet.initContainers" . }}
+      initContainers:
+        {{- trim . | nindent 8 }}
+      {{- end }}
       containers:
         - name: martlet
-          image: {{ quote .Values.image }}
+          {{- include "martlet.container" (list . .Values.resources) | nindent 10 }}
           command: [bash, /etc/martlet/start.sh]
           env:
             - name: POD_NAME
@@ -57,15 +64,17 @@ spec:
             initialDelaySeconds: {{ .Values.readinessDelaySeconds }}
             periodSeconds: 3
             timeoutSeconds: 3
-          terminationMessagePolicy: FallbackToLogsOnError
-          securityContext: {{ include "martlet.containerSecurity" . }}
-          resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}
             {{- include "martlet.settingMounts" . | nindent 12 }}
+        {{- range .Values.sidecars }}
+        - {{ toJson . }}
+        {{- end }}
       volumes:
         {{- include "martlet.settingVolumes" . | nindent 8 }}
   volumeClaimTemplates:
-    {{- include "martlet.volumeClaims" .Values.storage | nindent 4 }}
+    - metadata: {name: data}
+      spec:
+        {{- include "martlet.volumeClaimSpec" .Values.storage | nindent 8 }}
 ---
 {{ include "martlet.disruptionBudget" (list . "broker") }}

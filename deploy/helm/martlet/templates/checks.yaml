@@ -1,7 +1,7 @@
 {{- /* What values.schema.json cannot say clearly. */}}
 {{- with .Values }}
-{{- if not .image }}
-  {{- fail "image is required: build it with `make image`, and push it to a registry that your nodes reach" }}
+{{- if not .image.repository }}
+  {{- fail "image.repository is required: build the image with `make image`, and push it to a registry that your nodes reach" }}
 {{- end }}
 {{- if gt (len (include "martlet.name" $)) 47 }}
   {{- fail "the release's name is too long for the labels of its pods" }}
@@ -29,6 +29,31 @@
 {{- end }}
 {{- if and .restoring (not (get .config "martlet.remote.url")) }}
   {{- fail "restoring needs martlet.remote.url in config" }}
+{{- end }}
+{{- if and (or .etcd.tlsSecretName .etcd.passwordSecretName) (ne (include "martlet.etcdTransport" $) "tls") }}
+  {{- fail "etcd.tlsSecretName and etcd.passwordSecretName are for the chart's own etcd, with etcd.secure" }}
+{{- end }}
+{{- if and (or .declarations.users .declarations.acls) (not .users.secretName) }}
+  {{- fail "the users and ACLs in declarations need users.secretName: without it nobody logs in, and everybody may do everything" }}
+{{- end }}
+{{- range .declarations.users }}
+  {{- if eq .name "inter-broker" }}
+    {{- fail "declarations.users cannot have inter-broker: the brokers would lock each other out" }}
+  {{- end }}
+  {{- if and (not .passwordSecret) (ne (.state | default "present") "absent") }}
+    {{- fail (printf "the user %s in declarations needs a passwordSecret" .name) }}
+  {{- end }}
+{{- end }}
+{{- if and .prometheusRule.enabled (not .serviceMonitor.enabled) }}
+  {{- fail "prometheusRule.enabled needs serviceMonitor.enabled, whose labels the alerts select" }}
+{{- end }}
+{{- if and .admissionPolicy.enabled (semverCompare "<1.30.0-0" $.Capabilities.KubeVersion.Version) }}
+  {{- fail "admissionPolicy.enabled needs Kubernetes 1.30" }}
+{{- end }}
+{{- range .admissionPolicy.drainedBrokers }}
+  {{- if lt (int .) (int $.Values.replicas) }}
+    {{- fail (printf "admissionPolicy.drainedBrokers has broker %v, which runs with this number of replicas and can get partitions" .) }}
+  {{- end }}
 {{- end }}
 {{- $fixed := include "martlet.fixedSettings" $ | fromYaml }}
 {{- range $key, $value := .config }}

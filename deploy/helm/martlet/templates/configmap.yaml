@@ -36,28 +36,21 @@ data:
 
     # The names of pods are not in server.properties, where a new number of replicas would restart all of them.
     console_hosts={{ squote $hosts }}${MARTLET_CONSOLE_HOSTS:+,$MARTLET_CONSOLE_HOSTS}
-    full_host=$host.{{ include "martlet.clusterDomain" . }}
+    full_host=$host.{{ .Values.clusterDomain }}
     console_hosts+=,$POD_NAME,$POD_NAME.{{ include "martlet.name" . }},${host%.svc},$host,$full_host,$full_host.
     {{- with .Values.external.domain }}
     console_hosts+=,$POD_NAME.{{ . }}
     {{- end }}
 
-    cat > /tmp/client.properties <<END
-    bootstrap.servers=$host:9093
-    security.protocol={{ include "martlet.protocol" . }}
-    schema.registry.url={{ include "martlet.scheme" . }}://$host:8081
-    {{- if .Values.tls.secretName }}
-    ssl.ca.location=/mnt/tls/ca.crt
-    {{- end }}
-    {{- if .Values.users.secretName }}
-    sasl.mechanism=SCRAM-SHA-512
-    sasl.username=$KAFKA_INTER_BROKER_USER
-    sasl.password=${KAFKA_INTER_BROKER_PASSWORD//\\/\\\\}
-    {{- end }}
-    END
+    {{ include "martlet.writeClientProperties" (list . (list "$host")) | indent 4 | trim }}
 
     exec martlet server --kafka-env --config /etc/martlet/server.properties --set "node.id=$ordinal" --set "advertised.listeners=$advertised" \
         --set "martlet.console.hosts=$console_hosts"
+  {{- if eq (include "martlet.etcdTransport" .) "tls" }}
+
+  enable-etcd-login.sh: |
+    {{- .Files.Get "files/enable-etcd-login.sh" | trim | nindent 4 }}
+  {{- end }}
   {{- if .Values.restoring }}
 
   restore.sh: |

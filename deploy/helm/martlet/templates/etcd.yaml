@@ -1,7 +1,10 @@
 {{- if not .Values.existingEtcd.url }}
 {{- $name := print (include "martlet.name" .) "-etcd" }}
 {{- $host := include "martlet.etcdHost" . }}
-{{- $labels := include "martlet.labels" (list . "etcd") -}}
+{{- $labels := include "martlet.labels" (list . "etcd") }}
+{{- $selector := include "martlet.selectorLabels" (list . "etcd") }}
+{{- $access := include "martlet.etcdAccess" . | fromYaml }}
+{{- $scheme := ternary "https" "http" .Values.etcd.secure -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -12,13 +15,13 @@ spec:
   replicas: 3
   podManagementPolicy: Parallel
   selector:
-    matchLabels: {{ $labels }}
+    matchLabels: {{ $selector }}
   template:
     metadata:
-      labels: {{ $labels }}
-      annotations: {{ toJson .Values.podAnnotations }}
+      {{- include "martlet.podMetadata" (list . "etcd") | nindent 6 }}
     spec:
       {{- include "martlet.podSpec" (list . "etcd") | nindent 6 }}
+      automountServiceAccountToken: false
       containers:
         - name: etcd
           image: {{ quote .Values.etcd.image }}
@@ -26,18 +29,45 @@ spec:
             - /usr/local/bin/etcd
             - --name=$(POD_NAME)
             - --data-dir=/var/lib/etcd/data
-            - --listen-client-urls=http://0.0.0.0:2379
-            - --listen-peer-urls=http://0.0.0.0:2380
+            - --listen-client-urls={{ $scheme }}://0.0.0.0:2379
+            - --listen-peer-urls={{ $scheme }}://0.0.0.0:2380
             - --listen-metrics-urls=http://0.0.0.0:2381
-            - --advertise-client-urls=http://$(POD_NAME).{{ $host }}:2379
-            - --initial-advertise-peer-urls=http://$(POD_NAME).{{ $host }}:2380
-            - --initial-cluster={{ range until 3 }}{{ if . }},{{ end }}{{ $name }}-{{ . }}=http://{{ $name }}-{{ . }}.{{ $host }}:2380{{ end }}
+            - --advertise-client-urls={{ $scheme }}://$(POD_NAME).{{ $host }}:2379
+            - --initial-advertise-peer-urls={{ $scheme }}://$(POD_NAME).{{ $host }}:2380
+            - --initial-cluster={{ range until 3 }}{{ if . }},{{ end }}{{ $name }}-{{ . }}={{ $scheme }}://{{ $name }}-{{ . }}.{{ $host }}:2380{{ end }}
+            {{- if .Values.etcd.secure }}
+            - --cert-file=/mnt/tls/tls.crt
+            - --key-file=/mnt/tls/tls.key
+            - --trusted-ca-file=/mnt/tls/ca.crt
+            - --client-cert-auth
+            - --peer-cert-file=/mnt/tls/tls.crt
+            - --peer-key-file=/mnt/tls/tls.key
+            - --peer-trusted-ca-file=/mnt/tls/ca.crt
+            - --peer-client-cert-auth
+            # A peer can change any key without a login. So another certificate of the same authority must not do.
+            - --peer-cert-allowed-hostname=$(POD_NAME).{{ $host }}
+            {{- end }}
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             # It changes while one member is lost, when a restart of another would cost the quorum.
             - name: ETCD_INITIAL_CLUSTER_STATE
               valueFrom: {configMapKeyRef: {name: {{ $name }}, key: initial-cluster-state}}
+            {{- if .Values.etcd.secure }}
+            # etcd would compare a peer's address with DNS, where a new pod still has its old one for a while.
+            - {name: ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION, value: "true"}
+            # These let etcdctl connect in `kubectl exec`.
+            - {name: ETCDCTL_ENDPOINTS, value: "https://$(POD_NAME).{{ $host }}:2379"}
+            - {name: ETCDCTL_CACERT, value: /mnt/tls/ca.crt}
+            - {name: ETCDCTL_CERT, value: /mnt/tls/tls.crt}
+            - {name: ETCDCTL_KEY, value: /mnt/tls/tls.key}
+            - {name: ETCDCTL_USER, value: root}
+            - name: ETCDCTL_PASSWORD
+              valueFrom: {secretKeyRef: {name: {{ quote $access.userSecretName }}, key: password}}
+            {{- end }}
+            {{- range .Values.etcd.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
           readinessProbe:
             httpGet: {path: /health, port: 2381, scheme: HTTP}
             initialDelaySeconds: {{ .Values.readinessDelaySeconds }}
@@ -47,8 +77,35 @@ spec:
           resources: {{ toJson .Values.etcd.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/etcd}
+            {{- if .Values.etcd.secure }}
+            - {name: tls, mountPath: /mnt/tls, readOnly: true}
+            {{- end }}
+            {{- range .Values.etcd.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
+        {{- range .Values.etcd.sidecars }}
+        - {{ toJson . }}
+        {{- end }}
+      {{- if or .Values.etcd.secure .Values.etcd.extraVolumes }}
+      volumes:
+        {{- if .Values.etcd.secure }}
+        - name: tls
+          secret: {secretName: {{ quote $access.certificateSecretName }}}
+        {{- end }}
+        {{- range .Values.etcd.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
+      {{- end }}
   volumeClaimTemplates:
-    {{- include "martlet.volumeClaims" .Values.etcd.storage | nindent 4 }}
+    - metadata:
+        name: data
+        {{- if .Values.etcd.secure }}
+        # The preflight job reads this on the volumes. Kubernetes also refuses any change here, which protects the quorum
+        # from a tool that runs no hooks.
+        labels: {martlet/etcd-transport: tls}
+        {{- end }}
+      spec:
+        {{- include "martlet.volumeClaimSpec" .Values.etcd.storage | nindent 8 }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -66,12 +123,12 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{ $labels }}
+  selector: {{ $selector }}
   ports:
     - {name: client, port: 2379}
     - {name: peer, port: 2380}
 ---
-# This etcd has no login, and holds the users and ACLs.
+# etcd holds the users and ACLs. Without etcd.secure, only this policy protects them.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -79,20 +136,20 @@ metadata:
   labels: {{ $labels }}
 spec:
   podSelector:
-    matchLabels: {{ $labels }}
+    matchLabels: {{ $selector }}
   policyTypes: [Ingress]
   ingress:
     - from:
         - podSelector:
-            matchLabels: {{ include "martlet.labels" (list . "broker") }}
+            matchLabels: {{ include "martlet.selectorLabels" (list . "broker") }}
         {{- if .Values.restoring }}
         - podSelector:
-            matchLabels: {{ include "martlet.labels" (list . "restore") }}
+            matchLabels: {{ include "martlet.selectorLabels" (list . "restore") }}
         {{- end }}
       ports: [{port: 2379}]
     - from:
         - podSelector:
-            matchLabels: {{ $labels }}
+            matchLabels: {{ $selector }}
       ports: [{port: 2379}, {port: 2380}]
     - ports: [{port: 2381}]
 ---

@@ -4,22 +4,23 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: {{ include "martlet.name" . }}-restore
-  labels: {{ include "martlet.labels" (list . "restore") }}
-  annotations: {{ toJson .Values.podAnnotations }}
+  {{- $metadata := include "martlet.podMetadata" (list . "restore") | fromYaml }}
+  labels: {{ toJson $metadata.labels }}
+  annotations: {{ merge (dict "kubectl.kubernetes.io/default-container" "martlet") $metadata.annotations | toJson }}
 spec:
   {{- include "martlet.podSpec" (list . "restore") | nindent 2 }}
-  {{- with .Values.serviceAccountName }}
-  serviceAccountName: {{ quote . }}
-  {{- end }}
+  {{- include "martlet.serviceAccount" . | nindent 2 }}
   terminationGracePeriodSeconds: 0
+  {{- with include "martlet.initContainers" . }}
+  initContainers:
+    {{- trim . | nindent 4 }}
+  {{- end }}
   containers:
     - name: martlet
-      image: {{ quote .Values.image }}
+      {{- include "martlet.container" (list . .Values.resources) | nindent 6 }}
       command: [sleep, infinity]
       env:
         {{- include "martlet.settingVariables" . | nindent 8 }}
-      securityContext: {{ include "martlet.containerSecurity" . }}
-      resources: {{ toJson .Values.resources }}
       volumeMounts:
         {{- include "martlet.settingMounts" . | nindent 8 }}
   volumes:

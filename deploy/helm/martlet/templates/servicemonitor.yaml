@@ -8,7 +8,7 @@ metadata:
 spec:
   jobLabel: app.kubernetes.io/name
   selector:
-    matchLabels: {{ $labels }}
+    matchLabels: {{ include "martlet.selectorLabels" (list . "broker") }}
   endpoints:
     - port: metrics
       scheme: {{ include "martlet.scheme" . }}

@@ -1,10 +1,10 @@
 {{- $name := include "martlet.name" . }}
-{{- $brokers := include "martlet.labels" (list . "broker") -}}
+{{- $brokers := include "martlet.selectorLabels" (list . "broker") -}}
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  labels: {{ $brokers }}
+  labels: {{ include "martlet.labels" (list . "broker") }}
 spec:
   clusterIP: None
   # A broker that is behind with one partition is not ready, and may lead others.

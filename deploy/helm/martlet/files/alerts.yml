@@ -1,0 +1,204 @@
+# Alerts to begin with, for Prometheus: name this file in rule_files. The job is called martlet.
+groups:
+  - name: martlet
+    rules:
+      - alert: BrokerDown
+        expr: 'up{job="martlet"} == 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'the broker does not respond'}
+      - alert: DirectoryOffline
+        expr: 'kafka_log_logmanager_offlinelogdirectorycount > 0'
+        for: 0s
+        labels: {severity: page}
+        annotations: {summary: 'a write or sync failed: restart the broker after a look at the disk'}
+      - alert: PartitionsOffline
+        expr: 'max(kafka_controller_kafkacontroller_offlinepartitionscount) > 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'partitions that nobody leads'}
+      - alert: PartitionsBelowMinimum
+        expr: 'kafka_server_replicamanager_underminisrpartitioncount > 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'partitions with fewer replicas in sync than min.insync.replicas: producers with acks=all are refused'}
+      - alert: PartitionsUnderReplicated
+        expr: 'kafka_server_replicamanager_underreplicatedpartitions > 0'
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: 'records have fewer replicas than they should: martlet cluster brokers shows which broker is dead or lags behind'}
+      - alert: BrokerFenced
+        expr: 'max(kafka_controller_kafkacontroller_fencedbrokercount) > 0'
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: 'the cluster takes a broker for dead'}
+      - alert: EtcdUnavailable
+        expr: 'martlet_etcd_problem{problem="unavailable"} > 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'etcd does not respond to this broker: if a broker dies now, no other takes over'}
+      - alert: EtcdNearlyFull
+        expr: 'max(martlet_etcd_problem{problem="nearly_full"}) > 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'etcd is nearly full, and new topics and settings are refused: martlet doctor says how to make space'}
+      - alert: EtcdFull
+        expr: 'max(martlet_etcd_problem{problem="full"}) > 0'
+        for: 0s
+        labels: {severity: page}
+        annotations: {summary: 'etcd has no space left, and there is no failover: martlet doctor says how to make space'}
+      - alert: EtcdNotFollowed
+        expr: 'martlet_etcd_problem{problem="not_followed"} > 0'
+        for: 0s
+        labels: {severity: page}
+        annotations: {summary: 'the broker does not follow the metadata in etcd any more: its log says why'}
+      - alert: ReplicasOffline
+        expr: 'kafka_server_replicamanager_offlinereplicacount > 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'logs that could not be opened, or take no writes'}
+      - alert: StorageErrors
+        expr: 'rate(kafka_network_requestmetrics_errors_total{error="KAFKA_STORAGE_ERROR"}[5m]) > 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'no space, or a failed disk'}
+      - alert: DiskFillsInHours
+        expr: 'predict_linear(martlet_log_directory_usable_bytes[1h], 4 * 3600) < 0 and martlet_log_directory_usable_bytes / martlet_log_directory_size_bytes < 0.5'
+        for: 10m
+        labels: {severity: page}
+        annotations: {summary: 'at the pace of the last hour a disk is full within four hours'}
+      - alert: DiskFillsInDays
+        expr: 'predict_linear(martlet_log_directory_usable_bytes[1d], 4 * 86400) < 0 and martlet_log_directory_usable_bytes / martlet_log_directory_size_bytes < 0.5'
+        for: 1h
+        labels: {severity: ticket}
+        annotations: {summary: 'at the pace of the last day a disk is full within four days'}
+      - alert: DiskNearlyFull
+        expr: 'martlet_log_directory_usable_bytes / martlet_log_directory_size_bytes < 0.05'
+        for: 10m
+        labels: {severity: page}
+        annotations: {summary: 'less than a twentieth of a disk is free'}
+      - alert: RecordsCorrupt
+        expr: 'martlet_log_corrupt_partitions > 0'
+        for: 0s
+        labels: {severity: page}
+        annotations: {summary: 'records are damaged on the disk and cannot be read: martlet doctor names them'}
+      - alert: RegistryBehind
+        expr: 'martlet_registry_behind > 0'
+        for: 2m
+        labels: {severity: page}
+        annotations: {summary: 'a broker cannot read _schemas: new schemas can be neither registered nor used there'}
+      - alert: MirrorHalted
+        expr: 'martlet_mirror_partitions{state="halted"} > 0'
+        for: 0s
+        labels: {severity: page}
+        annotations: {summary: 'the source of a mirror has other records than were mirrored: see martlet mirror status'}
+      - alert: MirrorBehind
+        expr: 'martlet_mirror_behind_seconds > 300'
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: 'a mirrored topic lacks more than five minutes of its source'}
+      - alert: MirrorFailing
+        expr: 'martlet_mirror_failing > 0'
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: 'new topics, rules, schemas or offsets of groups are not mirrored: see martlet mirror status'}
+      - alert: BackupOld
+        expr: 'martlet_remote_restore_point_age_seconds > 900'
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: 'the newest complete restore point is older than 15 minutes: see martlet remote status'}
+      - alert: BackupNotStarted
+        expr: 'martlet_remote_backup_starting > 0'
+        for: 15m
+        labels: {severity: ticket}
+        annotations: {summary: 'martlet.remote.url is set, but the backup has not begun: see martlet remote status'}
+      - alert: BackupCollectionFailing
+        expr: 'martlet_remote_collection_failing > 0'
+        for: 0s
+        labels: {severity: ticket}
+        annotations: {summary: 'objects of the backup are missing, or old ones cannot be deleted: run martlet remote verify'}
+      - alert: TieredRecordsDamaged
+        expr: 'increase(martlet_remote_damaged_reads_total[15m]) > 0'
+        for: 0s
+        labels: {severity: page}
+        annotations: {summary: 'records of a tiered topic are missing or corrupt in the bucket: run martlet remote verify --read'}
+      - alert: LogsUncleanable
+        expr: 'kafka_log_logcleanermanager_uncleanable_partitions_count > 0'
+        for: 0s
+        labels: {severity: ticket}
+        annotations: {summary: 'compaction leaves damaged partitions alone, which grow: martlet doctor names them'}
+      - alert: SlowDisk
+        expr: 'histogram_quantile(0.99, rate(martlet_disk_sync_duration_seconds_bucket[5m])) > 0.1'
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: 'the disk is slow'}
+      - alert: FewDescriptors
+        expr: 'process_open_fds / process_max_fds > 0.8'
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: 'descriptors run out'}
+      - alert: GroupLags
+        expr: 'max by (consumergroup, topic) (kafka_consumergroup_lag_seconds) > 300 and on (consumergroup) kafka_consumergroup_members > 0'
+        for: 10m
+        labels: {severity: page}
+        annotations: {summary: 'a group that somebody is in is more than five minutes behind'}
+      - alert: GroupLagsFar
+        expr: 'sum by (consumergroup) (kafka_consumergroup_lag_sum or clamp_min(max by (topic, partition) (kafka_log_log_logendoffset) - on (topic, partition) group_right () (kafka_consumergroup_current_offset >= 0 unless kafka_consumergroup_lag), 0)) > 100000 and on (consumergroup) kafka_consumergroup_members > 0'
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: 'a group does not keep up'}
+      - alert: GroupStopped
+        expr: 'sum by (consumergroup) (delta(kafka_consumergroup_lag_sum[10m]) or delta(clamp_min(max by (topic, partition) (kafka_log_log_logendoffset) - on (topic, partition) group_right () (kafka_consumergroup_current_offset >= 0 unless kafka_consumergroup_lag), 0)[10m:])) > 0 and on (consumergroup) kafka_consumergroup_members == 0 and on (consumergroup) max_over_time(kafka_consumergroup_members[1h]) > 0'
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: 'the last member left within the hour, and records come that nobody reads'}
+      - alert: GroupNeverCommits
+        expr: 'count by (consumergroup, topic) (martlet_consumergroup_uncommitted_records > 0 and on (topic, partition) delta(kafka_log_log_logendoffset[1h]) > 0) > 0'
+        for: 30m
+        labels: {severity: ticket}
+        annotations: {summary: 'members read partitions that records come to, and commit nothing'}
+      - alert: DeadLettersBlocked
+        expr: 'martlet_sharegroup_pending_dead_letters > 0 and increase(martlet_sharegroup_dead_records_total[5m]) == 0'
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: 'the dead letters of a share group cannot be written: the log says why'}
+      - alert: JobsFail
+        expr: 'increase(martlet_sharegroup_dead_records_total[15m]) > 0'
+        for: 1m
+        labels: {severity: ticket}
+        annotations: {summary: 'a share group gives records up: see martlet group redrive'}
+      - alert: KeysBlocked
+        expr: 'martlet_sharegroup_blocking_records > 0'
+        for: 15m
+        labels: {severity: page}
+        annotations: {summary: 'dead records block their keys: see martlet group describe'}
+      - alert: JobsNearRetention
+        expr: 'max by (consumergroup, topic) (kafka_consumergroup_lag_seconds) / max by (consumergroup, topic) (martlet_sharegroup_retention_seconds) > 0.5'
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: 'the oldest unfinished job is half as old as retention.ms: add workers, or raise the limit'}
+      - alert: JobsNearSizeLimit
+        expr: 'max by (consumergroup, topic) ((max by (topic, partition) (kafka_log_log_logendoffset) - on (topic, partition) group_right () (kafka_consumergroup_current_offset >= 0)) * on (topic, partition) group_left () max by (topic, partition) (kafka_log_log_size / (kafka_log_log_logendoffset - kafka_log_log_logstartoffset > 0))) / max by (consumergroup, topic) (martlet_sharegroup_retention_bytes) > 0.5'
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: 'the log from the oldest unfinished job on takes half of retention.bytes: add workers, or raise the limit'}
+      - alert: JobsDeleted
+        expr: 'increase(martlet_share_deleted_records_total[15m]) > 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'records were deleted before a share group had finished them'}
+      - alert: ShareGroupRewound
+        expr: 'increase(martlet_sharegroup_rewound_records_total[15m]) > 0'
+        for: 1m
+        labels: {severity: ticket}
+        annotations: {summary: 'a log has lost records that a share group had reached'}
+      - alert: TransactionHoldsPartition
+        expr: 'martlet_last_stable_offset_held_seconds > 300'
+        for: 1m
+        labels: {severity: ticket}
+        annotations: {summary: 'readers of committed records have waited five minutes for one transaction: see martlet txn list'}
+      - alert: TransactionHangs
+        expr: 'kafka_server_replicamanager_partitionswithlatetransactionscount > 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'a transaction has outlived every timeout: see martlet txn find-hanging'}
