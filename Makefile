@@ -24,6 +24,9 @@ SERVERS_HOME ?= $(realpath $(DOWNLOADS)/servers)
 SEAWEEDFS_HOME = $(DOWNLOADS)/seaweedfs-$(SEAWEEDFS_VERSION)
 SEAWEEDFS_VERSION := 4.18
 SEAWEEDFS ?= $(realpath $(SEAWEEDFS_HOME)/bin/weed)
+KUBERNETES_VERSION := 1.34.3
+KUBERNETES_DOWNLOAD = $(DOWNLOADS)/kubernetes-$(KUBERNETES_VERSION)
+KUBERNETES_HOME ?= $(realpath $(KUBERNETES_DOWNLOAD))
 # Rolling upgrades are promised, and tested, from this commit on.
 EARLIER_COMMIT := 8023af66
 EARLIER_CHECKOUT := .build/earlier-$(EARLIER_COMMIT)
@@ -72,7 +75,7 @@ SANITIZED := --build-tests -c release $(ONE_PASS) -Xswiftc -Onone -Xswiftc -enab
 SCHEMA_SUITE := .build/json-schema-test-suite
 KAFKA_MESSAGES = $(if $(KAFKA_HOME),$(CURDIR)/.build/kafka-messages)
 TEST_ENVIRONMENT = SWIFT_DETERMINISTIC_HASHING=1 PYTHONDONTWRITEBYTECODE=1 MARTLET_TEST_PYTHON='$(CURDIR)/$(PYTHON)' \
-	$(foreach name,KAFKA_HOME KAFKA_MESSAGES SERVERS_HOME SEAWEEDFS EARLIER_MARTLET JSON_SCHEMA_TEST_SUITE,$(name)='$($(name))')
+	$(foreach name,KAFKA_HOME KAFKA_MESSAGES SERVERS_HOME SEAWEEDFS KUBERNETES_HOME EARLIER_MARTLET JSON_SCHEMA_TEST_SUITE,$(name)='$($(name))')
 PYTEST = $(TEST_ENVIRONMENT) $(PYTHON) -m pytest -rs
 RUN_TIER = @$(TEST_ENVIRONMENT) exec $(PYTHON) Tests/Runner/run.py
 SOURCES := Package.swift Sources Tests Tools Fuzz/Sources Fuzz/Tests Benchmarks/client Benchmarks/streams Examples/payments/Package.swift Examples/payments/Sources
@@ -365,6 +368,12 @@ $(SEAWEEDFS_HOME)/bin/weed:
 		[ -z '$(REQUIRE_SERVERS)' ]; \
 	}
 
+$(KUBERNETES_DOWNLOAD)/bin/kube-apiserver:
+	@micromamba create -q -y -p $(abspath $(KUBERNETES_DOWNLOAD)) -c conda-forge kubernetes-server=$(KUBERNETES_VERSION) kubernetes-helm=4.2.0 || { \
+		echo 'Cannot install Kubernetes and helm with micromamba. The tests of the chart look for them in PATH.' >&2; \
+		[ -z '$(REQUIRE_SERVERS)' ]; \
+	}
+
 kafka-home: download-kafka
 	$(call needed,KAFKA_HOME,a folder of Apache Kafka 4.3)
 
@@ -428,7 +437,7 @@ console-tools: .venv/console-installed /usr/bin/glewlwyd
 	.venv/bin/pip install -q -r $<
 	@touch $@
 
-container-tools: .venv/containers-installed
+container-tools: .venv/containers-installed $(if $(call is_default,KUBERNETES_HOME),$(KUBERNETES_DOWNLOAD)/bin/kube-apiserver)
 	$(call install,$(PODMAN_PACKAGES) golang-github-containernetworking-plugin-dnsname)
 
 .venv/containers-installed: Tests/Packaging/requirements.txt $(VENV)

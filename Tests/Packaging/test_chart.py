@@ -1,4 +1,4 @@
-"""The Helm chart: what it renders and refuses, and its pods as containers."""
+"""The Helm chart: what it renders and refuses, its pods as containers, and its objects in Kubernetes' API server."""
 
 import json
 import re
@@ -11,6 +11,7 @@ import yaml
 
 import pods
 from containers import podman, run
+from control_plane import ControlPlane, need_kubernetes_program
 from testkit.certificates import Identity
 from testkit.paths import ROOT
 from testkit.programs import need_program
@@ -18,27 +19,28 @@ from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 CHART = ROOT / "deploy/helm/martlet"
-(DOCUMENTED,) = re.findall(r"^```yaml\n(.*?)^```$", (ROOT / "docs/KUBERNETES.md").read_text(), re.MULTILINE | re.DOTALL)
+EXAMPLES = re.findall(r"^```yaml\n(.*?)^```$", (ROOT / "docs/KUBERNETES.md").read_text(), re.MULTILINE | re.DOTALL)
+DECLARATIONS, DOCUMENTED, ADDITIONS = EXAMPLES
 SECURED = "tls.secretName=tls,users.secretName=users"
 NODE_PORTS = "external.type=NodePort,external.allowAnonymous=true"
 
 
-def helm(command, settings, values="", version="1.35", **options):
+def helm(command, settings, values="", version="1.35", chart=CHART, **options):
     return run(
-        need_program("helm"),
+        need_kubernetes_program("helm"),
         *command.split(),
-        CHART,
+        chart,
         "--namespace=default",
         f"--kube-version={version}.0",
         "--values=-",
-        f"--set=image=martlet,{settings}",
+        f"--set=image.repository=martlet,{settings}",
         input=values,
         **options,
     )
 
 
-def render(*arguments):
-    return list(yaml.safe_load_all(helm("template martlet", *arguments)))
+def render(*arguments, **options):
+    return list(yaml.safe_load_all(helm("template martlet", *arguments, **options)))
 
 
 def named(kind, manifests):
@@ -47,6 +49,54 @@ def named(kind, manifests):
 
 def config_maps(manifests):
     return {name: each["data"] for name, each in named("ConfigMap", manifests).items()}
+
+
+def pod_templates(manifests):
+    """The metadata and the spec of each kind of pod, by the name of the object that has them."""
+    owners = named("StatefulSet", manifests) | named("Job", manifests)
+    return {name: each["spec"]["template"] for name, each in owners.items()} | named("Pod", manifests)
+
+
+def is_hook(manifest):
+    return "helm.sh/hook" in manifest["metadata"].get("annotations", {})
+
+
+@pytest.fixture
+def images(image, etcd_image):
+    """The settings that choose the images of the tests."""
+    repository, _, tag = image.rpartition(":")
+    return f"image.repository={repository},image.tag={tag},etcd.image={etcd_image}"
+
+
+@pytest.fixture
+def kubernetes(network, etcd_image, tmp_path):
+    return ControlPlane(network, etcd_image, tmp_path)
+
+
+@pytest.fixture
+def run_hook(network, tmp_path):
+    """Runs the pod of a job or of the test to its end, and returns its log."""
+
+    def run_pod(name, manifests, status=0, credentials=None, **secrets):
+        spec = pod_templates(manifests)[name]["spec"]
+        sources = config_maps(manifests) | secrets
+        return pods.Pod(network, tmp_path, spec, sources, name=name, credentials=credentials).run(status)
+
+    return run_pod
+
+
+@pytest.fixture
+def preflight(kubernetes, run_hook):
+    """Runs the preflight job with the permissions that the manifests give it, and returns its log."""
+
+    def run_job(manifests, **options):
+        kubernetes.apply(
+            named(kind, manifests)["martlet-preflight"] for kind in ("ServiceAccount", "Role", "RoleBinding")
+        )
+        account = pod_templates(manifests)["martlet-preflight"]["spec"]["serviceAccountName"]
+        return run_hook("martlet-preflight", manifests, credentials=kubernetes.credentials(account), **options)
+
+    return run_job
 
 
 @pytest.fixture
@@ -67,13 +117,18 @@ def pods_of(network, tmp_path):
 
 @pytest.mark.parametrize(
     "settings, values, version",
-    [(NODE_PORTS, "", "1.28"), (SECURED, DOCUMENTED, "1.37"), (f"{SECURED},restoring=true", DOCUMENTED, "1.37")],
-    ids=["plain", "documented", "restoring"],
+    [
+        (NODE_PORTS, "", "1.28"),
+        (SECURED, DOCUMENTED, "1.37"),
+        (f"{SECURED},restoring=true", DOCUMENTED, "1.37"),
+        (f"{SECURED},admissionPolicy.enabled=true", DECLARATIONS + ADDITIONS, "1.37"),
+    ],
+    ids=["plain", "documented", "restoring", "additions"],
 )
 def test_manifests_fit_the_schemas_of_kubernetes(settings, values, version):
     helm("lint --strict", settings, values, version)
     for manifest in render(settings, values, version):
-        if manifest["kind"] != "ServiceMonitor":
+        if manifest["apiVersion"] != "monitoring.coreos.com/v1":
             kubernetes_validate.validate(manifest, version, strict=True)
 
 
@@ -83,17 +138,114 @@ def test_the_monitor_finds_each_broker_once():
     (service,) = (
         each
         for each in named("Service", manifests).values()
-        if each["metadata"]["labels"] == monitor["selector"]["matchLabels"]
+        if each["metadata"]["labels"].items() >= monitor["selector"]["matchLabels"].items()
     )
     assert {"name": monitor["endpoints"][0]["port"], "port": 9644} in service["spec"]["ports"]
 
 
-def test_only_the_brokers_get_the_service_account():
-    stateful_sets = named("StatefulSet", render("serviceAccountName=backup"))
-    accounts = {
-        name: each["spec"]["template"]["spec"].get("serviceAccountName") for name, each in stateful_sets.items()
+def test_the_alerts_fire_for_this_release_alone(tmp_path):
+    settings = "serviceMonitor.enabled=true,prometheusRule.enabled=true,prometheusRule.alertLabels.team=data"
+    spec = named("PrometheusRule", render(f"{settings},prometheusRule.disabledAlerts[0]=SlowDisk"))["martlet"]["spec"]
+    documented = yaml.safe_load((ROOT / "docs/prometheus/alerts.yml").read_text())["groups"][0]["rules"]
+    rules = spec["groups"][0]["rules"]
+    assert [rule["alert"] for rule in rules] == [rule["alert"] for rule in documented if rule["alert"] != "SlowDisk"]
+
+    # Apart from labels and functions, every name in an expression is a metric, and needs the matchers.
+    for rule in rules:
+        rest = re.sub(r'\w+\{namespace="default",service="martlet"[^}]*\}', "", rule["expr"])
+        rest = re.sub(r"\b(by|on|group_left|group_right) \([^)]*\)|\w+\(|\[\w+:?\]", "", rest)
+        assert set(re.findall(r"[a-z]\w*", rest)) <= {"and", "or", "unless", "max", "sum", "count"}, rule["alert"]
+
+    own = {"namespace": "default", "service": "martlet", "job": "martlet"}
+    case = {
+        "interval": "1m",
+        "input_series": [
+            {"series": f'up{{namespace="{namespace}",service="martlet",job="martlet"}}', "values": "0 0 0"}
+            for namespace in ("default", "other")
+        ],
+        "alert_rule_test": [
+            {
+                "eval_time": "2m",
+                "alertname": "BrokerDown",
+                "exp_alerts": [
+                    {
+                        "exp_labels": own | {"severity": "page", "team": "data"},
+                        "exp_annotations": documented[0]["annotations"],
+                    }
+                ],
+            }
+        ],
     }
-    assert accounts == {"martlet": "backup", "martlet-etcd": None}
+    (tmp_path / "rules.yml").write_text(json.dumps(spec))
+    (tmp_path / "test.yml").write_text(json.dumps({"rule_files": ["rules.yml"], "tests": [case]}))
+    run(need_program("promtool"), "test", "rules", tmp_path / "test.yml")
+
+
+@pytest.mark.parametrize(
+    "settings, account, is_created",
+    [
+        ("", "martlet", True),
+        ("serviceAccount.name=backup", "backup", True),
+        ("serviceAccount.create=false,serviceAccount.name=backup", "backup", False),
+        ("serviceAccount.create=false", "default", False),
+    ],
+)
+def test_only_the_brokers_get_the_service_account(settings, account, is_created):
+    manifests = render(settings)
+    accounts = {name: each["spec"].get("serviceAccountName") for name, each in pod_templates(manifests).items()}
+    assert accounts == {
+        "martlet": account,
+        "martlet-etcd": None,
+        "martlet-preflight": "martlet-preflight",
+        "martlet-test": None,
+    }
+    assert (account in named("ServiceAccount", manifests)) == is_created
+
+
+def test_additions_reach_the_pods_that_they_are_meant_for():
+    values = yaml.safe_load(ADDITIONS)
+    manifests = render("", ADDITIONS)
+    templates = pod_templates(manifests)
+    broker, etcd, job = (templates[name]["spec"] for name in ("martlet", "martlet-etcd", "martlet-preflight"))
+    assert broker["containers"][1:] == values["sidecars"] and len(etcd["containers"]) == 1
+    assert values["extraVolumes"][0] in broker["volumes"]
+    assert values["extraVolumeMounts"][0] in broker["containers"][0]["volumeMounts"]
+    assert broker["nodeSelector"] == job["nodeSelector"] == values["nodeSelector"]
+    assert etcd["nodeSelector"] == values["etcd"]["nodeSelector"]
+    assert broker["tolerations"] == values["tolerations"] and "tolerations" not in etcd
+    assert broker["priorityClassName"] == etcd["priorityClassName"] == values["priorityClassName"]
+    for each in [*manifests, *templates.values()]:
+        assert each["metadata"]["labels"].items() >= values["commonLabels"].items()
+
+
+def test_labels_change_nothing_that_kubernetes_keeps_fixed():
+    def fixed_parts(settings):
+        specs = [each["spec"] for each in named("StatefulSet", render(settings)).values()]
+        for spec in specs:
+            assert spec["template"]["metadata"]["labels"].items() >= spec["selector"]["matchLabels"].items()
+        return [(spec["selector"], spec["volumeClaimTemplates"]) for spec in specs]
+
+    assert fixed_parts(r"commonLabels.team=data,podLabels.app\.kubernetes\.io/name=other") == fixed_parts("")
+
+
+def test_a_packaged_chart_runs_its_app_version_and_leaves_etcd_running(tmp_path):
+    run(need_kubernetes_program("helm"), "package", CHART, "--version=1.2.3", "--app-version=1.2.3", cwd=tmp_path)
+    package = tmp_path / "martlet-1.2.3.tgz"
+    digest = "sha256:" + "0" * 64
+    for settings, expected in [
+        ("", "martlet:1.2.3"),
+        ("image.tag=mine", "martlet:mine"),
+        (f"image.digest={digest}", f"martlet@{digest}"),
+    ]:
+        templates = pod_templates(render(settings, chart=package))
+        assert templates.pop("martlet-etcd") == pod_templates(render(""))["martlet-etcd"]
+        assert {each["spec"]["containers"][0]["image"] for each in templates.values()} == {expected}
+
+
+def test_manifests_are_the_same_each_time_and_have_no_secret():
+    manifests = render(SECURED, DECLARATIONS)
+    assert manifests == render(SECURED, DECLARATIONS)
+    assert named("Secret", manifests) == {}
 
 
 def test_settings_restart_the_pods_and_scaling_does_not():
@@ -101,7 +253,7 @@ def test_settings_restart_the_pods_and_scaling_does_not():
         return [each["spec"]["template"] for each in named("StatefulSet", render(settings)).values()]
 
     assert (
-        templates("replicas=4,etcd.initialClusterState=existing")
+        templates("replicas=4,etcd.initialClusterState=existing,declarations.topics[0].name=orders")
         == templates("")
         != templates(r"config.num\.partitions=2")
     )
@@ -110,7 +262,27 @@ def test_settings_restart_the_pods_and_scaling_does_not():
 @pytest.mark.parametrize(
     "settings, reason",
     [
-        ("image=", "image is required"),
+        ("image.repository=", "image.repository is required"),
+        ("image.repository=registry:5000/martlet:1.0.0", "repository"),
+        ("etcd.nodeselector.pool=etcd", "nodeselector"),
+        ("etcd.secure=false,etcd.tlsSecretName=tls", "with etcd.secure"),
+        ("declarations.acls[0].principal=shop,declarations.acls[0].role=admin", "need users.secretName"),
+        (f"{SECURED},declarations.users[0].name=shop", "needs a passwordSecret"),
+        (
+            f"{SECURED},declarations.users[0].name=shop,declarations.users[0].password=one",
+            "specifications of the schema",
+        ),
+        (
+            f"{SECURED},declarations.users[0].name=inter-broker,declarations.users[0].state=absent",
+            "lock each other out",
+        ),
+        ("declarations.allow[0]=everything", "allow"),
+        ("prometheusRule.enabled=true", "needs serviceMonitor.enabled"),
+        (
+            "serviceMonitor.enabled=true,prometheusRule.enabled=true,prometheusRule.disabledAlerts[0]=Slow",
+            "not the name of an alert",
+        ),
+        ("admissionPolicy.drainedBrokers[0]=2", "can get partitions"),
         ("tls.secretname=tls", "secretname"),
         ("users.secretName=users", "needs tls.secretName"),
         ("external.type=NodePort", "would let everybody outside"),
@@ -170,8 +342,8 @@ def test_the_console_accepts_the_names_of_services_and_pods_beside_the_configure
     assert set(settings["martlet.console.hosts"].split(",")) == own | {"martlet-1", "a.test", "b.test", "c.test"}
 
 
-def test_brokers_are_live_while_they_wait_and_ready_when_they_have_caught_up(pods_of, image, etcd_image):
-    manifests = render(f"image={image},etcd.image={etcd_image},{NODE_PORTS}", "config: {log.retention.ms: 604800000}")
+def test_brokers_are_live_while_they_wait_and_ready_when_they_have_caught_up(pods_of, images):
+    manifests = render(f"{images},etcd.secure=false,{NODE_PORTS}", "config: {log.retention.ms: 604800000}")
     first, second, third = brokers = pods_of("martlet", manifests)
     pods.start(brokers, until="livenessProbe")
     assert not first.passes("readinessProbe")
@@ -254,11 +426,11 @@ def start_secured_etcd(network, image, authority):
     }
 
 
-def test_brokers_with_tls_users_zones_and_an_existing_etcd(pods_of, network, image, etcd_image, tmp_path):
+def test_brokers_with_tls_users_zones_and_an_existing_etcd(pods_of, network, images, etcd_image, tmp_path):
     authority = Identity(tmp_path)
     tls, renewed = (tls_secret(authority, "CN=martlet", "*.martlet.default.svc") for _ in range(2))
     users = {"client-users": "admin,shop", "client-passwords": "one,two", "inter-broker-password": 'a\\b"$c`'}
-    manifests = render(f"image={image},{SECURED},existingEtcd.url=etcds://etcd:2379/shop", DOCUMENTED)
+    manifests = render(f"{images},{SECURED},existingEtcd.url=etcds://etcd:2379/shop", DOCUMENTED)
     assert list(named("StatefulSet", manifests)) == ["martlet"]
     first, *_ = brokers = pods_of(
         "martlet", manifests, tls=tls, users=users, **start_secured_etcd(network, etcd_image, Identity(tmp_path))
@@ -293,7 +465,7 @@ def test_brokers_with_tls_users_zones_and_an_existing_etcd(pods_of, network, ima
 
 
 def test_a_secured_cluster_is_restored_before_its_brokers_start(
-    pods_of, network, image, etcd_image, bucket_variables, tmp_path
+    pods_of, network, images, kubernetes, preflight, bucket_variables, tmp_path
 ):
     secrets = {
         "tls": tls_secret(Identity(tmp_path), "CN=martlet", "*.martlet.default.svc"),
@@ -302,9 +474,11 @@ def test_a_secured_cluster_is_restored_before_its_brokers_start(
     config = {"martlet.remote.url": bucket_variables.pop("MARTLET_REMOTE_URL")}
     variables = [{"name": name, "value": value} for name, value in bucket_variables.items()]
     values = json.dumps({"config": config, "extraEnv": variables})
-    settings = f"image={image},etcd.image={etcd_image},{SECURED}"
+    settings = f"{images},{SECURED}"
     running = render(settings, values)
-    etcd = pods_of("martlet-etcd", running)
+    preflight(running, **secrets)
+    secrets |= kubernetes.secrets()
+    etcd = pods_of("martlet-etcd", running, **secrets)
     first, *_ = brokers = pods_of("martlet", running, **secrets)
     pods.start(etcd + brokers)
     first.martlet("topic create orders")
@@ -320,11 +494,107 @@ def test_a_secured_cluster_is_restored_before_its_brokers_start(
     admitted = named("NetworkPolicy", restoring)["martlet-etcd"]["spec"]["ingress"][0]["from"]
     assert {"podSelector": {"matchLabels": manifest["metadata"]["labels"]}} in admitted
     sources = config_maps(restoring) | secrets
-    restorer = pods.Pod(network, tmp_path, manifest["spec"], sources, name="restore", service="none", zone=None)
-    restorer.start()
+    restorer = pods.Pod(network, tmp_path, manifest["spec"], sources, name="restore")
     pods.start(etcd)
+    restorer.start()
     assert "topics    orders" in restorer.container.exec("bash", "/etc/martlet/restore.sh", "--dry-run")
     restorer.container.exec("bash", "/etc/martlet/restore.sh")
     pods.start(brokers)
     first.martlet("remote status --wait")
     assert first.martlet("consume orders --from beginning --until-end") == "tea"
+
+
+def test_a_new_cluster_gets_a_secure_etcd_and_its_declarations(
+    pods_of, images, kubernetes, preflight, run_hook, tmp_path
+):
+    secrets = {
+        "tls": tls_secret(Identity(tmp_path), "CN=martlet", "*.martlet.default.svc"),
+        "users": {"client-users": "admin", "client-passwords": "one", "inter-broker-password": "two"},
+        "checkout-login": {"password": "open sesame"},
+    }
+    settings = f"{images},{SECURED}"
+    manifests = render(settings, DECLARATIONS)
+    preflight(manifests, **secrets)
+    generated = kubernetes.secrets()
+    preflight(manifests, **secrets)
+    assert kubernetes.secrets() == generated
+    secrets |= generated
+    etcd = pods_of("martlet-etcd", manifests, **secrets)
+    first, *_ = brokers = pods_of("martlet", manifests, **secrets)
+    pods.start(etcd + brokers)
+
+    # Without a certificate etcd ends the connection. With one, it asks for a login.
+    request = f'curl --silent --cacert /mnt/etcd-ca/ca.crt --data \'{{"key":"Lw=="}}\' https://{etcd[0].host}:2379/v3/kv/range'
+    certificate = "--cert /mnt/etcd-certificate/tls.crt --key /mnt/etcd-certificate/tls.key"
+    assert first.container.exec("bash", "-c", f"{request} || echo refused") == "refused"
+    assert "user name is empty" in first.container.exec("bash", "-c", f"{request} {certificate}")
+
+    def apply(values, more_settings="", status=0):
+        return run_hook("martlet-apply", render(f"{settings},{more_settings}", values), status=status, **secrets)
+
+    apply(DECLARATIONS, "declarations.dryRun=true")
+    assert "orders" not in first.martlet("topic list")
+    assert "sesame" not in apply(DECLARATIONS)
+    (first.directory / "tmp/login").write_text(
+        f"bootstrap.servers={first.host}:9092\nsecurity.protocol=SASL_SSL\nssl.ca.location=/mnt/tls/ca.crt\n"
+        "sasl.mechanism=SCRAM-SHA-512\nsasl.username=checkout\nsasl.password=open sesame\n"
+    )
+    first.martlet("produce orders --command-config /tmp/login", input="tea\n")
+    assert "checkout" in first.martlet("quota list")
+
+    more_partitions = DECLARATIONS.replace("partitions: 12", "partitions: 13")
+    assert "more-partitions" in apply(more_partitions, status=1)
+    first.martlet("produce orders --partition 12", input="tea\n", status=1)
+    apply(more_partitions, "declarations.allow[0]=more-partitions")
+    first.martlet("produce orders --partition 12", input="tea\n")
+
+    assert "A record was written and read." in run_hook("martlet-test", manifests, **secrets)
+    assert first.martlet("topic list") == "orders"
+    assert "Only 3 of 4 brokers run" in run_hook("martlet-test", render(f"{settings},replicas=4"), status=1, **secrets)
+
+
+def test_fewer_brokers_are_refused_until_the_others_are_drained(pods_of, images, kubernetes, preflight):
+    settings = f"{images},etcd.secure=false,config.default\\.replication\\.factor=1,config.min\\.insync\\.replicas=1"
+    three, two = render(settings), render(f"{settings},replicas=2")
+    kubernetes.apply(named("StatefulSet", three).values())
+    preflight(three)
+    assert "did not say whether they are drained" in preflight(two, status=1)
+
+    first, *_ = brokers = pods_of("martlet", three)
+    pods.start(pods_of("martlet-etcd", three) + brokers)
+    first.martlet("topic create orders --partitions 3")
+    assert "Broker 2 still has partitions" in preflight(two, status=1)
+    first.martlet("cluster drain 2")
+    preflight(two)
+    assert "Broker 1 still has partitions" in preflight(render(f"{settings},replicas=1"), status=1)
+    restoring = render(f"{settings},restoring=true", "config: {martlet.remote.url: 's3://backups/shop'}")
+    assert "from 3 to 0" in preflight(restoring, status=1)
+
+
+def test_the_admission_policy_refuses_fewer_brokers_without_hooks(kubernetes):
+    def apply(settings, **options):
+        manifests = render(f"admissionPolicy.enabled=true,{settings}")
+        return kubernetes.apply((each for each in manifests if not is_hook(each)), **options)
+
+    apply("replicas=5")
+    # The API server needs a moment to take up a policy.
+    wait_until(lambda: not kubernetes.accepts("scale statefulset martlet --replicas=4 --dry-run=server"), interval=0.5)
+    assert "must be drained first" in kubernetes.kubectl("scale statefulset martlet --replicas=0", status=1)
+    assert "must be drained first" in apply("replicas=3,admissionPolicy.drainedBrokers={4,5}", status=1)
+    apply("replicas=3,admissionPolicy.drainedBrokers={3,4}")
+    kubernetes.kubectl("scale statefulset martlet --replicas=4")
+
+
+@pytest.mark.parametrize("installed, wanted", [("false", "true"), ("true", "false")])
+def test_etcd_keeps_the_transport_of_its_volumes(images, kubernetes, preflight, installed, wanted):
+    before, after = (render(f"{images},etcd.secure={secure}") for secure in (installed, wanted))
+    stateful_set = named("StatefulSet", before)["martlet-etcd"]
+    (template,) = stateful_set["spec"]["volumeClaimTemplates"]
+    metadata = template["metadata"] | {"name": "data-martlet-etcd-1"}
+    claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": template["spec"]}
+    kubernetes.apply([stateful_set, claim])
+
+    assert f"Set etcd.secure={installed}" in preflight(after, status=1)
+    assert kubernetes.secrets() == {}
+    assert "Forbidden" in kubernetes.apply([named("StatefulSet", after)["martlet-etcd"]], status=1)
+    preflight(before)

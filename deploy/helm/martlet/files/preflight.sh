@@ -69,7 +69,10 @@ check_removed_brokers() {
             problems+=("Broker $id still has partitions ($partitions): kubectl -n $namespace exec $NAME-0 -- martlet cluster drain $id")
         fi
     done <<< "$brokers"
-    if ((${#problems[@]} > 0)); then refuse "$refusal" "${problems[@]}"; fi
+    if ((${#problems[@]} > 0)); then
+        refuse "$refusal" "${problems[@]}" \
+            "If this was a rollback, Helm keeps it pending. Repeat it after the drain, or roll back to the deployed revision."
+    fi
     echo "The brokers that will be removed have no partitions."
 }
 
