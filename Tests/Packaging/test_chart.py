@@ -553,6 +553,28 @@ def test_a_new_cluster_gets_a_secure_etcd_and_its_declarations(
     assert "Only 3 of 4 brokers run" in run_hook("martlet-test", render(f"{settings},replicas=4"), status=1, **secrets)
 
 
+def test_running_brokers_recover_the_metadata_into_an_empty_secure_etcd(pods_of, images, kubernetes, preflight):
+    manifests = render(f"{images},replicas=1")
+    preflight(manifests)
+    etcd = pods_of("martlet-etcd", manifests, **kubernetes.secrets())
+    (broker,) = pods_of("martlet", manifests, **kubernetes.secrets())
+    pods.start([*etcd, broker])
+    # Each login is an entry in etcd's log. With these, the broker's next login lies beyond the end of a new log.
+    broker.container.exec("bash", "-c", "for _ in {1..30}; do bash /etc/martlet/enable-etcd-login.sh; done")
+    broker.container.stop()
+    pods.start([broker])
+    broker.martlet("topic create orders")
+
+    for member in etcd:
+        podman("rm", "--force", "--time=0", member.container.name)
+        shutil.rmtree(member.directory)
+    pods.start(etcd)
+    broker.container.exec("bash", "/etc/martlet/enable-etcd-login.sh")
+    broker.martlet("cluster recover")
+    broker.martlet("topic create payments")
+    assert broker.martlet("topic list").split() == ["orders", "payments"]
+
+
 def test_fewer_brokers_are_refused_until_the_others_are_drained(pods_of, images, kubernetes, preflight):
     settings = f"{images},etcd.secure=false,config.default\\.replication\\.factor=1,config.min\\.insync\\.replicas=1"
     three, two = render(settings), render(f"{settings},replicas=2")

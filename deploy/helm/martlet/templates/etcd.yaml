@@ -46,6 +46,9 @@ spec:
             - --peer-client-cert-auth
             # A peer can change any key without a login. So another certificate of the same authority must not do.
             - --peer-cert-allowed-hostname=$(POD_NAME).{{ $host }}
+            # etcd's default token names a position in its log, and a request waits until etcd has reached that. After the
+            # volumes were lost, a running broker would wait with its old token instead of logging in again.
+            - --auth-token=jwt,sign-method=HS256,priv-key=/mnt/password/password,ttl=1h
             {{- end }}
           env:
             - name: POD_NAME
@@ -79,6 +82,7 @@ spec:
             - {name: data, mountPath: /var/lib/etcd}
             {{- if .Values.etcd.secure }}
             - {name: tls, mountPath: /mnt/tls, readOnly: true}
+            - {name: password, mountPath: /mnt/password, readOnly: true}
             {{- end }}
             {{- range .Values.etcd.extraVolumeMounts }}
             - {{ toJson . }}
@@ -91,6 +95,8 @@ spec:
         {{- if .Values.etcd.secure }}
         - name: tls
           secret: {secretName: {{ quote $access.certificateSecretName }}}
+        - name: password
+          secret: {secretName: {{ quote $access.userSecretName }}}
         {{- end }}
         {{- range .Values.etcd.extraVolumes }}
         - {{ toJson . }}
