@@ -4,7 +4,10 @@
 set -eu
 connection=(--command-config /tmp/client.properties)
 
-until martlet cluster brokers "${connection[@]}" > /dev/null; do sleep 2; done
+until martlet cluster brokers "${connection[@]}" > /dev/null; do
+    echo "Waiting for the brokers: none responds yet."
+    sleep 2
+done
 
 # New topics should be spread over all brokers. But one that stays down must not keep a permission from being revoked.
 deadline=$((SECONDS + 120))

@@ -64,6 +64,8 @@ spec:
             - {name: ETCDCTL_CACERT, value: /mnt/tls/ca.crt}
             - {name: ETCDCTL_CERT, value: /mnt/tls/tls.crt}
             - {name: ETCDCTL_KEY, value: /mnt/tls/tls.key}
+            # The login counts as part of connecting, and can take more than the default 2 seconds after a member's removal.
+            - {name: ETCDCTL_DIAL_TIMEOUT, value: 30s}
             - {name: ETCDCTL_USER, value: root}
             - name: ETCDCTL_PASSWORD
               valueFrom: {secretKeyRef: {name: {{ quote $access.userSecretName }}, key: password}}
