@@ -540,13 +540,13 @@ def test_a_new_cluster_gets_a_secure_etcd_and_its_declarations(
         "sasl.mechanism=SCRAM-SHA-512\nsasl.username=checkout\nsasl.password=open sesame\n"
     )
     first.martlet("produce orders --command-config /tmp/login", input="tea\n")
-    assert "checkout" in first.martlet("quota list")
+    assert "producer_byte_rate" in first.martlet("quota get --user checkout")
 
     more_partitions = DECLARATIONS.replace("partitions: 12", "partitions: 13")
     assert "more-partitions" in apply(more_partitions, status=1)
-    first.martlet("produce orders --partition 12", input="tea\n", status=1)
+    assert "12 partitions" in first.martlet("topic describe orders")
     apply(more_partitions, "declarations.allow[0]=more-partitions")
-    first.martlet("produce orders --partition 12", input="tea\n")
+    assert "13 partitions" in first.martlet("topic describe orders")
 
     assert "A record was written and read." in run_hook("martlet-test", manifests, **secrets)
     assert first.martlet("topic list") == "orders"
