@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Downloads a server for the tests, checks its checksum, and unpacks it.
+"""Downloads a server for the tests or an example, checks its checksum, and unpacks it.
 
 The exit status is 0 if the server is there, 77 if it cannot be downloaded, and 1 if its checksum is wrong.
 """
@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import tomllib
+import zipfile
 from pathlib import Path
 
 UNAVAILABLE = 77
@@ -42,7 +43,7 @@ def main():
         sys.exit(f"{server['title']} was not unpacked: {error}")
     except Unavailable as error:
         print(f"Cannot download {server['title']}: {error}", file=sys.stderr)
-        print(f"The tests that need it cannot run. If you have a copy, set {server['variable']}.", file=sys.stderr)
+        print(f"Whatever needs it cannot run. If you have a copy, set {server['variable']}.", file=sys.stderr)
         sys.exit(UNAVAILABLE)
 
 
@@ -63,7 +64,10 @@ def install(name, server, folder):
                 unpacked = Path(scratch, "unpacked")
                 download(archive["url"], file)
                 verify(file, algorithm, digest)
-                unpack(file, unpacked, exclude=server.get("exclude", []))
+                if archive["url"].endswith(".zip"):
+                    unpack_zip(file, unpacked)
+                else:
+                    unpack_tar(file, unpacked, exclude=server.get("exclude", []))
                 unpacked.rename(home)
         for link, target in server["links"].items():
             set_link(folder / link, home / target)
@@ -85,7 +89,15 @@ def verify(file, algorithm, expected):
         raise WrongChecksum(f"its {algorithm} checksum is {actual}, but should be {expected}")
 
 
-def unpack(file, folder, exclude):
+def unpack_zip(file, folder):
+    """Unpacks what is inside the archive's one top folder."""
+    with tempfile.TemporaryDirectory(dir=folder.parent) as scratch, zipfile.ZipFile(file) as archive:
+        archive.extractall(scratch)
+        [top] = Path(scratch).iterdir()
+        top.rename(folder)
+
+
+def unpack_tar(file, folder, exclude):
     """Unpacks what is inside the archive's one top folder."""
     folder.mkdir()
     options = ["--strip-components=1", "--no-same-owner", *(f"--exclude={pattern}" for pattern in exclude)]

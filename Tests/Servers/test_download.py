@@ -7,6 +7,7 @@ import os
 import subprocess
 import tarfile
 import threading
+import zipfile
 
 import pytest
 
@@ -46,14 +47,17 @@ class Site(http.server.HTTPServer):
         self.publish({"bin/version": b"first", "docs/page": b""})
 
     def publish(self, files):
-        self.archive = archive_of(files)
+        self.serve_as("kafka.tgz", archive_of(files))
+
+    def serve_as(self, name, archive):
+        self.archive = archive
         self.list.write_text(f"""
             [kafka]
             title = "Kafka 1.0"
             variable = "KAFKA_HOME"
             links = {{ "kafka" = "." }}
             exclude = ["*/docs"]
-            archives.any.url = "http://127.0.0.1:{self.server_port}/kafka.tgz"
+            archives.any.url = "http://127.0.0.1:{self.server_port}/{name}"
             archives.any.checksum = "sha512:{hashlib.sha512(self.archive).hexdigest()}"
             """)
 
@@ -90,6 +94,15 @@ def test_a_server_is_downloaded_once_for_each_version(site):
     site.publish({"bin/version": b"second"})
     assert site.make("kafka-home").returncode == 0
     assert (site.downloads / "kafka/bin/version").read_text() == "second"
+
+
+def test_a_zip_file_is_unpacked_like_a_tar_file(site):
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w") as archive:
+        archive.writestr("kafka-1.0/bin/version", "zipped")
+    site.serve_as("kafka.zip", buffer.getvalue())
+    assert site.make("kafka-home").returncode == 0
+    assert (site.downloads / "kafka/bin/version").read_text() == "zipped"
 
 
 @pytest.mark.parametrize("home", ["/opt/kafka", ""])
