@@ -14,17 +14,20 @@ PROGRAMS = Path("/usr/lib/postgresql/15/bin")
 USER = "postgres" if os.geteuid() == 0 else None
 
 
-def start_postgres(example, name, *settings):
+def start_postgres(example, name, *settings, port=None):
     """Starts a server as the part `name`, waits until it responds, and returns its connection string.
 
-    The server has no TCP port and asks for no password: its socket is in a folder that only the owner can enter.
+    The server asks for no password at its socket, which is in a folder that only the owner can enter. With `port` it
+    also listens on the loopback, for clients that need TCP. It asks those for a password.
     """
     link = example.data / f"{name}.pgdata"
     if not is_our_cluster(link):
         link.unlink(missing_ok=True)
         link.symlink_to(create_cluster())
     folder = link.resolve()
-    settings = ("listen_addresses=", f"unix_socket_directories={folder}", "port=5432", *settings)
+    host = "127.0.0.1" if port else ""
+    port = port or 5432
+    settings = (f"listen_addresses={host}", f"unix_socket_directories={folder}", f"port={port}", *settings)
     example.start(
         name,
         "env",
@@ -38,7 +41,7 @@ def start_postgres(example, name, *settings):
         user=USER,
         stop_signal=signal.SIGINT,
     )  # After SIGTERM it would wait for every open psql.
-    address = f"host={folder} port=5432 user=postgres dbname=postgres"
+    address = f"host={folder} port={port} user=postgres dbname=postgres"
     while subprocess.run([PROGRAMS / "pg_isready", "--quiet", "--dbname", address]).returncode:
         if example.parts[-1].starts > 3:
             sys.exit(f"{name} does not start: see {example.data}/{name}.log")
@@ -61,7 +64,8 @@ def create_cluster():
             [
                 PROGRAMS / "initdb",
                 "--username=postgres",
-                "--auth=trust",
+                "--auth-local=trust",
+                "--auth-host=scram-sha-256",
                 "--locale=C.UTF-8",
                 "--wal-segsize=1",
                 "--no-sync",
