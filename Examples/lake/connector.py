@@ -28,6 +28,8 @@ SETTINGS = {
     "skipped.operations": "none",
     # Connect refuses the connector if it cannot promise exactly-once delivery.
     "exactly.once.support": "required",
+    # There is no offsets.storage.topic, because the offsets in a connector's own topic cannot be reset
+    # (findings/kafka-connect-cannot-reset-a-connectors-own-offsets.sh).
     # Debezium reports a changed key as a delete, a tombstone and an insert, all with one position in PostgreSQL's log.
     # If Connect is killed when it has committed only the delete, Debezium goes on after that position, and the row is
     # lost (findings/debezium-skips-the-rest-of-a-log-record.sh). So only the insert is sent, which names the old key.
