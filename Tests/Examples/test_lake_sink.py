@@ -139,12 +139,15 @@ def test_a_repeated_snapshot_removes_the_rows_of_the_interrupted_one(pipeline):
 
 
 def test_a_sink_that_was_replaced_cannot_commit(pipeline):
+    # The table gets its columns first. Otherwise the zombie would fail because it adds them a second time.
+    pipeline.send(pipeline.insert(1))
+    pipeline.sink_until("next offset is 2$")
     with pipeline.start("sink.py") as zombie:
-        zombie.wait_for("reading from offset 0")
+        zombie.wait_for("reading from offset 2")
         zombie.process.send_signal(signal.SIGSTOP)
         # These leave no file behind, so pyiceberg's own check for conflicts would let the zombie pass.
         pipeline.send(pipeline.insert(5), pipeline.delete(5))
-        pipeline.sink_until("next offset is 3$")
+        pipeline.sink_until("next offset is 5$")
         zombie.process.send_signal(signal.SIGCONT)
         assert "Somebody else has written" in zombie.wait_for("Somebody else|committed")
 
