@@ -9,6 +9,7 @@ components.py outdated SBOM             fails if Debian has updated a library in
 
 import email
 import json
+import platform
 import re
 import subprocess
 import sys
@@ -24,7 +25,7 @@ def output(*command):
 
 
 def library(name):
-    return next(Path("/usr/lib").glob(f"*-linux-gnu/{name}"))
+    return Path(f"/usr/lib/{platform.machine()}-linux-gnu/{name}")
 
 
 def records(text):

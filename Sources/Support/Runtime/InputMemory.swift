@@ -18,6 +18,7 @@ struct InputBufferPool {
     private static let smallestMapped = 128 << 10
     private static let largestKept = 8 << 20
     private static let mostKept = 64
+    /// The smallest size of a page. A kernel with larger pages, as arm64 may have, rounds the lengths of mappings up itself.
     private static let pageSize = 4_096
 
     private var kept: [InputBuffer] = []

@@ -105,7 +105,7 @@ static bool has_hardware(void) {
 
 #elif defined(__aarch64__)
 
-__attribute__((target("crc"))) static uint32_t crc32c_hardware(uint32_t crc, const uint8_t *bytes, size_t count) {
+__attribute__((target("+crc"))) static uint32_t crc32c_hardware(uint32_t crc, const uint8_t *bytes, size_t count) {
     for (; count >= 8; count -= 8, bytes += 8) crc = __crc32cd(crc, load64(bytes));
     for (; count > 0; count--, bytes++) crc = __crc32cb(crc, *bytes);
     return crc;

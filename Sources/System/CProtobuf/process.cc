@@ -71,6 +71,7 @@ Result failure_of(int status, const martlet_protobuf_limits &limits) {
     case SIGBUS:
     case SIGFPE:
     case SIGILL:
+    case SIGTRAP:  // What a trap raises on arm64, where x86-64 raises SIGILL.
     case SIGSEGV: return {MARTLET_PROTOBUF_REFUSED, "the Protobuf parser failed on this schema"};
     default: return {MARTLET_PROTOBUF_UNAVAILABLE, "the Protobuf parser was stopped, or got no memory"};
     }

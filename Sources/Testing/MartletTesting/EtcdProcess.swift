@@ -80,7 +80,8 @@ final class EtcdProcess {
         defer { fclose(file) }
         var (line, buffer) = ("it has written nothing", [CChar](repeating: 0, count: 4_096))
         while fgets(&buffer, Int32(buffer.count), file) != nil {
-            line = String(decoding: buffer.prefix { $0 != 0 && $0 != 10 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+            line = String(
+                decoding: buffer.prefix { $0 != 0 && $0 != 10 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
         }
         return line
     }

@@ -13,7 +13,8 @@ enum Program {
     static let path: String = {
         var space = [CChar](repeating: 0, count: 4_096)
         let length = readlink("/proc/self/exe", &space, space.count)
-        let executable = String(decoding: space.prefix(max(0, length)).map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        let executable = String(
+            decoding: space.prefix(max(0, length)).map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
         return executable[..<(executable.lastIndex(of: "/") ?? executable.startIndex)] + "/martlet"
     }()
 

@@ -239,7 +239,7 @@ import Testing
                     defer { close(file) }
                     let count = read(file, &usage, usage.count)
                     let fields = String(decoding: usage[..<max(0, count)], as: UTF8.self).split(separator: " ")
-                    return (Int(fields[1]) ?? 0) * 4_096
+                    return (Int(fields[1]) ?? 0) * sysconf(Int32(_SC_PAGESIZE))
                 }
             }
             let first = try TestClient(port: server.port)

@@ -25,7 +25,7 @@ extension ProcessName {
         var destination = [CChar](repeating: 0, count: 256)
         let length = readlink(link, &destination, destination.count)
         guard length >= 0 else { return nil }
-        return String(decoding: destination.prefix(length).map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        return String(decoding: destination.prefix(length).map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
     }
 }
 
