@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from cyclonedx.schema import SchemaVersion
 from cyclonedx.validation.json import JsonStrictValidator
+from packaging.version import Version
 
 from containers import DIST, run
 from testkit.paths import RELEASE_BINARY, ROOT
@@ -53,7 +54,7 @@ def test_every_file_has_a_checksum_and_the_programs_version():
     assert len(checked) == len(list(DIST.iterdir())) - 1 == 6
     version = run(RELEASE_BINARY, "--version").split()[1]
     assert run("dpkg-deb", "--field", artifact("*.deb"), "Version") == version.replace("-", "~")
-    assert artifact("*.whl").name.startswith(f"martlet-{version.replace('-dev.', '.dev')}-py3-none-manylinux_")
+    assert artifact("*.whl").name.startswith(f"martlet-{Version(version)}-py3-none-manylinux_")
     assert artifact(f"martlet-{version}-*-image.tar.gz").stat().st_size <= 60_000_000
 
 

@@ -360,7 +360,7 @@ def test_the_program_tells_its_commit():
     told = run(BINARY, "--version").stdout
     if not (ROOT / ".git").exists():
         pytest.skip("this is no checkout")
-    assert re.fullmatch(r"martlet \d+\.\d+\.\d+(-dev\.\d+)? \([0-9a-f]{10,}(-dirty)?\)\n", told), told
+    assert re.fullmatch(r"martlet \d+\.\d+\.\d+(-[a-z]+\.\d+)? \([0-9a-f]{10,}(-dirty)?\)\n", told), told
 
 
 def git(place, *arguments):
@@ -392,6 +392,7 @@ def test_versions_follow_the_tags_and_rise(tmp_path):
         (None, "0.9.1-dev.1", "0.9.1-dev.1", "0.0.0"),
         ("v1.0.0-rc1", "0.9.1-dev.2", "0.9.1-dev.2", "0.0.0"),
         ("v0.9.1", "0.9.1", "0.9.1", "0.9.1"),
+        ("v0.10.0-rc.1", "0.10.0-rc.1", "0.9.2-dev.1", "0.10.0-rc.1"),
         ("v0.10.0", "0.10.0", "0.10.0", "0.10.0"),
     ]:
         git(checkout, "commit", "-q", "--allow-empty", "-m", expected)
