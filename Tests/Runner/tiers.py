@@ -274,6 +274,7 @@ TIERS = {
             Part("containers", containers, ("build",)),
             Part("examples", lambda: [Pytest("examples", ["Tests/Examples"], "nightly", **WITH_RELEASE)], ("build",)),
             *map(nightly_acceptance, ["acceptance", *ACCEPTANCE_FILES]),
+            Part("arm64", lambda: [Pytest("arm64", ["Tests/Arm64"], "nightly")]),
             Part("address", address_sanitizer, ("build-address",), width=SOME_WAITING),
             Part("thread", thread_sanitizer, ("build-thread",), width=SOME_WAITING),
             Part("damage", damage, ("build-tests",), width=PROCESSORS),
