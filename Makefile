@@ -6,6 +6,7 @@ SHELL := /bin/bash
 	test-acceptance test-examples bench fuzz soak damage simulate campaign planted conformance reference generate compatibility format lint clean \
 	build-development build-earlier download-kafka download-etcd download-opensearch download-connect download-seaweedfs kafka-messages \
 	build-tests build-address build-thread build-simulators build-fuzzers dist image stripped image-archive dist-packages container-tools \
+	release-rehearsal publishing-tools rehearsal-tools arm64-tools \
 	kafka-home toolchain build-packages test-packages java-packages test-tools console-tools client-tools client-docs all-examples commit
 
 LISTEN ?= localhost:9092
@@ -89,6 +90,10 @@ DIST_NAME = martlet-$(VERSION)-linux-$(shell uname -m)
 STAGE := .build/stage
 IMAGE_BASE := .build/image/base.tar
 IMAGE_ARCHIVE = $(STAGE)/$(DIST_NAME)-image.tar.gz
+# The programs that packaging/release.py runs, and the linter of the workflows.
+PUBLISHING_HOME := .build/publishing
+PUBLISHING_CONDA_PACKAGES := kubernetes-helm=4.2.0 oras=1.2.3 actionlint=1.7.12 shellcheck
+ARM64_ROOT := .build/arm64-root
 ENGINE ?= $(shell docker info &>/dev/null && echo docker || echo podman)
 
 # The first line is needed by the Swift toolchain, the others by Martlet.
@@ -205,6 +210,42 @@ dist: deb image-archive .build/wheel/installed ## Make the tarball, Debian packa
 	packaging/components.py sbom $(VERSION) $(IMAGE_BASE) > $(DIST)/$(DIST_NAME).cdx.json
 	cd $(DIST) && sha256sum martlet* > SHA256SUMS
 
+release-rehearsal: dist rehearsal-tools publishing-tools ## Publish the files of "dist" to registries on this machine, and install them from there
+	$(PYTEST) Tests/Packaging/test_release.py -v $(PYTEST_FLAGS)
+
+publishing-tools: $(PUBLISHING_HOME)/installed
+	$(call install,skopeo)
+
+$(PUBLISHING_HOME)/installed: packaging/requirements.txt
+	@command -v micromamba >/dev/null || { echo 'micromamba is needed, to install helm and oras: see https://mamba.readthedocs.io' >&2; exit 1; }
+	$(call install,python3-venv)
+	rm -rf $(@D)
+	micromamba create -q -y -p $(abspath $(@D)) -c conda-forge $(PUBLISHING_CONDA_PACKAGES)
+	python3 -m venv $(@D)
+	$(@D)/bin/pip install -q --disable-pip-version-check -r $<
+	@touch $@
+
+# The tests start a registry of their own, so the service that its package sets up is stopped and disabled.
+/usr/bin/docker-registry:
+	$(call install,docker-registry)
+	-$(SUDO) invoke-rc.d docker-registry stop
+	$(SUDO) update-rc.d docker-registry disable
+
+# Without micromamba the nightly tier skips the rehearsal.
+rehearsal-tools: container-tools /usr/bin/docker-registry
+	$(call install,apache2-utils)
+	@$(MAKE) --no-print-directory publishing-tools || [ -z '$(REQUIRE_SERVERS)' ]
+
+arm64-tools: $(ARM64_ROOT)
+	$(call install,gcc-aarch64-linux-gnu g++-aarch64-linux-gnu qemu-user)
+
+# Debian's headers and libraries for arm64. They are unpacked into a folder, not installed.
+$(ARM64_ROOT): Makefile | dist-packages
+	rm -rf $@ $@.partial
+	mkdir -p $(@D)
+	mmdebstrap --quiet --variant=extract --mode=chrootless --architectures=arm64 --include='$(filter lib%-dev,$(BUILD_PACKAGES))' bookworm $@.partial
+	mv $@.partial $@
+
 # Debian 12's podman fails to read a compressed archive.
 image: image-archive ## Make the image localhost/martlet, and load it into docker if that runs, else podman (ENGINE: which)
 	$(call install,$(if $(filter podman,$(ENGINE)),$(PODMAN_PACKAGES)))
@@ -239,6 +280,7 @@ test-gate: test-tools java-packages download-seaweedfs .build/examples/messaging
 
 nightly: ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (hours)
 nightly: test-tools java-packages client-tools console-tools container-tools all-examples download-opensearch download-seaweedfs \
+		$(if $(filter containers,$(or $(PARTS),containers)),rehearsal-tools) $(if $(filter arm64,$(or $(PARTS),arm64)),arm64-tools) \
 		$(if $(filter acceptance,$(or $(PARTS),acceptance)),build-earlier)
 	$(RUN_TIER) nightly $(PARTS)
 

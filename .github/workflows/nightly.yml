@@ -46,7 +46,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           TITLE: The latest release has outdated libraries
         run: |
-          releases=$(gh release list --exclude-drafts --limit 1)
+          releases=$(gh release list --exclude-drafts --exclude-pre-releases --limit 1)
           [ -n "$releases" ] || exit 0
           gh release download --pattern '*-x86_64.cdx.json'
           packaging/components.py outdated ./*.cdx.json 2> updates.txt && exit 0
