@@ -112,16 +112,17 @@ def collect(dists, folder):
             shutil.copy(dist / name, folder)
 
 
-def package_chart(version, image, folder, scratch):
-    """Packages the chart with `image` as its default. The same sources give the same bytes."""
+def package_chart(version, image_repository, folder, scratch):
+    """Packages the chart with the release's image as its default. The same sources give the same bytes."""
     chart = shutil.copytree(ROOT / "deploy/helm/martlet", scratch / "chart")
     values = chart / "values.yaml"
-    values.write_text(re.sub(r"(?m)^image: .*$", f"image: {image}", values.read_text()))
+    values.write_text(values.read_text().replace('repository: ""', f'repository: "{image_repository}"', 1))
     # helm copies the times of the files into the archive, and each checkout has other ones.
     for path in [chart, *chart.rglob("*")]:
         os.utime(path, times=(0, 0))
     run("helm", "package", chart, "--version", version, "--app-version", version, "--destination", folder)
     archive = folder / f"martlet-{version}.tgz"
+    image = f"{image_repository}:{version}"
     if f'image: "{image}"' not in run("helm", "template", archive):
         raise ReleaseError(f"the packaged chart does not use {image}")
     return archive
@@ -379,8 +380,7 @@ def publish(version, folder, dists, scratch):
         images.append(Image(repository, version=version, architecture=architecture, archive=archive, scratch=scratch))
         wheels.append(Wheel(index, path=only_file(folder, f"martlet-*_{machine}.whl")))
         inventory[only_file(folder, f"{stem}.cdx.json").name] = "application/vnd.cyclonedx+json"
-    image_list = ImageList(repository, tag=version, images=images)
-    chart = package_chart(version, image=image_list.name, folder=folder, scratch=scratch)
+    chart = package_chart(version, image_repository=repository.name, folder=folder, scratch=scratch)
     write_checksums(folder)
 
     # The checksums come first: they cover every file, so after them no run can add files of another build.
@@ -388,7 +388,7 @@ def publish(version, folder, dists, scratch):
     artifacts = [
         Inventory(repository, tag=f"{version}-sbom", folder=folder, files=inventory),
         *images,
-        image_list,
+        ImageList(repository, tag=version, images=images),
         Chart(charts, tag=version, archive=chart),
         *wheels,
     ]
@@ -398,19 +398,25 @@ def publish(version, folder, dists, scratch):
     move_latest(repository, version)
 
 
-def notes(version):
-    heading = version if FINAL_VERSION.fullmatch(version) else "Unreleased"
+def changelog_section(heading):
+    """The text under a heading such as `## 1.2.3 - DATE`. It is empty if there is no such heading."""
     changelog = (ROOT / "CHANGELOG.md").read_text()
     section = re.search(rf"(?ms)^## {re.escape(heading)}(?: [^\n]*)?\n(.*?)(?=^## |\Z)", changelog)
-    if not section or not section[1].strip():
-        raise ReleaseError(f"CHANGELOG.md has nothing under the heading {heading}")
+    return section[1].strip() if section else ""
+
+
+def notes(version):
+    is_final = FINAL_VERSION.fullmatch(version)
+    changes = changelog_section(version if is_final else "Unreleased")
+    if is_final and not changes:
+        raise ReleaseError(f"CHANGELOG.md has nothing under the heading {version}")
     return (
         "The lines of docs/INSTALL.md install this release with these values:\n\n"
         f"    VERSION={version}\n"
         f"    IMAGE={os.environ['RELEASE_IMAGE']}\n"
         f"    CHARTS={os.environ['RELEASE_CHARTS']}\n"
         f"    INDEX={os.environ['RELEASE_WHEEL_INDEX']}\n\n"
-        f"{section[1].strip()}"
+        f"{changes}"
     )
 
 
