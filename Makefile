@@ -243,7 +243,7 @@ arm64-tools: $(ARM64_ROOT)
 $(ARM64_ROOT): Makefile | dist-packages
 	rm -rf $@ $@.partial
 	mkdir -p $(@D)
-	mmdebstrap --quiet --variant=extract --mode=chrootless --architectures=arm64 --include='$(filter lib%-dev,$(BUILD_PACKAGES))' bookworm $@.partial
+	mmdebstrap --quiet --variant=extract --mode=chrootless --architectures=arm64 --include='$(filter %-dev,$(BUILD_PACKAGES))' bookworm $@.partial
 	mv $@.partial $@
 
 # Debian 12's podman fails to read a compressed archive.
