@@ -176,7 +176,7 @@ let supportTargets: [Target] = [
     library("Support/POSIXEventLoop", ["Bytes", "MartletCollections", "Networking"]),
     library("Support/Runtime", ["Bytes", "CMartletLinux", "MartletCollections", "Networking"]),
     tests("Support/Runtime", ["Bytes", "CAllocations", "CThreadSanitizer"]),
-    library("Support/TLS", ["COpenSSL", "Networking", "PlainText"], links: openSSL),
+    library("Support/TLS", ["Bytes", "COpenSSL", "Networking", "PlainText"], links: openSSL),
     tests("Support/TLS", ["CertificatePrincipals", "Runtime"]),
     library("Support/CertificatePrincipals", ["RegularExpressions", "TLS"]),
     library("Support/HTTPServer", ["CMicrohttpd", "MartletLogging", "Runtime"]),

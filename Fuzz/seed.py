@@ -13,8 +13,11 @@ import re
 import struct
 import sys
 import tarfile
+import tempfile
 from pathlib import Path
 
+from testkit.certificates import Identity
+from testkit.java_key_stores import jks
 from testkit.paths import ROOT
 from testkit.record_batches import split_batches
 from testkit.telemetry import metric
@@ -176,6 +179,14 @@ def names(seeds):
             seeds.add("names", part(der(0x30, der(0x31, common + serial) + der(0x31, common))) + rules)
 
 
+def key_stores(seeds):
+    with tempfile.TemporaryDirectory() as folder:
+        root = Identity(Path(folder))
+        own = root.issue("CN=broker")
+    for keys, trusted in (([], []), ([own], []), ([], [root]), ([own, root], [root, own])):
+        seeds.add("jks", jks("password", keys=keys, trusted=trusted)[4:])
+
+
 def properties(seeds, files):
     for path, content in files.items():
         if path.endswith("meta.properties"):
@@ -242,6 +253,7 @@ def main():
     messages(seeds)
     logins(seeds)
     names(seeds)
+    key_stores(seeds)
     write_ahead_logs(seeds)
     client_metrics(seeds)
     bucket_objects(seeds)

@@ -22,6 +22,7 @@ enum FuzzTarget: String, CaseIterable {
     case oidc
     case jaas
     case names
+    case jks
     case properties
     case filters
     case otlp
@@ -52,6 +53,7 @@ enum FuzzTarget: String, CaseIterable {
         case .oidc: SingleSignOn.run(&input)
         case .jaas: Logins.runSetting(&input)
         case .names: CertificateNames.run(&input)
+        case .jks: KeyStores.run(&input)
         case .properties: Properties.run(&input)
         case .filters: Filters.run(&input)
         case .otlp: ClientMetrics.run(bytes)

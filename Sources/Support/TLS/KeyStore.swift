@@ -1,7 +1,10 @@
 import CMartletOpenSSL
 
-/// The contents of PEM (RFC 7468), PKCS #12 (RFC 7292) or DER. The bytes decide which it is.
+/// The contents of PEM (RFC 7468), PKCS #12 (RFC 7292), JKS or DER. The bytes decide which it is.
 struct KeyStore {
+    /// The first bytes of JCEKS, another format of Java, which is not read.
+    private static let jceksMagic: [UInt8] = [0xCE, 0xCE, 0xCE, 0xCE]
+
     private(set) var keys: [OpenSSLObject] = []
     private(set) var certificates: [Certificate] = []
     private(set) var revocationLists: [OpenSSLObject] = []
@@ -21,10 +24,10 @@ struct KeyStore {
 
     private mutating func read(_ source: TLSSettings.Source) throws(TLSError) {
         let bytes = source.bytes
-        if let path = source.path,
-            [[0xFE, 0xED, 0xFE, 0xED], [0xCE, 0xCE, 0xCE, 0xCE]].contains(Array(bytes.prefix(4)))
-        {
-            throw TLSError("is in Java's own format (JKS). Convert it: \(KeyStore.conversion(of: path))")
+        if bytes.starts(with: JavaKeyStore.magic) {
+            try readJKS(JavaKeyStore(bytes, password: password))
+        } else if let path = source.path, bytes.starts(with: KeyStore.jceksMagic) {
+            throw TLSError("is in Java's format JCEKS. Convert it: \(KeyStore.conversion(of: path))")
         } else if let store = OpenSSL.reading(bytes, { d2i_PKCS12_bio($0, nil) }) {
             defer { PKCS12_free(store) }
             try readPKCS12(store, at: source.path ?? "FILE")
@@ -65,7 +68,7 @@ struct KeyStore {
     private mutating func readPEM(_ text: String) throws(TLSError) {
         let parts = text.split(separator: "-----")
         let blocks = zip(parts, parts.dropFirst()).filter { $0.0.hasPrefix("BEGIN ") }
-        guard !blocks.isEmpty else { throw TLSError("is neither PEM nor PKCS #12") }
+        guard !blocks.isEmpty else { throw TLSError("is neither PEM, PKCS #12 nor JKS") }
         for (begin, body) in blocks {
             let label = begin.dropFirst("BEGIN ".count)
             // A value of a .properties file has lost its line breaks. Only old encrypted keys have headers.
@@ -83,6 +86,28 @@ struct KeyStore {
                 try add(key: OpenSSL.reading(block) { PEM_read_bio_PrivateKey($0, nil, nil, &secret) })
             }
         }
+    }
+
+    // MARK: JKS
+
+    private mutating func readJKS(_ store: JavaKeyStore) throws(TLSError) {
+        for entry in store.keyEntries {
+            guard let keyPassword else {
+                // As a trust store, Java trusts a key's own certificate, but not the authorities in its chain.
+                try addCertificates(der: Array(entry.chain.prefix(1)))
+                continue
+            }
+            let decrypted = try entry.decryptedKey(password: keyPassword)
+            let info = OpenSSL.reading(decrypted) { d2i_PKCS8_PRIV_KEY_INFO_bio($0, nil) }
+            defer { PKCS8_PRIV_KEY_INFO_free(info) }
+            try add(key: info.flatMap { EVP_PKCS82PKEY($0) })
+            try addCertificates(der: entry.chain)
+        }
+        try addCertificates(der: store.trustedCertificates)
+    }
+
+    private mutating func addCertificates(der encodings: [[UInt8]]) throws(TLSError) {
+        for der in encodings { try add(certificate: OpenSSL.reading(der) { d2i_X509_bio($0, nil) }) }
     }
 
     // MARK: PKCS #12

@@ -302,7 +302,7 @@ def test_what_refuses_the_start(start, root):
     for settings, reason in [
         ({"ssl.keystore.location": ""}, "martlet secure"),
         (
-            {"ssl.keystore.location": root.write(bytes.fromhex("feedfeed00000002"))},
+            {"ssl.keystore.location": root.write(bytes.fromhex("cececece00000002"))},
             "keytool -importkeystore -srckeystore /",
         ),
         ({"ssl.keystore.location": own.pkcs12("sesame"), "ssl.keystore.password": "barley"}, "has another password"),

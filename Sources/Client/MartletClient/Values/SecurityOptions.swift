@@ -4,7 +4,7 @@ import MartletNetworking
 
 /// How connections are encrypted. The brokers' certificates and host names are checked.
 ///
-/// Key stores in PKCS #12 and the other `ssl.*` settings come from ``KafkaClient/Configuration/init(properties:)``.
+/// Key stores in PKCS #12 or JKS, and the other `ssl.*` settings come from ``KafkaClient/Configuration/init(properties:)``.
 public struct TLSOptions: Sendable {
     package let properties: SecretProperties
 }
