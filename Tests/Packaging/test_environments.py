@@ -9,23 +9,28 @@ import shlex
 from pathlib import Path
 
 import pytest
-from cryptography.hazmat.primitives.serialization import pkcs12
 
 from outside import carry_record
-from testkit.certificates import Identity, encryption
+from testkit.certificates import Identity
+from testkit.java_key_stores import jks
 
 pytestmark = pytest.mark.nightly
 SERVICES = json.loads(Path(__file__).with_name("compose-environments.json").read_text())
 # By commit: the reason, and the variables without which the broker starts.
 REFUSED = {
-    "603f394a26cb": (
-        "protects nothing without authorizer.class.name",
-        ["KAFKA_CFG_SUPER_USERS", "KAFKA_CFG_ALLOW_EVERYONE_IF_NO_ACL_FOUND"],
-    )
+    "603f394a26cb": ("protects nothing without authorizer.class.name", ["KAFKA_CFG_ALLOW_EVERYONE_IF_NO_ACL_FOUND"])
 }
 JAAS = b"""KafkaServer {
     org.apache.kafka.common.security.plain.PlainLoginModule required
     username="adminplain" password="password" user_adminplain="password";
+};
+"""
+# Kafbat's file also has sections that the broker does not use, and could not.
+OTHER_JAAS_SECTIONS = b"""KafkaClient {
+    org.apache.kafka.common.security.plain.PlainLoginModule required user_adminplain="password";
+};
+Client {
+    org.apache.zookeeper.server.auth.DigestLoginModule required username="zookeeper" password="password";
 };
 """
 
@@ -35,22 +40,21 @@ def setting(service, name):
 
 
 def mounts(service, network, authority):
-    keys = authority.issue("CN=broker").pkcs12("password").read_bytes()
-    trust = pkcs12.serialize_java_truststore(
-        [pkcs12.PKCS12Certificate(authority.certificate, b"root")], encryption("password")
-    )
+    keys = jks("password", keys=[authority.issue("CN=broker")])
+    trust = jks("password", trusted=[authority])
     files = {
         setting(service, "SSL_KEYSTORE_FILENAME") or "kafka.keystore.jks": keys,
         "broker_jaas.conf": JAAS,
         setting(service, "SSL_TRUSTSTORE_FILENAME") or "kafka.truststore.jks": trust,
         "kafka_jaas.conf": JAAS,
+        "kafka_server.conf": JAAS + OTHER_JAAS_SECTIONS,
         **{file: b"password\n" for name, file in service["environment"].items() if name.endswith("_CREDENTIALS")},
     }
     secrets = authority.directory / "secrets"
     secrets.mkdir()
     for name, content in files.items():
         (secrets / name).write_bytes(content)
-    sources = {"secrets": secrets, "certs": secrets, **{name: secrets / name for name in files}}
+    sources = {"secrets": secrets, "certs": secrets, "jaas": secrets, **{name: secrets / name for name in files}}
     return [f"--volume={sources.get(Path(target).name) or network.volume()}:{target}" for target in service["mounts"]]
 
 

@@ -46,13 +46,18 @@ extension BrokerSettings {
     ) -> (problems: [ConfigurationProblem], warnings: [ConfigurationProblem]) {
         var problems: [ConfigurationProblem] = []
         var warnings: [ConfigurationProblem] = []
+        let withoutAuthorizer = "without authorizer.class.name=\(BrokerKeys.standardAuthorizer)"
         for (name, harmless) in [
-            (BrokerSetting.superUsers.name, ""), (BrokerSetting.allowEveryoneIfNoAclFound.name, "true"),
-            (BrokerKeys.authorizerMode, ""),
+            (BrokerSetting.allowEveryoneIfNoAclFound.name, "true"), (BrokerKeys.authorizerMode, ""),
         ] {
             guard !hasAuthorizer, let setting = written[name], setting.text.lowercased() != harmless else { continue }
-            let message = "protects nothing without authorizer.class.name=\(BrokerKeys.standardAuthorizer)"
+            let message = "protects nothing \(withoutAuthorizer)"
             problems.append(ConfigurationProblem(key: name, origin: setting.origin, message: message, kind: .unserved))
+        }
+        // This setting only grants permissions, so it does not ask for a protection that the broker would lack.
+        if !hasAuthorizer, !self[.superUsers].isEmpty {
+            let message = "has no effect \(withoutAuthorizer): every client may do everything"
+            warnings.append(problem(with: .superUsers, message: message))
         }
         if self[.securityAcceptOpen] {
             let message = "lets data that was secured be served without logins or ACLs: remove it after this start"

@@ -23,11 +23,11 @@ import Testing
         let file = """
             node.id=4
             authorizer.class.name=com.example.Authorizer
-            super.users=User:ann
+            allow.everyone.if.no.acl.found=false
             """
         #expect(
             refusals(file) == [
-                "super.users (server.properties:3): protects nothing without authorizer.class.name="
+                "allow.everyone.if.no.acl.found (server.properties:3): protects nothing without authorizer.class.name="
                     + BrokerKeys.standardAuthorizer,
                 "authorizer.class.name (server.properties:2): is not served yet: no Java class is loaded; "
                     + "\(BrokerKeys.standardAuthorizer) turns Martlet's ACLs on. Remove the setting to start the broker without it",
@@ -62,6 +62,16 @@ import Testing
     ])
     func asksForNothing(_ setting: String) throws {
         #expect(try configuration(setting).warnings.isEmpty)
+    }
+
+    @Test func superUsersWithoutAnAuthorizerAreAWarning() throws {
+        #expect(
+            try configuration("super.users=User:ann").warnings.map(\.description) == [
+                "super.users (server.properties:1): has no effect without authorizer.class.name="
+                    + "\(BrokerKeys.standardAuthorizer): every client may do everything"
+            ])
+        let secured = "super.users=User:ann\nauthorizer.class.name=\(BrokerKeys.standardAuthorizer)"
+        #expect(try configuration(secured).warnings.isEmpty)
     }
 
     @Test func whatIsSetForAListenerThatIsNotOpenedProtectsNothing() throws {

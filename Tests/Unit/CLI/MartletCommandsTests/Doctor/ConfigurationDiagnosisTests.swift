@@ -53,7 +53,8 @@ struct ConfigurationDiagnosisTests {
         ([("log.segment.byte", "2")], "error settings.unknown"),
         ([("log.segment.bytes", "2")], "error settings.invalid"),
         ([("num.io.threads", "2")], "note settings.unused"),
-        ([("super.users", "User:ann")], "error settings.unserved"),
+        ([("super.users", "User:ann")], "warning settings.doubtful"),
+        ([("allow.everyone.if.no.acl.found", "false")], "error settings.unserved"),
     ])
     func eachTroubleIsFoundAlone(settings: [(String, String)], expected: String) throws {
         // Some of these settings have no effect, which is a finding of its own.
