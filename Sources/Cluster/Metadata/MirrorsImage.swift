@@ -14,6 +14,9 @@ public struct MirroredTopic: Sendable, Equatable {
     /// Whether the mirroring has ended permanently. Each partition takes records once its `MirroredPartitionState.end` is set.
     public var isPromoted: Bool { promotedPartitions != nil }
 
+    /// Whether the source's topic with this id is the mirrored one, as far as that is known. Old sources have no ids.
+    public func isOfSource(withID id: UUID) -> Bool { sourceID.isZero || id.isZero || sourceID == id }
+
     public init(mirror: String, sourceName: String, sourceID: UUID) {
         (self.mirror, self.sourceName, self.sourceID) = (mirror, sourceName, sourceID)
     }

@@ -298,8 +298,26 @@ final class MirrorReconciler {
                 return
             }
             round.status.remarks += remarks
+            if let problem = missingPartitions(of: round.survey) { round.status.problem = problem }
             mirrorOffsets(round)
         }
+    }
+
+    /// Describes a mirrored topic that has fewer partitions than its source; nil if there is none.
+    ///
+    /// A remark would not be enough, because only a problem makes a promotion wait:
+    ///
+    /// 1. The source's topic gets a third partition, and the rules for topics here allow two.
+    /// 2. The two mirrored partitions are at their ends, so the topic is promoted without the records of the third.
+    private func missingPartitions(of survey: SourceSnapshot) -> String? {
+        let sources = Dictionary(survey.topics.map { ($0.name, $0) }) { first, _ in first }
+        for (topic, mirrored) in manager.view.image.mirroredTopics(of: name) where !mirrored.isPromoted {
+            guard let source = sources[mirrored.sourceName], mirrored.isOfSource(withID: source.id) else { continue }
+            let count = topic.partitions.count
+            guard count < source.partitionCount else { continue }
+            return "\(topic.name) has \(source.partitionCount) partitions at the source, but \(count) here"
+        }
+        return nil
     }
 
     /// Finishes the round of a dry run with what the controller would do.
