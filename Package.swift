@@ -245,7 +245,7 @@ let storageTargets: [Target] = [
 
 /// Settings, metadata, the controller, and where the metadata is stored.
 let clusterTargets: [Target] = [
-    library("Cluster/MartletConfiguration", ["Cryptography", "SASL", "TextFormats"]),
+    library("Cluster/MartletConfiguration", ["Cryptography", "RegularExpressions", "SASL", "TextFormats"]),
     tests("Cluster/MartletConfiguration", ["SASL", "TextFormats"]),
     library("Cluster/Metadata", ["Bytes", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL"]),
     tests("Cluster/Metadata", ["Bytes", "SASL"]),
@@ -253,7 +253,7 @@ let clusterTargets: [Target] = [
         "Cluster/Controller",
         [
             "Authorization", "BugInjection", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "MartletConfiguration", "Metadata", "Mirroring", "SASL",
+            "MartletConfiguration", "Metadata", "Mirroring", "RegularExpressions", "SASL",
         ]),
     tests(
         "Cluster/Controller",

@@ -62,6 +62,7 @@ extension Controller {
         guard count - present <= limit else {
             throw ControllerError(.policyViolation, "Excessively large number of partitions per request.")
         }
+        try topicPolicy.check(.partitions(from: present, to: count), of: topic.name)
         let width = topic.partitions.first?.replicas.count ?? 1
         let assignments: [[NodeID]]
         if let manual = try manualAssignments(wanted, adding: count - present, width: width, from: present) {

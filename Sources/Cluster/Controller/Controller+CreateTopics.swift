@@ -125,6 +125,9 @@ private struct TopicCreation {
         let overrides = try checkSettings(topic.configs)
         try controller.checkTiering(of: topic.name, from: [:], to: overrides)
         let assignments = try assignments(of: topic, using: &generator)
+        try controller.checkPolicy(
+            ofNew: topic.name, partitions: assignments.count, replicas: assignments.first?.count ?? 0,
+            overrides: overrides)
         guard permits(assignments.count) else { throw .overQuota }
         let id = UUID.random(using: &generator)
         append(topic.name, id, overrides, assignments)

@@ -13,7 +13,7 @@ extension Controller {
         _ request: DeleteTopicsRequest, version: Int16, permits: (Int) -> Bool = { _ in true }
     ) -> ControllerResult<DeleteTopicsResponse> {
         let rows = version >= 6 ? request.topics : request.topicNames.map { .init(name: $0) }
-        var deletion = TopicDeletion(rows, image)
+        var deletion = TopicDeletion(rows: rows, image: image, policy: topicPolicy)
         guard configuration.topics.deletes else {
             // Versions before 3 do not know the error code `topicDeletionDisabled`.
             deletion.refuseAll(
@@ -46,13 +46,15 @@ private struct TopicDeletion {
     private(set) var result = ControllerResult(reply: DeleteTopicsResponse())
     private let rows: [Row]
     private let image: ClusterImage
+    private let policy: TopicPolicy
     /// How often the request has each name and each id.
     private let counts: [Key: Int]
     private var done: Set<Key> = []
 
-    init(_ rows: [Row], _ image: ClusterImage) {
+    init(rows: [Row], image: ClusterImage, policy: TopicPolicy) {
         self.rows = rows
         self.image = image
+        self.policy = policy
         counts = Dictionary(rows.compactMap(Key.init).map { ($0, 1) }, uniquingKeysWith: +)
     }
 
@@ -109,6 +111,11 @@ private struct TopicDeletion {
         }
         if let refusal = ControllerError(changingMirrored: topic, in: image) {
             return respond(topic.name, topic.id, refusal)
+        }
+        do {
+            try policy.check(.deletion, of: topic.name)
+        } catch {
+            return respond(topic.name, topic.id, error)
         }
         guard permits(topic.partitions.count) else { return respond(topic.name, topic.id, .overQuota) }
         result.records.append(.topicRemoval(TopicRemovalRecord(topicId: topic.id)))

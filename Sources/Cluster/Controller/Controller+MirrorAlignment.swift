@@ -71,10 +71,7 @@ private struct TopicAlignment {
                 throw ControllerError(.topicAlreadyExists, "this cluster has a topic \(name) already")
             }
             // The leaders halt the mirroring of a topic that was made anew.
-            guard !mirrored.isPromoted, mirrored.sourceID.isZero || source.id.isZero || mirrored.sourceID == source.id
-            else {
-                return
-            }
+            guard !mirrored.isPromoted, mirrored.isOfSource(withID: source.id) else { return }
             try update(topic, source, using: &generator)
         } catch {
             remarks.append("topic \(source.name) is not mirrored: \(error.message ?? "\(error.code)")")
@@ -104,7 +101,8 @@ private struct TopicAlignment {
         let brokers = Int16(clamping: image.brokers.count)
         var topic = CreateTopicsRequest.CreatableTopic()
         (topic.name, topic.numPartitions) = (name, source.partitionCount)
-        topic.replicationFactor = max(min(source.replicationFactor, brokers), controller.defaultReplicationFactor)
+        let factor = max(min(source.replicationFactor, brokers), controller.defaultReplicationFactor)
+        topic.replicationFactor = controller.topicPolicy.replicaCount(nearestTo: factor, of: name)
         let wanted = mirroredSettings(of: source, replicationFactor: topic.replicationFactor)
         topic.configs = wanted.map { key, value in
             var config = CreateTopicsRequest.CreatableTopicConfig()

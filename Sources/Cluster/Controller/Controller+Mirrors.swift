@@ -39,6 +39,7 @@ extension Controller {
                 if mirrored.isPromoted {
                     throw ControllerError(.policyViolation, "\(topic.name) is promoted, and not mirrored any more.")
                 }
+                try topicPolicy.check(.deletion, of: topic.name)
                 return .topicRemoval(TopicRemovalRecord(topicId: topic.id))
             }
         case .delete:

@@ -57,6 +57,7 @@ extension Controller {
                     .invalidReplicationFactor,
                     "The replication factor is changed from \(present) to \(replicas.count)")
             }
+            try topicPolicy.check(.replicas(from: present, to: replicas.count), of: name)
             partition.move(to: replicas, directory: image.directory)
         } else {
             guard partition.state.isReassigning else { throw ControllerError(.noReassignmentInProgress, nil) }

@@ -10,14 +10,24 @@ import MartletMetadata
 /// Decisions are made one at a time. `image` has the records of a decision before the next one is made.
 public struct Controller: Sendable {
     /// The metadata on which the next decision is based.
-    public var image: ClusterImage
+    public var image: ClusterImage {
+        didSet {
+            let stored = image.configuration(of: .allBrokers)
+            guard stored != oldValue.configuration(of: .allBrokers) else { return }
+            topicPolicy = TopicPolicy(configuration: configuration, stored: stored, isShared: image.isShared)
+        }
+    }
     let configuration: BrokerConfiguration
+    /// The rules for topics in `image`. They are kept, because their patterns have to be compiled.
+    private(set) var topicPolicy: TopicPolicy
     var nodeId: NodeID { NodeID(configuration.nodeId) }
 
     /// - Parameter configuration: the configuration of the broker in this process.
     public init(configuration: BrokerConfiguration, image: ClusterImage = .empty) {
         self.configuration = configuration
         self.image = image
+        topicPolicy = TopicPolicy(
+            configuration: configuration, stored: image.configuration(of: .allBrokers), isShared: image.isShared)
     }
 
     /// The settings of the broker in this process, including those made at run time.

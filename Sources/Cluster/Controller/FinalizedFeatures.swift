@@ -29,7 +29,8 @@ public enum FinalizedFeatures {
 }
 
 extension Controller {
-    /// The first records of a new cluster. Empty if the cluster has them already.
+    /// The first records of a new cluster, and at each start those for the broker's own rules for topics. Empty if the
+    /// cluster has them already.
     ///
     /// With eligible leader replicas, `min.insync.replicas` must be the same for all brokers. So this broker's value
     /// becomes that of the cluster, as in Kafka.
@@ -52,6 +53,7 @@ extension Controller {
             }
             records += update.records
         }
+        records += ownTopicPolicy(isShared: isShared || image.isShared)
         return ControllerResult(records: records, reply: ())
     }
 }

@@ -9,14 +9,20 @@ import MartletMetadata
 struct SettingsUpdate {
     private let controller: Controller
     private var changes: [ConfigurationRecord] = []
+    private var retention: RetentionCheck
     private var image: ClusterImage { controller.image }
 
-    init(_ controller: Controller) { self.controller = controller }
+    init(_ controller: Controller) {
+        self.controller = controller
+        retention = RetentionCheck(controller)
+    }
 
-    /// Gives a resource these settings instead of its present ones, if `ConfigurationRules` allows them.
+    /// Gives a resource these settings instead of its present ones, if `ConfigurationRules` and the rules for
+    /// topics allow them.
     mutating func replace(_ resource: ConfigurationResource, by after: [String: String]) throws(ControllerError) {
         let before = image.configuration(of: resource)
         try ConfigurationRules(controller).check(resource, from: before, to: after)
+        try retention.accept(after, of: resource)
         for key in Set(before.keys).union(after.keys).sorted() { set(key, of: resource, to: after[key]) }
     }
 

@@ -1,3 +1,5 @@
+import MartletRegularExpressions
+
 /// The values that a key accepts, among those of its type.
 public enum AllowedValues: Sendable, Equatable {
     case any
@@ -19,6 +21,11 @@ public enum AllowedValues: Sendable, Equatable {
     case brokerIDs
     /// The position at which a new reader begins: `earliest`, `latest`, or `by_duration:` and an ISO 8601 duration.
     case offsetReset
+    /// An expression in RE2's syntax that can be compiled within `regularExpressionBytes`.
+    case regularExpression
+
+    /// The memory that a compiled expression may use.
+    public static let regularExpressionBytes = 1 << 20
 }
 
 extension AllowedValues {
@@ -67,6 +74,13 @@ extension AllowedValues {
                 ? .success(value)
                 : .failure(
                     "The value must be either 'earliest', 'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'.")
+        case (.regularExpression, .text(let text)) where !text.isEmpty:
+            do {
+                _ = try RegularExpression(text, memoryLimit: AllowedValues.regularExpressionBytes)
+                return .success(value)
+            } catch {
+                return .failure("Not a regular expression in RE2's syntax: \(error.description)")
+            }
         default:
             return .success(value)
         }
@@ -117,6 +131,7 @@ extension AllowedValues {
         case .throttledReplicas: "* or partition:broker pairs"
         case .brokerIDs: "ids of brokers"
         case .offsetReset: "earliest, latest, or by_duration:PnDTnHnMn.nS"
+        case .regularExpression: "a regular expression (RE2)"
         }
     }
 }

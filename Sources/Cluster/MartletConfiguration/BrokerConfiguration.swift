@@ -128,6 +128,7 @@ public struct BrokerConfiguration: Sendable {
         problems += safeguards.problems
         problems += BrokerConfiguration.checkRoles(settings)
         problems += BrokerConfiguration.checkTopicDefaults(settings)
+        problems += settings.checkTopicPolicy()
         let overrides = BrokerConfiguration.connectionOverrides(settings, &problems)
         let observability = Observability(settings, &problems)
         registryListeners = settings.httpListeners(.registryListeners, &problems)

@@ -11,8 +11,8 @@ extension BrokerKeys {
             unless: "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
             "the class is not asked who may log in"),
         refused("sasl.oauthbearer.jwt.validator.class", "the class is not asked which tokens are valid"),
-        refused("create.topic.policy.class.name", "no policy is asked before a topic is created"),
-        refused("alter.config.policy.class.name", "no policy is asked before a configuration is changed"),
+        refused("create.topic.policy.class.name", insteadOfPolicyClasses),
+        refused("alter.config.policy.class.name", insteadOfPolicyClasses),
         refused("client.quota.callback.class", "the class does not limit any client; quotas set by 'martlet quota' do"),
         warned("ssl.provider", "all algorithms are OpenSSL's"),
         warned("sasl.kerberos.", "there is no GSSAPI"),
@@ -21,6 +21,9 @@ extension BrokerKeys {
             "remote.log.storage.system.enable",
             "Java plugins are not loaded; martlet.remote.url turns tiered storage on"),
     ]
+
+    private static let insteadOfPolicyClasses =
+        "no Java class is loaded; rules for topics are set with " + topicPolicy.map(\.name).joined(", ")
 
     private static func refused(_ name: String, unless harmless: String? = nil, _ consequence: String) -> Safeguard {
         Safeguard(name: name, harmless: harmless, treatment: .refused, consequence: consequence)

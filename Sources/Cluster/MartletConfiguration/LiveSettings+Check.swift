@@ -33,6 +33,7 @@ extension LiveSettings {
         try refuseSafeguards(texts, before: isForAllBrokers ? cluster : broker)
         var altered = self
         if isForAllBrokers { altered.cluster = texts } else { altered.broker = texts }
+        try altered.checkTopicPolicy(before: self)
         try altered.checkTogether(before: self)
     }
 

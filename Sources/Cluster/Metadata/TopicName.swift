@@ -9,7 +9,8 @@ public enum TopicName {
     public static let schemas = "_schemas"
 
     public static let transactionState = "__transaction_state"
-    private static let internalNames: Set = ["__consumer_offsets", transactionState, "__share_group_state"]
+    /// The topics that Kafka marks as internal.
+    public static let internalNames: Set = ["__consumer_offsets", transactionState, "__share_group_state"]
 
     /// Whether the topic stores the broker's own data.
     public static func isInternal(_ name: String) -> Bool { internalNames.contains(name) }

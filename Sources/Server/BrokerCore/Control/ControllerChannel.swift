@@ -110,6 +110,13 @@ package final class ControllerChannel {
 
     func isCreating(_ name: String) -> Bool { autoCreating.contains(name) }
 
+    /// Logs why a topic was not created on demand, where no response has room for the reason.
+    package func warnOfFailedCreation(of topic: String, reason: String?) {
+        log.warning(
+            "a topic could not be created on demand", at: loop.nowMs,
+            metadata: ["topic": "\(topic)", "reason": "\(reason ?? "unknown")"])
+    }
+
     private func created(_ outcome: [String: ErrorCode]) {
         autoCreating.subtract(outcome.keys)
         let failed = outcome.filter { $0.value != .none && $0.value != .topicAlreadyExists }

@@ -1,5 +1,6 @@
 import MartletAuthorization
 import MartletBytes
+import MartletController
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
@@ -21,6 +22,8 @@ final class MetadataHandler {
     private var seenNames: Set<Name> = []
     private var seenIDs: Set<UUID> = []
     private var topicsToCreate: [String] = []
+    /// Only asked what the rules for topics allow. The control plane's own controller creates the topics.
+    private lazy var controller = Controller(configuration: context.view.configurationAtStart, image: context.image)
 
     private init(_ request: MetadataRequest, context: RequestContext) {
         self.request = request
@@ -118,6 +121,10 @@ final class MetadataHandler {
         if request.allowAutoTopicCreation, context.shard.controllerChannel.autoCreatesTopics {
             guard context.may(.create, on: .topic(name), orOnCluster: .create) else {
                 return Row(errorCode: .topicAuthorizationFailed, name: name)
+            }
+            if isValid, let refusal = controller.policyRefusal(ofAutoCreating: name) {
+                context.shard.controllerChannel.warnOfFailedCreation(of: name, reason: refusal.message)
+                return Row(errorCode: refusal.code, name: name)
             }
             if isValid { topicsToCreate.append(name) }
         }

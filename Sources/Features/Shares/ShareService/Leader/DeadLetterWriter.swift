@@ -210,7 +210,13 @@ extension ShareEnvironment {
             name: name, numPartitions: -1, replicationFactor: -1, configs: [optIn])
         let request = CreateTopicsRequest(topics: [topic])
         // Nothing waits for the outcome: this attempt fails, and a later one finds the topic.
-        controller.decide(within: nil, { $0.createTopics(request, using: &$1, permits: $2) }, completion: { _, _ in })
+        controller.decide(within: nil) { controller, random, permits in
+            controller.createTopics(request, using: &random, permits: permits)
+        } completion: { [channel = controller] response, _ in
+            for row in response.topics where row.errorCode != .none && row.errorCode != .topicAlreadyExists {
+                channel.warnOfFailedCreation(of: row.name, reason: row.errorMessage)
+            }
+        }
     }
 
     private func mayBeDeadLetterTopic(_ name: String) -> Bool {

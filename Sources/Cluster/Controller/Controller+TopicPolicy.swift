@@ -1,0 +1,39 @@
+import MartletConfiguration
+import MartletMetadata
+
+extension Controller {
+    /// Why the rules for topics forbid the automatic creation of a topic; nil if they allow it.
+    ///
+    /// Metadata is answered before the controller decides, so its handler asks this to tell the client.
+    public func policyRefusal(ofAutoCreating name: String) -> ControllerError? {
+        do throws(ControllerError) {
+            try checkPolicy(
+                ofNew: name, partitions: Int(defaultPartitionCount), replicas: Int(defaultReplicationFactor),
+                overrides: [:])
+            return nil
+        } catch {
+            return error
+        }
+    }
+
+    /// - Parameter overrides: the topic's own settings.
+    func checkPolicy(
+        ofNew name: String, partitions: Int, replicas: Int, overrides: [String: String]
+    ) throws(ControllerError) {
+        let retention = topicPolicy.boundsRetention ? Retention(overrides: overrides, defaults: topicSettings) : nil
+        try topicPolicy.check(.creation(partitions: partitions, replicas: replicas, retention: retention), of: name)
+    }
+
+    /// The records that bring the rules of this broker's own settings into force at its start.
+    ///
+    /// A cluster stores them, since any of its brokers may decide. A broker that is alone removes the stored values that
+    /// would hide them. Its rule therefore ends when the line is removed from its file.
+    func ownTopicPolicy(isShared: Bool) -> [MetadataRecord] {
+        var update = SettingsUpdate(self)
+        for key in BrokerKeys.topicPolicy {
+            guard let own = configuration.settings.written[key.name] else { continue }
+            update.set(key.name, of: .allBrokers, to: isShared ? own.text : nil)
+        }
+        return update.records
+    }
+}

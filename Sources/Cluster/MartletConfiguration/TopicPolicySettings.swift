@@ -1,0 +1,41 @@
+import MartletTextFormats
+
+extension BrokerSettings {
+    /// Returns a problem for each lower bound of the rules for topics that is above its upper bound.
+    func checkTopicPolicy() -> [ConfigurationProblem] {
+        let pairs: [(minimum: BrokerSetting<Int64?>, maximum: BrokerSetting<Int64?>)] = [
+            (.topicPolicyMinPartitions, .topicPolicyMaxPartitions),
+            (.topicPolicyMinReplicas, .topicPolicyMaxReplicas),
+            (.topicPolicyMinRetentionMs, .topicPolicyMaxRetentionMs),
+            (.topicPolicyMinRetentionBytes, .topicPolicyMaxRetentionBytes),
+        ]
+        return pairs.compactMap { pair in
+            guard let minimum = self[pair.minimum], let maximum = self[pair.maximum], minimum > maximum else {
+                return nil
+            }
+            return problem(with: pair.minimum, message: "\(minimum) is above \(pair.maximum.name), which is \(maximum)")
+        }
+    }
+}
+
+extension LiveSettings {
+    /// Checks a change of the rules for topics at run time. These are the settings after the change.
+    ///
+    /// A rule in the broker's own settings cannot be changed or lifted by a request, just as Kafka's policy classes
+    /// cannot.
+    func checkTopicPolicy(before: LiveSettings) throws(SettingRefusal) {
+        let names = BrokerKeys.topicPolicy.map(\.name)
+        if let name = names.first(where: { broker[$0] != nil && broker[$0] != before.broker[$0] }) {
+            throw SettingRefusal(message: "\(name) can only be set for all brokers")
+        }
+        let changed = names.filter { cluster[$0] != before.cluster[$0] }
+        guard !changed.isEmpty else { return }
+        for name in changed {
+            guard let own = settings.written[name]?.text, own != cluster[name]?.trimmed else { continue }
+            throw SettingRefusal(message: "this broker was started with \(name)=\(own), which stays in force")
+        }
+        if let problem = inForce.checkTopicPolicy().first {
+            throw SettingRefusal(message: "\(problem.key): \(problem.message)")
+        }
+    }
+}

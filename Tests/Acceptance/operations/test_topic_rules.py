@@ -1,0 +1,133 @@
+"""The rules for topics (docs/TOPIC-RULES.md), as clients meet them. TopicPolicyTests.swift has the single decisions."""
+
+import pytest
+from confluent_kafka import KafkaError, KafkaException
+from confluent_kafka.admin import (
+    AdminClient,
+    AlterConfigOpType,
+    ConfigEntry,
+    ConfigResource,
+    NewPartitions,
+    NewTopic,
+)
+
+from testkit import http_api, mirrors, pages, queues
+from testkit.authorization_scenarios import join_streams
+from testkit.brokers import StartFailed
+from testkit.cli import Terminal, call, run
+from testkit.clusters import Cluster
+from testkit.raw import Raw
+from testkit.waiting import wait_until
+
+pytestmark = pytest.mark.martlet
+DAY = 86_400_000
+
+
+def rules(**values):
+    return {f"martlet.topic.policy.{name.replace('_', '.')}": value for name, value in values.items()}
+
+
+def refusal(futures):
+    """The message of the POLICY_VIOLATION with which the one future of an admin client's call has to fail."""
+    (future,) = futures.values()
+    with pytest.raises(KafkaException) as failure:
+        future.result(60)
+    error = failure.value.args[0]
+    assert error.code() == KafkaError.POLICY_VIOLATION
+    return error.str()
+
+
+def metadata_error(broker, topic):
+    response = Raw(broker).call("Metadata", 12, topics=[{"name": topic}], allowAutoTopicCreation=True)
+    return response["topics"][0]["errorCode"]
+
+
+def test_each_request_gets_the_rule_in_words(make_broker):
+    own = rules(name_pattern="shop[.].+", max_partitions=4, max_retention_ms=7 * DAY, undeletable_pattern=".*ledger")
+    broker = make_broker(settings=http_api.SETTINGS | own | {"auto.create.topics.enable": "true"}).start()
+    admin = AdminClient({"bootstrap.servers": broker.address})
+    assert "the name must match shop[.].+" in refusal(admin.create_topics([NewTopic("ledger", 1)]))
+    admin.create_topics([NewTopic("shop.ledger", 1)])["shop.ledger"].result(60)
+    assert "must be at most 4, and would be 5" in refusal(admin.create_partitions([NewPartitions("shop.ledger", 5)]))
+    forever = ConfigEntry("retention.ms", "-1", incremental_operation=AlterConfigOpType.SET)
+    change = ConfigResource("topic", "shop.ledger", incremental_configs=[forever])
+    assert "would be unlimited" in refusal(admin.incremental_alter_configs([change]))
+    # librdkafka's version of DeleteTopics has no message.
+    refusal(admin.delete_topics(["shop.ledger"]))
+    assert "cannot be deleted" in run(broker, "topic", "delete", "shop.ledger", "--yes", status=1).stderr
+    assert "the name must match" in http_api.problem(http_api.Api(broker).create, "orders")["detail"]
+
+    assert metadata_error(broker, "orders") == KafkaError.POLICY_VIOLATION
+    wait_until(lambda: "the name must match" in broker.log_text())
+    wait_until(lambda: metadata_error(broker, "shop.orders") == 0)
+    mirrors.commit(broker, "readers", "shop.orders", 0)
+    assert {"__consumer_offsets", "orders"} & set(admin.list_topics(timeout=60).topics) == {"__consumer_offsets"}
+
+
+def test_the_commands_of_the_page_work(broker, tmp_path):
+    folder = pages.checkout(tmp_path / "checkout", broker)
+    script = 'PATH="$PWD/.build/bin:$PATH"\n' + "\n".join(pages.shell_blocks("docs/TOPIC-RULES.md"))
+    pages.run_script(script, cwd=folder)
+    (shown,) = [text for language, text in pages.code_blocks("docs/TOPIC-RULES.md") if language == "text"]
+    command, *lines = shown.splitlines()
+    refused = run(broker, *command.split()[2:], status=1)
+    assert " ".join(lines) in " ".join(refused.stderr.split())
+
+
+@pytest.mark.parametrize("key", ["create.topic.policy.class.name", "alter.config.policy.class.name"])
+def test_a_policy_class_refuses_the_start_and_names_the_settings(make_broker, key):
+    with pytest.raises(StartFailed, match=r"martlet\.topic\.policy\.name\.pattern, .*\.undeletable\.pattern"):
+        make_broker(settings={key: "com.example.Policy"}).start()
+
+
+def test_the_rule_of_one_broker_holds_on_all(tmp_path):
+    cluster = Cluster(tmp_path, {"default.replication.factor": 2}, size=2)
+    cluster.brokers[1].settings |= rules(name_pattern="shop[.].+")
+    with cluster:
+        other = cluster.brokers[0]
+        wait_until(lambda: "shop[.].+" in call(other, "config", "get", "--broker", "default"))
+        wanted = {"name": "orders", "numPartitions": 1, "replicationFactor": 1}
+        for broker in cluster.brokers:
+            response = Raw(broker).call("CreateTopics", 7, topics=[wanted], timeoutMs=30_000)
+            assert response["topics"][0]["errorCode"] == KafkaError.POLICY_VIOLATION
+
+
+@pytest.mark.nightly
+def test_a_mirror_that_may_not_get_its_sources_partitions_is_not_promoted(make_broker):
+    source = make_broker("source", settings=mirrors.SETTINGS).start()
+    target = make_broker("target", settings=mirrors.SETTINGS).start()
+    call(target, "config", "set", "--broker", "default", "martlet.topic.policy.max.partitions=2")
+    call(source, "topic", "create", "orders", "--partitions", "2")
+    mirrors.create(source, target, "orders")
+    call(source, "topic", "alter", "orders", "--partitions", "3")
+    mirrors.write(source, "orders", b"tea", partition=2)
+    wait_until(lambda: "must be at most 2" in run(target, "mirror", "status", "m").stdout)
+    with Terminal("mirror", "promote", "m", "--quiet", "0", "--bootstrap", target.address) as promotion:
+        promotion.read_until("orders has 3 partitions at the source, but 2 here")
+        call(target, "config", "unset", "--broker", "default", "martlet.topic.policy.max.partitions")
+        assert promotion.process.wait(60) == 0
+    assert b"tea" in mirrors.batches([target], "orders", partition=2)[0]
+
+
+@pytest.mark.nightly
+def test_a_dead_letter_waits_for_a_topic_that_the_rules_refuse(make_broker):
+    broker = make_broker(settings=http_api.SETTINGS | {"auto.create.topics.enable": "false"}).start()
+    queue = queues.Queue(broker)
+    queue.call("topic", "delete", "dlq.jobs", "--yes")
+    creation = "errors.deadletterqueue.auto.create.topics.enable=true"
+    queue.call("config", "set", "--broker", "default", creation, "martlet.topic.policy.name.pattern=jobs")
+    queue.add([0])
+    queues.acknowledge(broker, reject=queues.take(broker, 1))
+    wait_until(lambda: "the name must match jobs" in broker.log_text())
+    queue.call("config", "set", "--broker", "default", "martlet.topic.policy.exempt.pattern=dlq[.].+")
+    queue.await_end()
+    assert queues.numbers(queue.letters()) == [0]
+
+
+def test_a_streams_group_is_told_why_its_topic_is_missing(make_broker):
+    broker = make_broker(settings=mirrors.SETTINGS | rules(name_pattern="orders")).start()
+    call(broker, "topic", "create", "orders")
+    connection = Raw(broker)
+    connection.call("FindCoordinator", 4, coordinatorKeys=["sums"])
+    join = join_streams("sums", "orders", stateChangelogTopics=[{"name": "sums-changelog"}])
+    wait_until(lambda: "the name must match orders" in str(connection.call("StreamsGroupHeartbeat", 0, **join)))
