@@ -31,9 +31,9 @@ let optimizedInDevelopment: Set = [
 ]
 /// Targets that do nothing for each record or request. Even a release compiles them without optimization.
 let unoptimized: Set = [
-    "ArgumentParsing", "Broker", "CommandSession", "Diagnostics", "EtcdGateway", "HTTPClient", "MartletCommands",
-    "MartletConfiguration", "MirrorService", "ObjectStorage", "ObjectStoreGateway", "OfflineTools", "OpenIDConnect",
-    "RemoteService", "SASL", "SchemaClient", "ServerEnvironment",
+    "ArgumentParsing", "Broker", "CommandSession", "DeclarationFiles", "Declarations", "Diagnostics", "EtcdGateway",
+    "HTTPClient", "MartletCommands", "MartletConfiguration", "MirrorService", "ObjectStorage", "ObjectStoreGateway",
+    "OfflineTools", "OpenIDConnect", "RemoteService", "SASL", "SchemaClient", "ServerEnvironment", "YAML",
 ]
 /// Targets that are not on the path of a plain produce or fetch. A release optimizes them for size, which saves memory.
 let optimizedForSize: Set = [
@@ -146,6 +146,7 @@ let systemTargets: [Target] = [
     systemLibrary("System/CSnappy"),
     systemLibrary("System/COpenSSL"),
     systemLibrary("System/CExpat"),
+    systemLibrary("System/CYaml"),
     systemLibrary("System/CSQLite"),
     cLibrary("System/CProgram"),
     cLibrary("System/CMicrohttpd", ["CMartletSystem"]),
@@ -166,6 +167,8 @@ let supportTargets: [Target] = [
     tests("Support/MartletMetrics"),
     library("Support/TextFormats"),
     tests("Support/TextFormats"),
+    library("Support/YAML", ["CYaml"], links: [":libyaml.a"]),
+    tests("Support/YAML"),
     library("Support/PlainText", ["TextFormats"]),
     library("Support/RegularExpressions", ["CRe2"]),
     library("Support/Cryptography", ["COpenSSL"], links: openSSL),
@@ -500,6 +503,8 @@ let clientTargets: [Target] = [
             "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring",
             "PlainText", "Runtime", "SASL", "TextFormats",
         ]),
+    library("Client/Declarations", ["Authorization", "Bytes", "MartletConfiguration", "Metadata"]),
+    tests("Client/Declarations", ["Authorization", "Bytes", "Metadata"]),
     library(
         "Client/MartletClient",
         [
@@ -553,6 +558,10 @@ let cliTargets: [Target] = [
     library("CLI/ArgumentParsing"),
     tests("CLI/ArgumentParsing"),
     library(
+        "CLI/DeclarationFiles",
+        ["AdminCore", "ArgumentParsing", "Authorization", "Bytes", "Declarations", "Metadata", "Networking", "YAML"]),
+    tests("CLI/DeclarationFiles", ["Authorization", "Bytes", "Declarations", "Metadata", "YAML"]),
+    library(
         "CLI/CommandSession",
         [
             "AdminCore", "ArgumentParsing", "KafkaClientCore", "KafkaConnections", "KafkaProtocol",
@@ -589,12 +598,13 @@ let cliTargets: [Target] = [
         "CLI/MartletCommands",
         [
             "AdminCore", "ArgumentParsing", "Authorization", "Benchmarking", "Broker", "BrokerCore", "Bytes",
-            "CProgram", "CommandSession", "Diagnostics", "EtcdGateway", "EtcdStore", "Files", "FilterLanguage",
-            "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
-            "MartletConfiguration", "MartletLogging", "Metadata", "MirrorTools", "Mirroring", "ObjectStorage",
-            "ObjectStoreGateway", "OfflineTools", "PlainText", "ProtobufSchemas", "RecordStreams", "Records",
-            "RegistryProtocol", "RegularExpressions", "RemoteService", "RemoteStorage", "Runtime", "SchemaClient",
-            "SchemaCore", "SchemaRegistry", "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats", "TopicRecords",
+            "CProgram", "CommandSession", "DeclarationFiles", "Declarations", "Diagnostics", "EtcdGateway", "EtcdStore",
+            "Files", "FilterLanguage", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata", "MirrorTools", "Mirroring",
+            "Networking", "ObjectStorage", "ObjectStoreGateway", "OfflineTools", "PlainText", "ProtobufSchemas",
+            "RecordStreams", "Records", "RegistryProtocol", "RegularExpressions", "RemoteService", "RemoteStorage",
+            "Runtime", "SASL", "SchemaClient", "SchemaCore", "SchemaRegistry", "ServerAdmin", "ServerEnvironment",
+            "TLS", "TextFormats", "TopicRecords", "YAML",
         ]),
     executable(
         "Sources/CLI/martlet", ["MartletCommands"] + (variant == "thread" ? ["CThreadSanitizer"] : []),
@@ -662,10 +672,10 @@ let package = Package(
 // The sources in Fuzz are a program that links only with libFuzzer, which contains the main function, or else a part of its tests;
 // see Fuzz/README.md.
 let fuzzed: [String] = [
-    "Bytes", "CertificatePrincipals", "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "FilterLanguage",
-    "HTTPClient", "KafkaProtocol", "LagHistory", "LogStorage", "MartletConfiguration", "MessageCodecs", "Metadata",
-    "OTLPMetrics", "ObjectStorage", "OpenIDConnect", "Records", "RemoteStorage", "SASL", "SimulatedDisk", "TLS",
-    "TextFormats", "WriteAheadLog",
+    "Bytes", "CertificatePrincipals", "DeclarationFiles", "Declarations", "EmbeddedStore", "EtcdGateway", "EtcdStore",
+    "Files", "FilterLanguage", "HTTPClient", "KafkaProtocol", "LagHistory", "LogStorage", "MartletConfiguration",
+    "MessageCodecs", "Metadata", "OTLPMetrics", "ObjectStorage", "OpenIDConnect", "Records", "RemoteStorage", "SASL",
+    "SimulatedDisk", "TLS", "TextFormats", "WriteAheadLog", "YAML",
 ]
 if variant == "fuzz" {
     package.targets.append(

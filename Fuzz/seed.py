@@ -18,6 +18,7 @@ from pathlib import Path
 
 from testkit.certificates import Identity
 from testkit.java_key_stores import jks
+from testkit.pages import code_blocks
 from testkit.paths import ROOT
 from testkit.record_batches import split_batches
 from testkit.telemetry import metric
@@ -248,6 +249,16 @@ def client_metrics(seeds):
         seeds.add("otlp", payload)
 
 
+def declarations(seeds):
+    """The files of docs/APPLY.md, and the forms of YAML that they lack."""
+    for language, text in code_blocks("docs/APPLY.md"):
+        files = [text] if language == "yaml" else re.findall(r"<<'END'\n(.*?)^END", text, re.MULTILINE | re.DOTALL)
+        for file in files:
+            seeds.add("declarations", file.encode())
+    seeds.add("declarations", b"topics:\n- &a {name: a, config: {cleanup.policy: [compact]}}\n- {<<: *a, name: b}\n")
+    seeds.add("declarations", b'{"acls": [{"principal": "*", "role": ["admin"], "cluster": true, "host": "::1"}]}')
+
+
 def main():
     seeds = Seeds(sys.argv[1])
     messages(seeds)
@@ -258,6 +269,7 @@ def main():
     client_metrics(seeds)
     bucket_objects(seeds)
     lag_chunks(seeds)
+    declarations(seeds)
     for files in archives(FIXTURES):
         logs(seeds, files)
         metadata(seeds, files)

@@ -24,6 +24,7 @@ enum FuzzTarget: String, CaseIterable {
     case names
     case jks
     case properties
+    case declarations
     case filters
     case otlp
     case etcd
@@ -55,6 +56,7 @@ enum FuzzTarget: String, CaseIterable {
         case .names: CertificateNames.run(&input)
         case .jks: KeyStores.run(&input)
         case .properties: Properties.run(&input)
+        case .declarations: DeclarationFiles.run(bytes)
         case .filters: Filters.run(&input)
         case .otlp: ClientMetrics.run(bytes)
         case .etcd: EtcdResponses.run(&input)

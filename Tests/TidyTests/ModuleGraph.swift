@@ -14,6 +14,7 @@ struct ModuleGraph {
         "ClientTelemetry", "OTLPMetrics",
         "TransactionCoordinator",
         "WriteAheadLog",
+        "Declarations",
     ]
 
     /// The libraries that other packages use.

@@ -36,7 +36,7 @@ struct Martlet: ParsableCommand {
                 QueueCommand.self,
                 GroupCommand.self, TxnCommand.self, SchemaCommand.self, ClusterCommand.self, MirrorsCommand.self,
                 ImportCommand.self, ClientCommand.self, QuotaCommand.self,
-                UserCommand.self, AclCommand.self, ProfileCommand.self,
+                UserCommand.self, AclCommand.self, ApplyCommand.self, ProfileCommand.self,
                 LogCommand.self, RemoteCommand.self, SecureCommand.self, DoctorCommand.self, BenchCommand.self,
                 CompletionCommand.self, ManualCommand.self,
             ],

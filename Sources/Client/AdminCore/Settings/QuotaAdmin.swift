@@ -53,8 +53,10 @@ public struct QuotaAdmin {
     }
 
     /// Changes quotas of one entity; a value of nil takes the quota away.
+    ///
+    /// - Parameter validateOnly: only finds out whether the change would be made.
     public func alter(
-        of entity: QuotaEntity, _ changes: [(key: String, value: Double?)],
+        of entity: QuotaEntity, _ changes: [(key: String, value: Double?)], validateOnly: Bool = false,
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         var entry = AlterClientQuotasRequest.EntryData()
@@ -73,6 +75,7 @@ public struct QuotaAdmin {
         }
         var request = AlterClientQuotasRequest()
         request.entries = [entry]
+        request.validateOnly = validateOnly
         client.change(
             request, subject: "the quotas", doing: "changing quotas",
             outcome: { $0.entries.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)

@@ -104,11 +104,14 @@ public struct SettingsAdmin {
     }
 
     /// Changes settings of one resource: all of them or, where one is refused, none.
+    ///
+    /// - Parameter validateOnly: only finds out whether the change would be made.
     public func alter(
-        of resource: SettingsOwner, _ changes: [SettingOverride],
+        of resource: SettingsOwner, _ changes: [SettingOverride], validateOnly: Bool = false,
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
-        alter(resource, changes, isTrial: false, doing: "changing the settings of \(resource)", completion: completion)
+        let what = "changing the settings of \(resource)"
+        alter(resource, changes, isTrial: validateOnly, doing: what, completion: completion)
     }
 
     /// Has a broker of Martlet store its metadata in an etcd that has lost it.

@@ -7,11 +7,15 @@ import MartletRuntime
 extension TopicAdmin {
     /// Gives a topic more partitions; brokers choose where they go.
     ///
-    /// - Parameter count: of partitions altogether.
+    /// - Parameters:
+    ///   - count: of partitions altogether.
+    ///   - validateOnly: only finds out whether they would be added.
     public func createPartitions(
-        of topic: String, count: Int32, completion: @escaping (Result<Void, ClientError>) -> Void
+        of topic: String, count: Int32, validateOnly: Bool = false,
+        completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         var request = CreatePartitionsRequest()
+        request.validateOnly = validateOnly
         request.timeoutMs = Int32(clamping: client.configuration.requestTimeout.milliseconds)
         var entry = CreatePartitionsRequest.CreatePartitionsTopic()
         entry.name = topic

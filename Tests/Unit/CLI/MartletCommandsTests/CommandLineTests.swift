@@ -28,7 +28,7 @@ struct CommandLineTests {
         ["txn", "find-hanging", "-h"], ["help", "completion"], ["help", "manual"], ["top", "-h"], ["get", "-h"],
         ["replay", "-h"], ["topic", "trim", "-h"], ["cluster", "clients", "-h"], ["remote", "-h"],
         ["remote", "check", "-h"], ["queue", "-h"], ["queue", "create", "-h"], ["group", "dead-letters", "-h"],
-        ["topic", "analyze", "-h"],
+        ["topic", "analyze", "-h"], ["apply", "-h"],
     ])
     func helpTeaches(arguments: [String]) throws {
         let outcome = try Program.run(arguments)

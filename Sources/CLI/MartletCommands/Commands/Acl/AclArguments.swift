@@ -2,6 +2,7 @@ import MartletAdminCore
 import MartletArgumentParsing
 import MartletAuthorization
 import MartletBytes
+import MartletDeclarations
 import MartletMetadata
 import MartletPlainText
 import MartletRuntime
@@ -9,10 +10,10 @@ import MartletRuntime
 extension Principal: ExpressibleByArgument {
     /// - Throws: `InvalidArgument` if the name is empty, or its type is neither `User` nor `Group`.
     public init(argument: String) throws(InvalidArgument) {
-        self = Principal(argument) ?? .user(argument)
-        guard type == "User" || type == "Group", !name.isEmpty else {
+        guard let principal = Principal(userOrGroup: argument) else {
             throw InvalidArgument("must be the name of a user, User:NAME or Group:NAME")
         }
+        self = principal
     }
 
     public var argumentText: String {
@@ -33,34 +34,16 @@ extension AclOperation: ExpressibleByArgument {
     public static var valueKind: ValueKind { .choice(allCases.map(\.name)) }
 }
 
-/// What somebody does, which stands for other operations on each type of resource.
-enum AclRole: Equatable, ExpressibleByArgument {
-    case reader, writer, admin
-    case only(AclOperation)
-
-    private static let all = [reader, writer, admin] + AclOperation.allCases.map(only)
-
-    init(argument: String) throws(InvalidArgument) {
-        guard let role = AclRole.all.first(where: { $0.argumentText == argument }) else {
-            throw InvalidArgument("must be one of \(AclRole.all.map(\.argumentText).joined(separator: ", "))")
+extension AclRole: ExpressibleByArgument {
+    package init(argument: String) throws(InvalidArgument) {
+        guard let role = AclRole(name: argument) else {
+            throw InvalidArgument("must be one of \(AclRole.all.map(\.name).joined(separator: ", "))")
         }
         self = role
     }
 
-    var argumentText: String { if case .only(let operation) = self { operation.name } else { "\(self)" } }
-    static var valueKind: ValueKind { .choice(all.map(\.argumentText)) }
-
-    /// Empty if the role means nothing for this type.
-    func operations(on type: ResourceType) -> [AclOperation] {
-        switch (self, type) {
-        case (.admin, _): [.all]
-        case (.only(let operation), _): [operation]
-        case (.reader, .topic), (.reader, .group), (.reader, .subject): [.read]
-        case (.reader, .cluster): [.describe, .describeConfigs]
-        case (.writer, .topic), (.writer, .transactionalID), (.writer, .subject): [.write]
-        default: []
-        }
-    }
+    package var argumentText: String { name }
+    package static var valueKind: ValueKind { .choice(all.map(\.name)) }
 }
 
 /// The resources of a command besides topics, and the client's address.
@@ -107,22 +90,17 @@ struct AclRuleArguments: ParsableArguments {
 
     func rules(_ permission: AclPermission) throws -> [AclBinding] {
         let host = try scope.hostSpellings().last ?? "*"
-        return try scope.resources(topics: topics).flatMap { resource in
-            let (operations, text) = (role.operations(on: resource.type), resource.name.text)
-            guard !operations.isEmpty else {
+        return try scope.resources(topics: topics).flatMap { resource -> [AclBinding] in
+            do throws(InvalidGrant) {
+                return try AclBinding.rules(permission, to: principal, roles: [role], on: resource, host: host)
+            } catch {
+                guard case .meaningless = error else { throw ValidationError(error.description) }
                 throw ValidationError(
-                    "the role \(role.argumentText) means nothing for a \(resource.type.name)",
+                    error.description,
                     hint:
                         "Groups belong to readers, transactional ids to writers. Give each role by a command of its own."
                 )
             }
-            if permission == .allow, let topic = resource.topicOfSubject {
-                throw ValidationError("the subject \(text) follows the rules of the \(topic)")
-            }
-            guard let pattern = ResourcePattern(resource.type, text: text) else {
-                throw ValidationError("'\(text)' is no pattern: give a name, or a prefix with * at its end")
-            }
-            return operations.map { AclBinding(permission, principal, $0, pattern, host: host) }
         }
     }
 }

@@ -2,6 +2,7 @@ import MartletAdminCore
 import MartletArgumentParsing
 import MartletAuthorization
 import MartletCommandSession
+import MartletDeclarations
 import MartletMetadata
 import MartletPlainText
 import MartletServerAdmin

@@ -1,0 +1,89 @@
+import Glibc
+import MartletArgumentParsing
+import MartletBytes
+import MartletDeclarationFiles
+import MartletDeclarations
+import MartletPlainText
+import MartletYAML
+
+/// A file of declarations with the passwords to which it refers. All of it is read before the cluster is asked anything.
+struct ApplyInput {
+    private static let maximumPasswordBytes = 4_096
+
+    private let path: String
+    private(set) var declarations = Declarations()
+    /// One for each user who shall be present.
+    private(set) var passwords: [Name: String] = [:]
+
+    /// - Parameter path: `-` for standard input.
+    /// - Throws: a `ValidationError` that names the line.
+    init(path: String, mustEndProperly: Bool) throws {
+        self.path = path
+        do {
+            let bytes = try ApplyInput.read(path == "-" ? nil : path, limit: YAMLNode.maximumBytes)
+            declarations = try Declarations(parsing: bytes)
+            if mustEndProperly, !Declarations.endsProperly(bytes) {
+                let lastLine = bytes.count { $0 == UInt8(ascii: "\n") } + 1
+                throw YAMLError(line: lastLine, "the last line has no line break, so the file may have been cut off")
+            }
+            for user in declarations.users { passwords[user.name] = try password(of: user) }
+        } catch let error as YAMLError {
+            throw ValidationError(message(error.reason, line: error.line))
+        } catch let error as UnreadableFile {
+            throw ValidationError(error.description)
+        }
+    }
+
+    /// As in `shop.yaml, line 7: the reason`.
+    func message(_ reason: String, line: Int) -> String {
+        "\(path == "-" ? "standard input" : path), line \(line): \(reason)".printable
+    }
+
+    /// No error names the file or the variable, since somebody may have put the password itself there.
+    private func password(of user: UserDeclaration) throws(YAMLError) -> String? {
+        func failure(_ problem: String) -> YAMLError {
+            YAMLError(line: user.line, "the password of \(user.name) \(problem)")
+        }
+        var bytes: [UInt8]
+        switch user.password {
+        case nil: return nil
+        case .environment(let variable):
+            guard let value = getenv(variable) else { throw failure("is missing: its variable is not set") }
+            bytes = Array(UnsafeRawBufferPointer(start: value, count: strlen(value)))
+        case .file(let file):
+            do {
+                bytes = try ApplyInput.read(resolved(file), limit: ApplyInput.maximumPasswordBytes)
+            } catch {
+                throw failure("cannot be read from its file: \(error.reason)")
+            }
+            if bytes.last == UInt8(ascii: "\n") { bytes.removeLast() }
+            if bytes.last == UInt8(ascii: "\r") { bytes.removeLast() }
+        }
+        guard !bytes.isEmpty else { throw failure("is empty") }
+        guard let password = String(validating: bytes, as: UTF8.self), !bytes.contains(0) else {
+            throw failure("is not text in UTF-8")
+        }
+        return password
+    }
+
+    /// A relative path starts at the folder of the declarations.
+    private func resolved(_ file: String) -> String {
+        guard !file.hasPrefix("/"), let slash = path.lastIndex(of: "/") else { return file }
+        return path[...slash] + file
+    }
+
+    /// - Parameter path: nil for standard input.
+    private static func read(_ path: String?, limit: Int) throws(UnreadableFile) -> [UInt8] {
+        func failure(_ reason: String) -> UnreadableFile {
+            UnreadableFile(path: path ?? "standard input", reason: reason)
+        }
+        let opened = if let path { fopen(path, "r") } else { fdopen(STDIN_FILENO, "r") }
+        guard let file = opened else { throw failure(String(cString: strerror(errno))) }
+        defer { if path != nil { fclose(file) } }
+        var bytes = [UInt8](repeating: 0, count: limit + 1)
+        let count = fread(&bytes, 1, limit + 1, file)
+        guard ferror(file) == 0 else { throw failure(String(cString: strerror(errno))) }
+        guard count <= limit else { throw failure("it is larger than \(byteCountText(Int64(limit)))") }
+        return Array(bytes[..<count])
+    }
+}

@@ -1,0 +1,147 @@
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletCommandSession
+import MartletDeclarations
+import MartletKafkaClientCore
+import MartletPlainText
+import MartletTextFormats
+
+/// Prints a plan, has the brokers validate it, and makes its changes one after another.
+///
+/// Nothing is stored. A run that is killed while it validates has changed nothing. One that is killed later has printed each
+/// change that it has made, except perhaps the last, and the next run plans the rest.
+final class ApplyRun {
+    private enum State {
+        case validating
+        /// The changes before this index are made, and this one is requested.
+        case changing(index: Int)
+        case ended
+    }
+
+    /// What has become of a change, in the words of the output.
+    private enum Outcome: String {
+        case done, failed, skipped
+        /// It may have been made, or a part of it.
+        case unknown
+    }
+
+    private let plan: Plan
+    private let input: ApplyInput
+    private let session: ClusterSession
+    private let output: OutputOptions
+    private var state = State.validating
+    /// Whether anything stands against the plan. All reasons are printed before the run ends.
+    private var isRefused = false
+
+    init(plan: Plan, input: ApplyInput, session: ClusterSession, output: OutputOptions) {
+        self.plan = plan
+        self.input = input
+        self.session = session
+        self.output = output
+    }
+
+    func start(allowing allowed: Set<Risk>, isDryRun: Bool) {
+        // A run whose plan nobody can see changes nothing.
+        guard showPlan() else { return end(.failure, summary: nil) }
+        for obstacle in plan.obstacles { refuse(input.message(obstacle.reason, line: obstacle.line)) }
+        let missing = Risk.allCases.filter(plan.risks.subtracting(allowed).contains)
+        if !missing.isEmpty {
+            refuse("the plan needs \(missing.map { "--allow \($0.rawValue)" }.joined(separator: " "))")
+        }
+        validate(plan.changes.filter(\.action.canBeValidated)[...]) { [self] in
+            if isRefused { return end(.failure, summary: "nothing was changed") }
+            if plan.changes.isEmpty { return end(.success, summary: "the cluster has what the file declares") }
+            if isDryRun { return end(.success, summary: "dry run: \(counted(plan.changes.count, "change")) to make") }
+            session.onInterrupt = { [self] in stop(as: .unknown, status: .interrupted) }
+            makeChange(at: 0)
+        }
+    }
+
+    /// - Returns: false if it cannot be written.
+    private func showPlan() -> Bool {
+        var text = ""
+        for change in plan.changes {
+            let risks = change.risks.isEmpty ? "" : " [\(change.riskNames.joined(separator: ", "))]"
+            text += output.choose("plan: \(change.action.text.printable)\(risks)\n", result: "planned", of: change.json)
+        }
+        for leftover in plan.leftovers {
+            let line = "kept, though not in the file: \(leftover.text.printable)\n"
+            text += output.choose(line, result: "kept", ["text": .string(leftover.text)])
+        }
+        return session.write(text)
+    }
+
+    // MARK: Validating
+
+    private func validate(_ changes: ArraySlice<Change>, completion: @escaping () -> Void) {
+        guard let change = changes.first else { return completion() }
+        change.action.send(by: session.admin, passwords: [:], validateOnly: true) { [self] result in
+            if session.hasFinished { return }
+            if case .failure(let error) = result {
+                isRefused = true
+                report(error, of: change)
+                // Each further request would wait for its timeout too.
+                if error.isOfConnection { return completion() }
+            }
+            validate(changes.dropFirst(), completion: completion)
+        }
+    }
+
+    private func refuse(_ reason: String) {
+        isRefused = true
+        session.terminal.writeError("\(session.terminal.errorStyle.red("error")): \(reason)\n")
+    }
+
+    // MARK: Changing
+
+    private func makeChange(at index: Int) {
+        guard index < plan.changes.count else { return end(.success, summary: "made \(counted(index, "change"))") }
+        state = .changing(index: index)
+        let change = plan.changes[index]
+        change.action.send(by: session.admin, passwords: input.passwords, validateOnly: false) { [self] result in
+            guard case .changing = state else { return }
+            switch result {
+            case .success:
+                show(.done, of: change)
+                makeChange(at: index + 1)
+            case .failure(let error):
+                report(error, of: change)
+                stop(as: error.isInDoubt || change.action.takesSeveralRequests ? .unknown : .failed, status: .failure)
+            }
+        }
+    }
+
+    /// Ends the run at the requested change, since later ones may depend on it: a grant on its denial, for one.
+    private func stop(as outcome: Outcome, status: ExitCode) {
+        guard case .changing(let index) = state else { return }
+        show(outcome, of: plan.changes[index])
+        for change in plan.changes[(index + 1)...] { show(.skipped, of: change) }
+        let doubt = outcome == .unknown ? ", and perhaps one more" : ""
+        let total = counted(plan.changes.count, "change")
+        end(status, summary: "made \(grouped(index)) of \(total)\(doubt); another run plans the rest")
+    }
+
+    // MARK: Output
+
+    private func show(_ outcome: Outcome, of change: Change) {
+        let line = "\(outcome.rawValue): \(change.action.text.printable)\n"
+        session.write(output.choose(line, result: outcome.rawValue, of: change.json))
+    }
+
+    private func report(_ error: ClientError, of change: Change) {
+        let located = ClientError(error.code, input.message(error.message, line: change.line))
+        switch change.action {
+        case .createTopic(let topic):
+            session.report(located, changing: topic.settings.keys.sorted(), of: .topic(topic.name))
+        case .alterSettings(let topic, let edits):
+            session.report(located, changing: edits.map(\.name), of: .topic(topic))
+        default: session.report(located)
+        }
+    }
+
+    private func end(_ status: ExitCode, summary: String?) {
+        state = .ended
+        if let summary, !output.json { session.write(summary + "\n") }
+        session.finish(status)
+    }
+}

@@ -1,0 +1,194 @@
+import MartletAdminCore
+import MartletAuthorization
+import MartletBytes
+import MartletCommandSession
+import MartletDeclarations
+import MartletKafkaClientCore
+import MartletKafkaConnections
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletNetworking
+import MartletSASL
+import MartletServerAdmin
+
+/// Reads what a cluster has of the declared things.
+///
+/// It asks only about the kinds that the file has, so a file of topics needs no permission for the cluster. A declared thing
+/// that cannot be read is an error, and never counts as missing.
+final class ClusterStateReader {
+    private typealias Step = (@escaping AdminCompletion<Void>) -> Void
+
+    /// Keeps a response below the brokers' limit of described settings.
+    private static let topicsPerRequest = 500
+
+    private let declarations: Declarations
+    private let client: Client
+    private let passwords: PasswordComparison
+    private var state = ClusterState()
+
+    init(input: ApplyInput, session: ClusterSession, settings: ClientSettings) {
+        declarations = input.declarations
+        client = session.client
+        passwords = PasswordComparison(declared: input.passwords, session: session, security: settings.security)
+        let isAnonymous = settings["security.protocol"]?.uppercased() ?? "PLAINTEXT" == "PLAINTEXT"
+        state.caller = isAnonymous ? .anonymous : settings.security.passwordUser.map(Principal.user)
+    }
+
+    /// - Parameter withBrokerDefaults: whether settings may be removed, so that the brokers' defaults matter.
+    func read(withBrokerDefaults: Bool, completion: @escaping AdminCompletion<ClusterState>) {
+        var steps: [Step] = [findBrokers]
+        for topics in declarations.topics.chunks(ofCount: ClusterStateReader.topicsPerRequest) {
+            steps.append { self.readTopics(named: topics.map(\.name), completion: $0) }
+            steps.append { self.readSettings(of: topics, completion: $0) }
+        }
+        if declarations.topics.contains(where: { $0.replicationFactor != nil }) { steps.append(readMoves) }
+        if declarations.topics.contains(where: { withBrokerDefaults || $0.presence == .absent }) {
+            steps.append(readBrokerSettings)
+        }
+        if !declarations.quotas.isEmpty { steps.append(readQuotas) }
+        if !declarations.acls.isEmpty || !declarations.users.isEmpty { steps += [readRules, readClusterPermissions] }
+        if !declarations.users.isEmpty { steps.append(readUsers) }
+        client.changeEach(steps, completion: { completion($0.map { self.state }) }, { step, next in step(next) })
+    }
+
+    private func findBrokers(completion: @escaping AdminCompletion<Void>) {
+        client.describeCluster(topics: []) { completion($0.map { _ in }) }
+    }
+
+    // MARK: Topics
+
+    private func readTopics(named names: [String], completion: @escaping AdminCompletion<Void>) {
+        var request = MetadataRequest()
+        request.allowAutoTopicCreation = false
+        request.includeTopicAuthorizedOperations = true
+        request.topics = names.map(MetadataRequest.MetadataRequestTopic.init(name:))
+        let described = orFail(completion) { [self] (response: MetadataResponse) in
+            for row in response.topics where row.errorCode != .unknownTopicOrPartition {
+                let name = row.name ?? ""
+                guard row.errorCode == .none else {
+                    return completion(.failure(ClientError(row.errorCode, doing: "finding topic \(name)")))
+                }
+                var topic = ClusterState.Topic(
+                    partitionCount: Int32(clamping: row.partitions.count),
+                    replicationFactor: row.partitions.map(\.replicaNodes.count).min())
+                topic.isInternal = row.isInternal
+                topic.mayBeDeleted = AclOperation.delete.isAmong(authorized: row.topicAuthorizedOperations)
+                state.topics[name] = topic
+            }
+            completion(.success(()))
+        }
+        client.send(request, to: .controller, refusal: { $0.errorCode }, completion: described)
+    }
+
+    private func readSettings(of topics: [TopicDeclaration], completion: @escaping AdminCompletion<Void>) {
+        let names = topics.filter { $0.presence == .present && state.topics[$0.name] != nil }.map(\.name)
+        guard !names.isEmpty else { return completion(.success(())) }
+        client.admin.settings.describe(of: names.map(SettingsOwner.topic)) { [self] results in
+            for (name, result) in zip(names, results) {
+                switch result {
+                case .failure(let error): return completion(.failure(error))
+                case .success(let settings):
+                    state.topics[name]?.settings = ClusterStateReader.values(of: settings)
+                    state.topics[name]?.overrides = Set(settings.filter { $0.isOwn(of: .topic(name)) }.map(\.name))
+                }
+            }
+            completion(.success(()))
+        }
+    }
+
+    /// A caller who may not list the moves sees the additional replicas of a moving topic as a wrong replication factor.
+    private func readMoves(completion: @escaping AdminCompletion<Void>) {
+        client.admin.reassignments.list { [self] result in
+            for partition in ((try? result.get()) ?? [:]).keys {
+                state.topics[partition.topic]?.replicationFactor = nil
+            }
+            completion(.success(()))
+        }
+    }
+
+    /// Unless each broker tells its settings, they all count as unknown.
+    private func readBrokerSettings(completion: @escaping AdminCompletion<Void>) {
+        let brokers = client.metadata.brokers.keys.sorted()
+        let results = ResultCollector<[DescribedSetting]?>(count: brokers.count) { [self] described in
+            if !described.contains(nil) {
+                state.brokerSettings = described.compactMap { $0.map(ClusterStateReader.values) }
+            }
+            completion(.success(()))
+        }
+        for (index, broker) in brokers.enumerated() {
+            client.admin.settings.describe(of: [.broker(broker)]) { results.put(try? $0.first?.get(), at: index) }
+        }
+    }
+
+    private static func values(of settings: [DescribedSetting]) -> [String: String] {
+        var values: [String: String] = [:]
+        for setting in settings { values[setting.name] = setting.value }
+        return values
+    }
+
+    // MARK: Quotas, ACLs and users
+
+    private func readQuotas(completion: @escaping AdminCompletion<Void>) {
+        let described = orFail(completion) { [self] (quotas: [DescribedQuotas]) in
+            for quota in quotas { state.quotas[ClientQuotaEntity(quota.entity)] = quota.values }
+            completion(.success(()))
+        }
+        client.admin.quotas.describe(of: [:], completion: described)
+    }
+
+    private func readRules(completion: @escaping AdminCompletion<Void>) {
+        client.admin.acls.policy { [self] result in
+            switch result {
+            case .failure(let error):
+                // A cluster without an authorizer can still have users.
+                let isHarmless = error.code == .broker(.securityDisabled) && declarations.acls.isEmpty
+                completion(isHarmless ? .success(()) : .failure(error))
+            case .success(let policy):
+                state.authorizer = policy.authorizer
+                state.hasSubjectAcls = policy.isOfMartlet
+                let namesSubjects = declarations.acls.contains { $0.rules.contains { $0.pattern.type == .subject } }
+                guard namesSubjects, policy.settings.isEmpty else { return completion(.success(())) }
+                readSubjectRules(completion: completion)
+            }
+        }
+    }
+
+    /// For a caller who may not read the settings that tell Martlet from Kafka. At Kafka this fails.
+    private func readSubjectRules(completion: @escaping AdminCompletion<Void>) {
+        let described = orFail(completion) { [self] (rules: [AclBinding]) in
+            state.hasSubjectAcls = true
+            for rule in rules { state.authorizer.acls.apply(AclRecord(rule)) }
+            completion(.success(()))
+        }
+        client.admin.acls.describe(of: .subject, completion: described)
+    }
+
+    private func readClusterPermissions(completion: @escaping AdminCompletion<Void>) {
+        var request = DescribeClusterRequest()
+        request.includeClusterAuthorizedOperations = true
+        let described = orFail(completion) { [self] (response: DescribeClusterResponse) in
+            state.mayAlterCluster = AclOperation.alter.isAmong(authorized: response.clusterAuthorizedOperations)
+            completion(.success(()))
+        }
+        client.send(request, refusal: { $0.errorCode }, completion: described)
+    }
+
+    private func readUsers(completion: @escaping AdminCompletion<Void>) {
+        let described = orFail(completion) { [self] (stored: [String: [ScramMechanism]]) in
+            let existing = declarations.users.filter { stored[$0.name.text] != nil }
+            for user in existing { state.users[user.name] = .unknown }
+            passwords.compare(storedFor: stored) { [self] result in
+                completion(result.map { compared in state.users.merge(compared) { _, new in new } })
+            }
+        }
+        client.admin.users.describe(completion: described)
+    }
+}
+
+extension AclOperation {
+    /// Whether the operation's bit is set (KIP-430). True if the broker has not told, which it says with `Int32.min`.
+    fileprivate func isAmong(authorized operations: Int32) -> Bool {
+        operations == .min || operations & (1 << Int32(rawValue)) != 0
+    }
+}

@@ -1,0 +1,87 @@
+import MartletBytes
+import MartletMetadata
+
+/// A kind of change that cannot be taken back, and that therefore has to be allowed.
+package enum Risk: String, CaseIterable, Sendable {
+    case deletion
+    case shorterRetention = "shorter-retention"
+    case compaction
+    case morePartitions = "more-partitions"
+    case uncleanElection = "unclean-election"
+}
+
+/// The change of a topic's setting, or of a quota's limit.
+package struct Edit<Value: Equatable & Sendable>: Equatable, Sendable {
+    package let name: String
+    /// nil if it has no value.
+    package let old: Value?
+    /// nil removes it.
+    package let new: Value?
+}
+
+/// One step of a plan.
+package struct Change: Equatable, Sendable {
+    package enum Action: Equatable, Sendable {
+        case createTopic(TopicDeclaration)
+        case alterSettings(topic: String, [Edit<String>])
+        case addPartitions(topic: String, from: Int32, to: Int32)
+        case deleteTopic(String)
+        /// `stored` is nil for a new user.
+        case setPassword(user: Name, stored: ClusterState.Password?)
+        case deleteUser(Name)
+        case addRule(AclBinding)
+        case removeRule(AclBinding)
+        case alterQuota(ClientQuotaEntity, [Edit<Double>])
+    }
+
+    package let action: Action
+    /// The line of the declaration that asks for it.
+    package let line: Int
+    /// Empty if the change needs no permission from the user.
+    package var risks: Set<Risk> = []
+}
+
+extension Change.Action {
+    /// The changes of a plan are made in the order of their stages, so that a run that stops halfway has done no harm.
+    enum Stage: Comparable {
+        case topics
+        case quotas
+        /// With `allow.everyone.if.no.acl.found`, the cluster's first rule shuts out everybody whom it does not name.
+        case administrators
+        /// A denial is in force before the wider rule to which it is the exception.
+        case denials
+        case grants
+        /// A new user has all limits and denials from the first login on.
+        case passwords
+        /// A rule goes only when its replacement is there.
+        case revokedGrants
+        case deletedUsers
+        case revokedDenials
+        /// Records are deleted only when everything else has worked.
+        case deletedTopics
+    }
+
+    /// - Parameter caller: nil if it is not known.
+    func stage(caller: Principal?) -> Stage {
+        switch self {
+        case .createTopic, .alterSettings, .addPartitions: .topics
+        case .alterQuota: .quotas
+        case .addRule(let rule) where rule.permission == .deny: .denials
+        case .addRule(let rule): rule.isOfAdministration && rule.mayApply(to: caller) ? .administrators : .grants
+        case .setPassword: .passwords
+        case .removeRule(let rule): rule.permission == .allow ? .revokedGrants : .revokedDenials
+        case .deleteUser: .deletedUsers
+        case .deleteTopic: .deletedTopics
+        }
+    }
+}
+
+extension AclBinding {
+    /// Whether the rule decides who may change users and ACLs.
+    var isOfAdministration: Bool { pattern.type == .cluster && (operation == .all || operation == .alter) }
+
+    /// - Parameter caller: nil if it is not known. Its groups are never known.
+    func mayApply(to caller: Principal?) -> Bool {
+        caller == nil || principal == caller || principal == .everybody || principal.type == "Group"
+    }
+}

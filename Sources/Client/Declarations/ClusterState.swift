@@ -1,0 +1,51 @@
+import MartletAuthorization
+import MartletBytes
+import MartletMetadata
+
+/// What a cluster has of the things that declarations name, and what the caller may do there.
+package struct ClusterState: Sendable {
+    package struct Topic: Sendable {
+        package let partitionCount: Int32
+        /// nil while partitions move, since they have additional replicas then.
+        package var replicationFactor: Int?
+        package var isInternal = false
+        package var mayBeDeleted = true
+        /// The value of each setting, whether it is the topic's own or the brokers' default.
+        package var settings: [String: String] = [:]
+        /// The names of the topic's own settings.
+        package var overrides: Set<String> = []
+
+        package init(partitionCount: Int32, replicationFactor: Int?) {
+            self.partitionCount = partitionCount
+            self.replicationFactor = replicationFactor
+        }
+    }
+
+    /// How the stored password of a user compares with the declared one.
+    package enum Password: Sendable {
+        case same
+        case different
+        /// It is stored for only one of the SCRAM mechanisms.
+        case incomplete
+        /// The listener takes no SCRAM login, which is the only way to find out.
+        case unknown
+    }
+
+    /// The declared topics that exist.
+    package var topics: [String: Topic] = [:]
+    /// The declared users who exist.
+    package var users: [Name: Password] = [:]
+    package var quotas: [ClientQuotaEntity: [String: Double]] = [:]
+    /// All rules, and the settings that decide where no rule does. It has no rules unless users or ACLs are declared.
+    package var authorizer = Authorizer(AclsImage())
+    /// False at Apache Kafka, which has no ACLs for the subjects of a schema registry.
+    package var hasSubjectAcls = true
+    /// The settings of each broker; empty if the caller may not read them.
+    package var brokerSettings: [[String: String]] = []
+    /// nil if the brokers derive it from a certificate, a token or a ticket.
+    package var caller: Principal?
+    /// Whether the caller may change users and ACLs.
+    package var mayAlterCluster = true
+
+    package init() {}
+}

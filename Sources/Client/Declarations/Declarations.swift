@@ -1,0 +1,84 @@
+import MartletBytes
+import MartletMetadata
+
+/// What a file says that a cluster shall have, or shall not have. No thing is declared in two ways.
+package struct Declarations: Equatable, Sendable {
+    package var topics: [TopicDeclaration] = []
+    package var users: [UserDeclaration] = []
+    package var acls: [AclDeclaration] = []
+    package var quotas: [QuotaDeclaration] = []
+
+    package init() {}
+}
+
+/// Whether a declared thing shall exist.
+package enum Presence: String, CaseIterable, Sendable {
+    case present, absent
+}
+
+package struct TopicDeclaration: Equatable, Sendable {
+    package let line: Int
+    package let name: String
+    package let presence: Presence
+    /// nil leaves it to the brokers.
+    package var partitionCount: Int32?
+    /// nil leaves it to the brokers.
+    package var replicationFactor: Int16?
+    /// By Kafka's names, without units.
+    package var settings: [String: String] = [:]
+
+    package init(line: Int, name: String, presence: Presence) {
+        self.line = line
+        self.name = name
+        self.presence = presence
+    }
+}
+
+package struct UserDeclaration: Equatable, Sendable {
+    package enum PasswordSource: Equatable, Sendable {
+        case file(path: String)
+        case environment(variable: String)
+    }
+
+    package let line: Int
+    package let name: Name
+    /// nil if the user shall be absent.
+    package let password: PasswordSource?
+
+    package init(line: Int, name: Name, password: PasswordSource?) {
+        self.line = line
+        self.name = name
+        self.password = password
+    }
+
+    package var presence: Presence { password == nil ? .absent : .present }
+}
+
+package struct AclDeclaration: Equatable, Sendable {
+    package let line: Int
+    package let presence: Presence
+    /// Other declarations with the same presence may have some of them too.
+    package let rules: Set<AclBinding>
+
+    package init(line: Int, presence: Presence, rules: Set<AclBinding>) {
+        self.line = line
+        self.presence = presence
+        self.rules = rules
+    }
+}
+
+package struct QuotaDeclaration: Equatable, Sendable {
+    package let line: Int
+    package let entity: ClientQuotaEntity
+    /// An absent entity has no limits at all.
+    package let presence: Presence
+    /// By Kafka's keys, such as `producer_byte_rate`.
+    package let limits: [String: Double]
+
+    package init(line: Int, entity: ClientQuotaEntity, presence: Presence, limits: [String: Double]) {
+        self.line = line
+        self.entity = entity
+        self.presence = presence
+        self.limits = limits
+    }
+}

@@ -1,0 +1,26 @@
+import MartletMetadata
+
+/// What it takes to bring a cluster in line with declarations.
+package struct Plan: Equatable, Sendable {
+    /// A part of a declared thing that the cluster has, that the file leaves out, and that stays.
+    package enum Leftover: Equatable, Sendable {
+        case setting(topic: String, name: String, value: String)
+        case rule(AclBinding)
+        case limit(ClientQuotaEntity, name: String, value: Double)
+    }
+
+    /// Why a declaration cannot be fulfilled, whatever the user allows.
+    package struct Obstacle: Equatable, Sendable {
+        package let line: Int
+        package let reason: String
+    }
+
+    /// In the order in which they are to be made.
+    package internal(set) var changes: [Change] = []
+    package internal(set) var leftovers: [Leftover] = []
+    /// If there is one, no change may be made.
+    package internal(set) var obstacles: [Obstacle] = []
+
+    /// The risks of all changes.
+    package var risks: Set<Risk> { Set(changes.flatMap(\.risks)) }
+}

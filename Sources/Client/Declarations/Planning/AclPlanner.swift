@@ -1,0 +1,56 @@
+import MartletAuthorization
+import MartletBytes
+import MartletMetadata
+
+/// Plans the changes of ACLs.
+struct AclPlanner {
+    let cluster: ClusterState
+    let prunes: Bool
+
+    func add(_ declarations: Declarations, to plan: inout Plan) {
+        var declared: Set<AclBinding> = []
+        for declaration in declarations.acls {
+            if !cluster.hasSubjectAcls, declaration.rules.contains(where: { $0.pattern.type == .subject }) {
+                let reason = "only brokers of Martlet have ACLs for subjects"
+                plan.obstacles.append(Plan.Obstacle(line: declaration.line, reason: reason))
+            }
+            for rule in declaration.rules.subtracting(declared).sorted() {
+                let exists = cluster.authorizer.acls.contains(rule)
+                if declaration.presence == .present, !exists {
+                    plan.changes.append(Change(action: .addRule(rule), line: declaration.line))
+                } else if declaration.presence == .absent, exists {
+                    plan.changes.append(Change(action: .removeRule(rule), line: declaration.line, risks: [.deletion]))
+                }
+            }
+            declared.formUnion(declaration.rules)
+        }
+        addUndeclaredRules(of: declarations, besides: declared, to: &plan)
+    }
+
+    private func addUndeclaredRules(
+        of declarations: Declarations, besides declared: Set<AclBinding>, to plan: inout Plan
+    ) {
+        let pruned = prunes ? prunedPrincipals(of: declarations) : [:]
+        let named = Set(declared.map(\.principal) + declarations.users.map { Principal.user($0.name.text) })
+        for rule in named.flatMap(cluster.authorizer.acls.rules(of:)).sorted() where !declared.contains(rule) {
+            // A file that has lost its end must not open what a denial has closed.
+            if let line = pruned[rule.principal], rule.permission == .allow, rule.principal != cluster.caller {
+                plan.changes.append(Change(action: .removeRule(rule), line: line))
+            } else {
+                plan.leftovers.append(.rule(rule))
+            }
+        }
+    }
+
+    /// The principals for which the file gives all grants, each with a line that says so.
+    ///
+    /// A present user is not among them for that alone: if a file were cut off before its ACLs, all would be removed.
+    private func prunedPrincipals(of declarations: Declarations) -> [Principal: Int] {
+        var lines: [Principal: Int] = [:]
+        for user in declarations.users where user.presence == .absent { lines[.user(user.name.text)] = user.line }
+        for declaration in declarations.acls where declaration.presence == .present {
+            for rule in declaration.rules where rule.permission == .allow { lines[rule.principal] = declaration.line }
+        }
+        return lines
+    }
+}

@@ -1,0 +1,18 @@
+extension Plan {
+    /// Compares declarations with a cluster.
+    ///
+    /// - Parameter prunes: whether the settings, rules and limits that the declared things have besides are removed.
+    package init(for declarations: Declarations, in cluster: ClusterState, prunes: Bool) {
+        self.init()
+        let topics = TopicPlanner(cluster: cluster, prunes: prunes)
+        for topic in declarations.topics { topics.add(topic, to: &self) }
+        let quotas = QuotaPlanner(cluster: cluster, prunes: prunes)
+        for quota in declarations.quotas { quotas.add(quota, to: &self) }
+        let users = UserPlanner(cluster: cluster)
+        for user in declarations.users { users.add(user, to: &self) }
+        AclPlanner(cluster: cluster, prunes: prunes).add(declarations, to: &self)
+
+        changes.sort { $0.action.stage(caller: cluster.caller) < $1.action.stage(caller: cluster.caller) }
+        obstacles += CallerAccess(cluster: cluster).obstacles(to: changes, topics: declarations.topics)
+    }
+}

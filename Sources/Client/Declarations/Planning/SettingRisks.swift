@@ -1,0 +1,85 @@
+import MartletConfiguration
+
+extension Risk {
+    /// The settings that decide which records a topic loses, with the risk of setting each to an unknown value.
+    private static let ofUnknownValue: [TopicKey: Set<Risk>] = [
+        .cleanupPolicy: [.compaction, .shorterRetention],
+        .retentionMs: [.shorterRetention], .retentionBytes: [.shorterRetention],
+        .localRetentionMs: [.shorterRetention], .localRetentionBytes: [.shorterRetention],
+        .deleteRetentionMs: [.compaction], .minCompactionLagMs: [.compaction],
+        .uncleanLeaderElectionEnable: [.uncleanElection],
+    ]
+
+    /// The risks of changing a topic's settings.
+    ///
+    /// - Parameters:
+    ///   - settings: the values that are in force.
+    ///   - brokerSettings: those of each broker, whose defaults apply where a setting is removed; empty if unknown.
+    static func of(_ edits: [Edit<String>], to settings: [String: String], brokerSettings: [[String: String]])
+        -> Set<Risk>
+    {
+        let removed = edits.filter { $0.new == nil }.compactMap { TopicKey(rawValue: $0.name) }
+        var risks: Set<Risk> = []
+        if brokerSettings.isEmpty { risks.formUnion(removed.flatMap { ofUnknownValue[$0] ?? [] }) }
+        for broker in brokerSettings.isEmpty ? [[:]] : brokerSettings {
+            let defaults = TopicSettings(settings: BrokerSettings(), broker: broker)
+            var edited = settings
+            for edit in edits { edited[edit.name] = edit.new }
+            for key in removed { edited[key.name] = defaults.effective(key).text }
+            risks.formUnion(Cleanup(settings).risks(ofBecoming: Cleanup(edited)))
+        }
+        return risks
+    }
+}
+
+/// What a topic's settings say about the loss of records. A limit that does not apply is `Int64.max`.
+private struct Cleanup {
+    private let settings: [String: String]
+
+    init(_ settings: [String: String]) { self.settings = settings }
+
+    func risks(ofBecoming new: Cleanup) -> Set<Risk> {
+        var risks: Set<Risk> = []
+        let beginsDeleting = !has(policy: "delete") && new.has(policy: "delete")
+        let lowersLimit = zip(retentionLimits, new.retentionLimits).contains { $1 < $0 }
+        // The bucket loses the topic's records, some of which may be nowhere else.
+        let leavesBucket = [TopicKey.remoteStorageEnable, .remoteBackupEnable].contains { isOn($0) && !new.isOn($0) }
+        if beginsDeleting || lowersLimit || leavesBucket { risks.insert(.shorterRetention) }
+
+        let compactsSooner = [TopicKey.minCompactionLagMs, .deleteRetentionMs].contains { new.limit($0) < limit($0) }
+        if new.has(policy: "compact"), !has(policy: "compact") || compactsSooner { risks.insert(.compaction) }
+
+        if !isOn(.uncleanLeaderElectionEnable), new.isOn(.uncleanLeaderElectionEnable) {
+            risks.insert(.uncleanElection)
+        }
+        return risks
+    }
+
+    private var retentionLimits: [Int64] {
+        [
+            limit(.retentionMs), limit(.retentionBytes),
+            localLimit(.localRetentionMs, total: .retentionMs),
+            localLimit(.localRetentionBytes, total: .retentionBytes),
+        ]
+    }
+
+    private func has(policy: String) -> Bool { value(.cleanupPolicy)?.list.contains(policy) == true }
+
+    private func isOn(_ key: TopicKey) -> Bool { key.isOn(in: settings) }
+
+    private func limit(_ key: TopicKey) -> Int64 {
+        guard let limit = value(key)?.integer, limit >= 0 else { return .max }
+        return limit
+    }
+
+    /// The value -2 stands for the limit of the whole log.
+    private func localLimit(_ key: TopicKey, total: TopicKey) -> Int64 {
+        value(key)?.integer == -2 ? limit(total) : limit(key)
+    }
+
+    /// nil for an invalid value, which the brokers refuse.
+    private func value(_ key: TopicKey) -> ConfigurationValue? {
+        guard let text = settings[key.name] else { return key.definition.defaultValue }
+        return try? key.definition.parse(text)
+    }
+}

@@ -1,0 +1,279 @@
+"""`martlet apply`, as docs/APPLY.md describes it. The tests without the mark `martlet` run against Kafka too."""
+
+import json
+import os
+import signal
+
+import pytest
+from confluent_kafka import KafkaError, KafkaException, Producer
+
+from testkit import brokers
+from testkit.cli import Commands, Terminal, martlet
+from testkit.pages import checkout, code_blocks, run_script, shell_blocks
+from testkit.reserved_ports import reserve_ports
+from testkit.secured import AUTHORIZER, Secured, password_of
+from testkit.selection import need
+from testkit.waiting import wait_until
+
+UNCHANGED = "the cluster has what the file declares\n"
+ACCESS = next(text for language, text in code_blocks("docs/APPLY.md") if language == "yaml")
+
+
+def apply(broker, text, *options, status=0):
+    return martlet("apply", "-", *options, broker=broker, input=text, status=status)
+
+
+def topics(broker):
+    return {each["topic"]: each["partitions"] for each in Commands(broker).objects("topic list")}
+
+
+def settle(broker, text):
+    """Kafka's brokers learn of a change a moment after it was made."""
+    wait_until(lambda: apply(broker, text, "--dry-run", status=None).stdout.endswith(UNCHANGED))
+
+
+@pytest.mark.martlet
+def test_the_page(broker, tmp_path):
+    environment = {"PATH": f"{checkout(tmp_path, broker)}/.build/bin:{os.environ['PATH']}"}
+    printed = run_script("".join(shell_blocks("docs/APPLY.md")), cwd=tmp_path, env=environment).stdout
+    assert printed.startswith(next(text for language, text in code_blocks("docs/APPLY.md") if language == "text"))
+    assert topics(broker) == {"orders": 12}
+
+
+def test_topics_and_quotas(make_broker):
+    broker = make_broker(settings={"log.retention.hours": 24}).start()
+    first = """
+        topics:
+        - name: orders
+          partitions: 2
+          replicationFactor: 1
+          config: {retention.ms: 2d, min.cleanable.dirty.ratio: 0.50, preallocate: FALSE}
+        - {name: log, config: {cleanup.policy: 'delete, compact'}}
+        quotas:
+        - {defaultUser: true, clientId: batch, limits: {producer_byte_rate: 1MiB, request_percentage: 12.5}}
+        - {ip: '::1', limits: {connection_creation_rate: 1000}}\n"""
+    planned = apply(broker, first, "--dry-run").stdout.splitlines()[:-1]
+    assert topics(broker) == {}
+    made = apply(broker, first).stdout.splitlines()
+    assert made == [*planned, *(line.replace("plan:", "done:") for line in planned), "made 4 changes"]
+    settle(broker, first)
+
+    # Without its own setting, `orders` has the brokers' retention of one day.
+    second = "topics: [{name: new}, {name: orders, partitions: 3}, {name: log, state: absent}]\n"
+    needed = ["--allow deletion", "--allow shorter-retention", "--allow more-partitions"]
+    for missing in needed:
+        others = " ".join(each for each in needed if each != missing).split()
+        for dry_run in ([], ["--dry-run"]):
+            refused = apply(broker, second, "--prune", *others, *dry_run, status=1)
+            assert refused.stderr == f"error: the plan needs {missing}\n"
+    assert apply(broker, first).stdout == UNCHANGED
+    assert topics(broker) == {"orders": 2, "log": 1}
+
+    apply(broker, second, "--prune", *" ".join(needed).split(), "--dry-run")
+    assert apply(broker, first).stdout == UNCHANGED
+    apply(broker, second, "--prune", *" ".join(needed).split())
+    settle(broker, second)
+    assert apply(broker, second).stdout == UNCHANGED
+    assert topics(broker) == {"orders": 3, "new": 1}
+
+
+def test_what_the_brokers_refuse_changes_nothing(broker):
+    text = """topics:
+        - name: good
+        - {name: misspelt, config: {retention.mss: 1}}
+        - {name: wide, replicationFactor: 3}
+quotas:
+        - {user: good, limits: {producer_byte_rate: 5}}
+        - {user: misspelt, limits: {producer_rate: 5}}\n"""
+    refused = apply(broker, text, status=1)
+    assert [line for line in range(1, 8) if f"standard input, line {line}: " in refused.stderr] == [3, 4, 7]
+    assert "Did you mean retention.ms?" in refused.stderr
+    assert topics(broker) == {}
+    assert Commands(broker).objects("quota get") == []
+
+
+@pytest.mark.martlet
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ("", "line 1: the file declares nothing"),
+        ("topics:\n- state: absent\n  name: orders", "line 3: the last line has no line break"),
+        ("users:\n- name: a\n  password: s3cret\n", "line 3: a password must not stand in the file"),
+        ("users:\n- {name: a, passwordFile: s3cret}\n", "line 2: the password of a cannot be read from its file"),
+        ("users:\n- {name: a, passwordEnv: s3cret}\n", "line 2: the password of a is missing"),
+        ("users:\n- {name: a, passwordFile: /dev/null}\n", "line 2: the password of a is empty"),
+        ("users:\n- {name: a, passwordFile: /dev/zero}\n", "larger than 4.0 KiB"),
+    ],
+)
+def test_a_bad_file_is_refused_before_a_broker_is_asked(text, words):
+    refused = martlet("apply", "-", "--allow", "deletion", "--bootstrap", "127.0.0.1:1", input=text, status=2)
+    assert words in refused.stderr
+    assert "s3cret" not in refused.stdout + refused.stderr
+
+
+@pytest.mark.martlet
+@pytest.mark.parametrize("victim", ["broker", "command"])
+def test_a_run_that_ends_halfway_says_what_it_has_done(broker, tmp_path, victim):
+    users = [f"user{number:03}" for number in range(400)]
+    (tmp_path / "password").write_text("s3cret")
+    file = tmp_path / "users.json"
+    file.write_text(json.dumps({"users": [{"name": name, "passwordFile": "password"} for name in users]}))
+    # The terminal's buffer is small, so the command cannot get far ahead of its reader.
+    with Terminal("apply", file, "--json", "--timeout", "2", "--bootstrap", broker.address) as terminal:
+        terminal.read_until('"result":"done"')
+        if victim == "broker":
+            broker.kill()
+        else:
+            terminal.process.send_signal(signal.SIGTERM)
+        terminal.read_until('"result":"skipped","action":"set-password","user":"user399"')
+        assert terminal.process.wait(30) == (1 if victim == "broker" else 130)
+    if victim == "broker":
+        broker.start()
+    lines = [json.loads(line) for line in terminal.seen.split("\n")[:-1] if line.startswith("{")]
+    results = {each["user"]: each["result"] for each in lines if each["result"] != "planned"}
+    done = {name for name, result in results.items() if result == "done"}
+    (unknown,) = (name for name, result in results.items() if result == "unknown")
+    assert {each["user"] for each in Commands(broker).objects("user list")} - {unknown} == done
+
+
+class Access:
+    """Applies files at a listener with SCRAM, where `admin` is a super user."""
+
+    def __init__(self, address, folder):
+        self.address = address
+        self.folder = folder
+        (folder / "secrets").mkdir()
+
+    def client(self, user, password=None):
+        return {
+            "bootstrap.servers": self.address,
+            "security.protocol": "SASL_PLAINTEXT",
+            "sasl.mechanism": "SCRAM-SHA-512",
+            "sasl.username": user,
+            "sasl.password": password or password_of(user),
+        }
+
+    def run(self, *arguments, user="admin", password=None, status=0):
+        settings = self.folder / "client.properties"
+        settings.write_text("".join(f"{key}={value}\n" for key, value in self.client(user, password).items()))
+        environment = os.environ | {"BILLING_PASSWORD": password_of("billing")}
+        done = martlet(*arguments, "--command-config", settings, env=environment, status=status)
+        assert "s3cret" not in done.stdout + done.stderr
+        return done
+
+    def apply(self, text, *options, **keywords):
+        (self.folder / "access.yaml").write_text(text)
+        return self.run("apply", self.folder / "access.yaml", *options, **keywords)
+
+    def apply_twice(self, text, *options):
+        first = self.apply(text, *options)
+        wait_until(lambda: self.apply(text, *options, "--dry-run").stdout.endswith(UNCHANGED))
+        return first
+
+    def logs_in(self, user, password=None):
+        return self.run("topic", "list", user=user, password=password, status=None).returncode == 0
+
+    def produce(self, user, topic):
+        """The error with which librdkafka's record ends, or None."""
+        errors = []
+        producer = Producer(self.client(user))
+        try:
+            producer.produce(topic, b"x", on_delivery=lambda error, _: errors.append(error and error.code()))
+        except KafkaException as refusal:
+            return refusal.args[0].code()
+        assert producer.flush(30) == 0
+        return errors[0]
+
+
+@pytest.fixture(
+    params=[pytest.param("martlet", marks=pytest.mark.martlet), pytest.param("kafka", marks=pytest.mark.nightly)]
+)
+def access(request, tmp_path):
+    settings = AUTHORIZER | {"super.users": "User:admin;User:ANONYMOUS"}
+    if request.param == "martlet":
+        # With one of the two mechanisms, and at Kafka with both.
+        settings["sasl.enabled.mechanisms"] = "SCRAM-SHA-512"
+        broker = Secured(tmp_path / "broker", settings, protocols=["PLAINTEXT", "SASL_PLAINTEXT"])
+        plain, secured = broker.address_of("PLAINTEXT"), broker.address_of("SASL_PLAINTEXT")
+    else:
+        need("KAFKA_HOME")
+        broker = brokers.Kafka(tmp_path / "broker")
+        broker.port, broker.controller_port, port = reserve_ports(3)
+        plain, secured = broker.address, f"127.0.0.1:{port}"
+        listeners = f"PLAINTEXT://{plain},SASL_PLAINTEXT://{secured}"
+        module = "org.apache.kafka.common.security.scram.ScramLoginModule required;"
+        broker.settings = settings | {
+            "listeners": f"{listeners},CONTROLLER://127.0.0.1:{broker.controller_port}",
+            "advertised.listeners": listeners,
+            "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
+            "sasl.enabled.mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512",
+            "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config": module,
+            "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config": module,
+        }
+        broker.write_configuration()
+    with broker:
+        martlet("user", "add", "admin", "--bootstrap", plain, input=password_of("admin") + "\n", status=0)
+        access = Access(secured, tmp_path)
+        wait_until(lambda: access.logs_in("admin"))
+        yield access
+
+
+def test_users_and_acls(access):
+    secret = access.folder / "secrets/shop"
+    secret.write_text(password_of("shop") + "\n")
+    text = "topics: [{name: orders}]\n" + ACCESS
+    access.apply_twice(text)
+    assert access.produce("shop", "orders") is None
+    assert access.produce("billing", "orders") == KafkaError.TOPIC_AUTHORIZATION_FAILED
+
+    secret.write_text("new s3cret")
+    changed = access.apply_twice(text)
+    assert changed.stdout.endswith("done: change the password of user shop\nmade 1 change\n")
+    assert access.logs_in("shop", "new s3cret")
+    assert not access.logs_in("shop")
+
+    access.run("acl", "grant", "billing", "writer", "orders")
+    wait_until(lambda: "not in the file: ACL: allow User:billing to write topic orders\n" in access.apply(text).stdout)
+    assert access.apply_twice(text, "--prune").stdout.endswith("to write topic orders\nmade 1 change\n")
+
+    removal = "users: [{name: billing, state: absent}]\n"
+    access.apply(removal, status=1)
+    assert access.logs_in("billing")
+    access.apply_twice(removal, "--allow", "deletion", "--prune")
+    assert not access.logs_in("billing")
+
+
+def test_a_caller_with_few_permissions(access):
+    (access.folder / "secrets/team").write_text(password_of("team"))
+    access.apply_twice("""
+        topics: [{name: secret}, {name: seen}]
+        users: [{name: team, passwordFile: secrets/team}]
+        acls:
+        - {principal: team, role: admin, topics: ['team.*']}
+        - {principal: team, role: describe, topics: [seen], cluster: true}\n""")
+    for declared, words in [
+        ("topics: [{name: team.a}, {name: secret, state: absent}]", "finding topic secret: it is not allowed"),
+        ("topics: [{name: team.a}, {name: seen, state: absent}]", "do not allow you to delete the topic seen"),
+        ("topics: [{name: team.a}, {name: _schemas}]", "_schemas"),
+        ("topics: [{name: team.a}]\nacls: [{principal: x, role: reader, topics: t}]", "to alter the cluster"),
+    ]:
+        assert words in access.apply(declared + "\n", "--allow", "deletion", user="team", status=1).stderr
+    assert "done: create topic team.a\n" in access.apply("topics: [{name: team.a}]\n", "--prune", user="team").stdout
+
+    access.apply_twice("acls: [{principal: team, role: admin, cluster: true}]\n")
+    (access.folder / "secrets/team").write_text("another")
+    for declared, words in [
+        ("users: [{name: team, state: absent}]", "you log in as team"),
+        ("users: [{name: team, passwordFile: secrets/team}]", "with another password"),
+        ("acls: [{principal: team, role: admin, cluster: true, state: absent}]", "your own access"),
+        ("acls: [{principal: '*', permission: deny, role: describe, cluster: true}]", "you would lose"),
+    ]:
+        assert words in access.apply(declared + "\n", "--allow", "deletion", user="team", status=1).stderr
+
+
+@pytest.mark.martlet
+def test_passwords_are_set_again_where_no_login_can_compare_them(broker, tmp_path):
+    (tmp_path / "password").write_text("s3cret")
+    text = f"users: [{{name: shop, passwordFile: {tmp_path}/password}}]\n"
+    assert "done: create user shop\n" in apply(broker, text).stdout
+    assert "done: set the password of user shop again, which cannot be compared" in apply(broker, text).stdout

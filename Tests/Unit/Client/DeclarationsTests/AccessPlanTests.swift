@@ -1,0 +1,131 @@
+import MartletAuthorization
+import MartletBytes
+import MartletMetadata
+import Testing
+
+@testable import MartletDeclarations
+
+/// Users, ACLs and quotas.
+struct AccessPlanTests {
+    private var declarations = Declarations()
+    private var cluster = ClusterState()
+
+    init() {
+        cluster.caller = .user("ops")
+        cluster.authorizer = Authorizer(AclsImage([rule("ops", .all, on: .cluster)]))
+    }
+
+    private func rule(
+        _ user: String, _ operation: AclOperation, on resource: Resource = .topic("orders"),
+        _ permission: AclPermission = .allow, host: Name = "*"
+    ) -> AclBinding {
+        AclBinding(permission, .user(user), operation, ResourcePattern(resource.type, resource.name), host: host)
+    }
+
+    private mutating func store(_ rules: AclBinding...) {
+        for rule in rules { cluster.authorizer.acls.apply(AclRecord(rule)) }
+    }
+
+    private mutating func declare(_ presence: Presence, _ rules: AclBinding...) {
+        declarations.acls.append(AclDeclaration(line: 1, presence: presence, rules: Set(rules)))
+    }
+
+    private mutating func declare(_ presence: Presence, user: Name) {
+        let password = presence == .present ? UserDeclaration.PasswordSource.environment(variable: "P") : nil
+        declarations.users.append(UserDeclaration(line: 1, name: user, password: password))
+    }
+
+    private func plan(prunes: Bool = false) -> Plan { Plan(for: declarations, in: cluster, prunes: prunes) }
+
+    @Test mutating func onlyAPasswordThatIsKnownToBeTheSameIsNotSet() {
+        cluster.users = ["a": .same, "b": .different, "c": .unknown, "d": .incomplete]
+        for user in ["a", "b", "c", "d", "e"] { declare(.present, user: Name(user)) }
+        let expected: [Change.Action] = [
+            .setPassword(user: "b", stored: .different), .setPassword(user: "c", stored: .unknown),
+            .setPassword(user: "d", stored: .incomplete), .setPassword(user: "e", stored: nil),
+        ]
+        #expect(plan().changes.map(\.action) == expected)
+    }
+
+    @Test mutating func aRunThatStopsHalfwayOpensNothing() {
+        let grant = rule("shop", .read)
+        let denial = rule("shop", .write, .deny)
+        let oldGrant = rule("old", .all)
+        let oldDenial = rule("old", .read, .deny)
+        store(oldGrant, oldDenial)
+        cluster.topics["old"] = ClusterState.Topic(partitionCount: 1, replicationFactor: 1)
+        declarations.topics = [TopicDeclaration(line: 1, name: "old", presence: .absent)]
+        declare(.present, user: "shop")
+        declare(.absent, oldDenial, oldGrant)
+        declare(.present, grant)
+        declare(.present, denial, grant)
+        let expected: [Change.Action] = [
+            .addRule(denial), .addRule(grant), .setPassword(user: "shop", stored: nil), .removeRule(oldGrant),
+            .removeRule(oldDenial), .deleteTopic("old"),
+        ]
+        #expect(plan().changes.map(\.action) == expected)
+    }
+
+    @Test mutating func pruningRemovesOnlyTheOtherGrantsOfThoseWhoGetGrants() {
+        let kept = [rule("ops", .all, on: .cluster), rule("shop", .delete, .deny), rule("user", .read)]
+        store(rule("shop", .read), rule("shop", .write), rule("ops", .read), rule("stranger", .read), kept[1], kept[2])
+        declare(.present, rule("shop", .read), rule("ops", .read))
+        declare(.present, user: "user")
+        cluster.users["user"] = .same
+        #expect(plan().changes.isEmpty)
+        #expect(plan(prunes: true).changes.map(\.action) == [.removeRule(rule("shop", .write))])
+        #expect(plan(prunes: true).leftovers == kept.sorted().map(Plan.Leftover.rule))
+    }
+
+    @Test(arguments: Presence.allCases) mutating func theCallersLoginStays(presence: Presence) {
+        cluster.users["ops"] = .different
+        declare(presence, user: "ops")
+        #expect(plan().obstacles.count == 1)
+        cluster.caller = .user("another")
+        #expect(plan().obstacles.isEmpty)
+    }
+
+    @Test mutating func theCallersRulesStay() {
+        declare(.absent, rule("ops", .all, on: .cluster))
+        #expect(plan().obstacles.count == 1)
+        cluster.caller = nil
+        #expect(plan().obstacles.count == 1)
+        cluster.caller = .user("another")
+        #expect(plan().obstacles.isEmpty)
+    }
+
+    @Test mutating func aDenialForEverybodyMustNotShutTheCallerOut() {
+        declare(.present, rule("*", .describe, on: .cluster, .deny, host: "10.0.0.1"))
+        #expect(plan().obstacles.count == 1)
+        cluster.authorizer = Authorizer(AclsImage(), superUsers: "User:ops")
+        #expect(plan().obstacles.isEmpty)
+    }
+
+    @Test mutating func theFirstRuleOfAnOpenClusterMustBeTheCallers() {
+        cluster.authorizer = Authorizer(AclsImage(), allowsUnguarded: true)
+        declare(.present, rule("monitor", .describe, on: .cluster))
+        #expect(plan().obstacles.count == 1)
+        declare(.present, rule("ops", .all, on: .cluster))
+        #expect(plan().obstacles.isEmpty)
+        #expect(plan().changes.first?.action == .addRule(rule("ops", .all, on: .cluster)))
+    }
+
+    @Test mutating func whatTheBrokersCannotValidateIsPredicted() {
+        declare(.present, rule("shop", .read, on: .subject("s")))
+        #expect(plan().obstacles.isEmpty)
+        cluster.mayAlterCluster = false
+        cluster.hasSubjectAcls = false
+        #expect(plan().obstacles.count == 2)
+    }
+
+    @Test mutating func limitsAreRemovedOnlyOnRequest() {
+        let entity = ClientQuotaEntity([.init(kind: .user, name: "shop")])
+        cluster.quotas[entity] = ["a": 1, "b": 2]
+        declarations.quotas = [QuotaDeclaration(line: 1, entity: entity, presence: .present, limits: ["a": 1])]
+        #expect(plan().changes.isEmpty)
+        #expect(plan().leftovers == [.limit(entity, name: "b", value: 2)])
+        #expect(plan(prunes: true).changes.map(\.action) == [.alterQuota(entity, [Edit(name: "b", old: 2, new: nil)])])
+        declarations.quotas = [QuotaDeclaration(line: 1, entity: entity, presence: .absent, limits: [:])]
+        #expect(plan().risks == [.deletion])
+    }
+}
