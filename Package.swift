@@ -39,6 +39,7 @@ let unoptimized: Set = [
 let optimizedForSize: Set = [
     "AdminCore", "AvroSchemas", "BalancerService", "Balancing", "ClientTelemetry", "ConsoleService", "ControlPlane",
     "Controller", "EmbeddedStore", "EtcdStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages",
+    "KafkaToolSyntax", "KafkaTools",
     "LagHistory", "LagHistoryService", "Metadata", "MirrorTools", "Mirroring", "OTLPMetrics", "ProtobufSchemas",
     "RegistryProtocol", "RegistryService", "RemoteStorage", "SchemaRegistry", "ServerAdmin", "TelemetryService",
 ]
@@ -576,6 +577,15 @@ let cliTargets: [Target] = [
             "PlainText", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaRegistry", "TextFormats",
             "TopicRecords",
         ]),
+    library("CLI/KafkaToolSyntax", ["Records"]),
+    library(
+        "CLI/KafkaTools",
+        [
+            "AdminCore", "ArgumentParsing", "Authorization", "Bytes", "CommandSession", "KafkaClientCore",
+            "KafkaMessages", "KafkaProtocol", "KafkaToolSyntax", "Metadata", "Mirroring", "PlainText", "RecordStreams",
+            "Records", "RegularExpressions", "Runtime", "SASL", "ServerAdmin", "ServerEnvironment", "TextFormats",
+            "TopicRecords",
+        ]),
     library(
         "CLI/OfflineTools",
         [
@@ -600,11 +610,11 @@ let cliTargets: [Target] = [
             "AdminCore", "ArgumentParsing", "Authorization", "Benchmarking", "Broker", "BrokerCore", "Bytes",
             "CProgram", "CommandSession", "DeclarationFiles", "Declarations", "Diagnostics", "EtcdGateway", "EtcdStore",
             "Files", "FilterLanguage", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
-            "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata", "MirrorTools", "Mirroring",
-            "Networking", "ObjectStorage", "ObjectStoreGateway", "OfflineTools", "PlainText", "ProtobufSchemas",
-            "RecordStreams", "Records", "RegistryProtocol", "RegularExpressions", "RemoteService", "RemoteStorage",
-            "Runtime", "SASL", "SchemaClient", "SchemaCore", "SchemaRegistry", "ServerAdmin", "ServerEnvironment",
-            "TLS", "TextFormats", "TopicRecords", "YAML",
+            "KafkaTools", "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata", "MirrorTools",
+            "Mirroring", "Networking", "ObjectStorage", "ObjectStoreGateway", "OfflineTools", "PlainText",
+            "ProtobufSchemas", "RecordStreams", "Records", "RegistryProtocol", "RegularExpressions", "RemoteService",
+            "RemoteStorage", "Runtime", "SASL", "SchemaClient", "SchemaCore", "SchemaRegistry", "ServerAdmin",
+            "ServerEnvironment", "TLS", "TextFormats", "TopicRecords", "YAML",
         ]),
     executable(
         "Sources/CLI/martlet", ["MartletCommands"] + (variant == "thread" ? ["CThreadSanitizer"] : []),
@@ -673,9 +683,9 @@ let package = Package(
 // see Fuzz/README.md.
 let fuzzed: [String] = [
     "Bytes", "CertificatePrincipals", "DeclarationFiles", "Declarations", "EmbeddedStore", "EtcdGateway", "EtcdStore",
-    "Files", "FilterLanguage", "HTTPClient", "KafkaProtocol", "LagHistory", "LogStorage", "MartletConfiguration",
-    "MessageCodecs", "Metadata", "OTLPMetrics", "ObjectStorage", "OpenIDConnect", "Records", "RemoteStorage", "SASL",
-    "SimulatedDisk", "TLS", "TextFormats", "WriteAheadLog", "YAML",
+    "Files", "FilterLanguage", "HTTPClient", "KafkaProtocol", "KafkaToolSyntax", "LagHistory", "LogStorage",
+    "MartletConfiguration", "MessageCodecs", "Metadata", "OTLPMetrics", "ObjectStorage", "OpenIDConnect", "Records",
+    "RemoteStorage", "SASL", "SimulatedDisk", "TLS", "TextFormats", "WriteAheadLog", "YAML",
 ]
 if variant == "fuzz" {
     package.targets.append(

@@ -30,6 +30,7 @@ enum FuzzTarget: String, CaseIterable {
     case etcd
     case bucket
     case lag
+    case tools
 
     func run(_ bytes: UnsafeRawBufferPointer) {
         var input = FuzzInput(bytes)
@@ -62,6 +63,7 @@ enum FuzzTarget: String, CaseIterable {
         case .etcd: EtcdResponses.run(&input)
         case .bucket: BucketObjects.run(&input)
         case .lag: LagChunks.run(&input)
+        case .tools: ToolTexts.run(&input)
         }
     }
 }

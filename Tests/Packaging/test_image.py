@@ -165,9 +165,16 @@ def test_an_init_container_manages_topics_with_kafkas_commands(network):
     call("kafka-topics --delete --topic a")
     call("kafka-topics --describe --topic a", status=1)
     assert "kafka:9092" in call("kafka-broker-api-versions")
+    client.exec("cub", "kafka-ready", "-b", "kafka:9092", "1", "60")
+    client.exec("/usr/bin/kafka-console-producer", "--broker-list", "kafka:9092", "--topic", "b", input="hello\n")
+    assert "hello" in call(
+        "/opt/kafka/bin/kafka-console-consumer.sh --topic b --group g --from-beginning --max-messages 1"
+    )
+    assert call("/opt/bitnami/kafka/bin/kafka-consumer-groups.sh --list") == "g"
+    assert call("kafka-configs.sh --describe --topic b") == "Dynamic configs for topic b are:"
+    assert "SecurityDisabledException" in call("kafka-acls --list", status=1)
     for command in [
         "kafka-topics --describe --unavailable-partitions",
         "kafka-topics --list --delete",
-        "kafka-acls.sh --list",
     ]:
         assert "is not supported" in call(command, status=2)

@@ -13,10 +13,14 @@ package struct ClientSettings {
 
     package init() {}
 
+    package init(values: [String: String]) throws {
+        self.values = values
+        security = try LinkSecurity(clientProperties: values)
+    }
+
     package init(path: String) throws {
         do {
-            values = try PropertiesFile(readText(path)).values
-            security = try LinkSecurity(clientProperties: values)
+            try self.init(values: PropertiesFile(readText(path)).values)
         } catch let error as UnreadableFile {
             throw ValidationError("\(error)")
         } catch let error as PropertiesFile.InvalidEscape {

@@ -25,6 +25,14 @@ package struct ClusterOptions: ParsableArguments {
 
     package init() {}
 
+    /// For a command that has options of its own for these. No profile applies.
+    package init(bootstrap: BootstrapServers, settings: ClientSettings, timeoutSeconds: Int) {
+        self.bootstrap = bootstrap
+        self.settings = settings
+        timeout = timeoutSeconds
+        choice = " -b \(bootstrap.argumentText)"
+    }
+
     package mutating func validate() throws {
         guard timeout > 0 else { throw ValidationError("--timeout must be at least 1") }
         try chooseCluster(given: $bootstrap.isGiven ? bootstrap : nil)

@@ -17,6 +17,8 @@ package final class ClusterSession {
     package let pool: BlockingPool
     /// Called on SIGINT and SIGTERM. If nil, the command ends at once.
     package var onInterrupt: (() -> Void)?
+    /// The number of the last of those signals that has arrived.
+    package private(set) var lastSignal: Int32?
     /// Called before an error is printed.
     var beforeError: (() -> Void)?
     private let options: ClusterOptions
@@ -62,7 +64,7 @@ package final class ClusterSession {
             let opened = ClusterSession(options, createsTopics: createsTopics, eventLoop, pool, .current())
             session = opened
             do throws(SystemError) {
-                try eventLoop.onSignal([SIGINT, SIGTERM]) { _ in opened.interrupted() }
+                try eventLoop.onSignal([SIGINT, SIGTERM]) { opened.interrupted(by: $0) }
             } catch {
                 signalError = error
             }
@@ -159,7 +161,8 @@ package final class ClusterSession {
         eventLoop.stop()
     }
 
-    private func interrupted() {
+    private func interrupted(by signal: Int32) {
+        lastSignal = signal
         if let onInterrupt { return onInterrupt() }
         finish(.interrupted)
     }

@@ -1,6 +1,7 @@
 import Glibc
 import MartletArgumentParsing
 import MartletCommandSession
+import MartletKafkaTools
 import MartletProtobufSchemas
 
 /// Runs the command that the arguments of this process name, and exits with its status.
@@ -8,6 +9,9 @@ package func runMartlet() -> Never {
     ProtobufIsolation.serveIfChild()
     let terminal = Terminal.current()
     var arguments = CommandLine.arguments.dropFirst()[...]
+    if let tool = KafkaTool(programPath: CommandLine.arguments.first ?? "") {
+        exit(tool.run(Array(arguments), version: Version.text, terminal: terminal).rawValue)
+    }
     if arguments.first == "version" { arguments = ["--version"] }
     if arguments.first == Completion.request {
         arguments = NameCompletion.arguments(for: arguments.dropFirst())[...]

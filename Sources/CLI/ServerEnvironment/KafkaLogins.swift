@@ -65,9 +65,8 @@ struct KafkaLogins {
     }
 
     private mutating func readFile() {
-        let (option, options) = ("-Djava.security.auth.login.config=", variables.take("KAFKA_OPTS"))
-        let named = options?.value.split { $0.isWhitespace || "\"'".contains($0) }.last { $0.hasPrefix(option) }
-            .map { String($0.dropFirst(option.count).trimmingPrefix("=").trimmingPrefix("file:")) }
+        let options = variables.take("KAFKA_OPTS")
+        let named = options.flatMap { JavaOptions.jaasFile(in: $0.value) }
         // Files for Bitnami's image name its JAAS file also where there is none.
         let own = named.flatMap { Self.bitnamiFiles.contains($0) ? nil : $0 }
         guard let path = own ?? Self.bitnamiFiles.first(where: variables.files.exists),

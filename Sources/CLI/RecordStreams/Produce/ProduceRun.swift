@@ -14,6 +14,25 @@ package final class ProduceRun {
     /// Looks for the schema registry.
     package typealias RegistryLookup = (_ completion: @escaping (Result<RegistryClient, any Error>) -> Void) -> Void
 
+    /// What differs in the messages of the commands that produce lines.
+    package struct Messages {
+        /// Whether notes and the summary are left out.
+        let isQuiet: Bool
+        /// Written to standard output before each read of the input.
+        let prompt: String?
+        /// What the user changes to allow larger records.
+        let requestSizeOption: String
+        /// What the user changes to keep trying for longer.
+        let deliveryTimeoutOption: String
+
+        package init(isQuiet: Bool, prompt: String?, requestSizeOption: String, deliveryTimeoutOption: String) {
+            self.isQuiet = isQuiet
+            self.prompt = prompt
+            self.requestSizeOption = requestSizeOption
+            self.deliveryTimeoutOption = deliveryTimeoutOption
+        }
+    }
+
     private static let maximumNamedSchemas = 10_000
     /// How many bytes are read from the input at a time.
     private static let pieceSize = 256 << 10
@@ -22,11 +41,11 @@ package final class ProduceRun {
     private let producer: Producer
     private var parser: RecordParser
     /// Is called for the first line that names a schema. Other input needs no registry, and no permission to ask for one.
-    private let findRegistry: RegistryLookup
+    private let findRegistry: RegistryLookup?
     /// Whether a line waits for the registry, and all later ones with it.
     private var isFindingRegistry = false
     private var isAtEndOfFile = false
-    private let isQuiet: Bool
+    private let messages: Messages
     private var input = LineBuffer()
     private var lineNumber = 0
     private var isReading = false
@@ -50,16 +69,18 @@ package final class ProduceRun {
 
     package init(
         session: ClusterSession, parser: RecordParser, configuration: ProducerConfiguration, commitEvery: Int?,
-        isQuiet: Bool, findRegistry: @escaping RegistryLookup
+        messages: Messages, findRegistry: RegistryLookup?
     ) {
         self.findRegistry = findRegistry
         self.session = session
         self.parser = parser
-        self.isQuiet = isQuiet
+        self.messages = messages
         producer = Producer(client: session.client, configuration: configuration)
         let progress = ProgressLine(session: session, verb: "written")
         self.progress = progress
-        retries = RetryNotice(session, giveUpAfter: configuration.deliveryTimeout, clear: progress.clear)
+        retries = RetryNotice(
+            session, giveUpAfter: configuration.deliveryTimeout, option: messages.deliveryTimeoutOption,
+            clear: progress.clear)
         transactions = LineTransactions(producer, session, commitEvery: commitEvery, clear: progress.clear)
     }
 
@@ -77,7 +98,7 @@ package final class ProduceRun {
 
     private func beginReading() {
         session.onInterrupt = { self.interrupted() }
-        if session.terminal.isInputInteractive, !isQuiet {
+        if session.terminal.isInputInteractive, !messages.isQuiet {
             if isTopicMissing {
                 session.terminal.writeError(
                     "note: there is no topic \(parser.topic) yet; the first record may create it\n")
@@ -92,6 +113,7 @@ package final class ProduceRun {
     private func continueReading() {
         guard !isReading, !isFindingRegistry, !hasInputEnded, !producer.isFull, !isCommitDue else { return }
         isReading = true
+        if let prompt = messages.prompt { session.write(prompt) }
         do throws(BlockingPool.Refused) {
             try session.eventLoop.run(on: session.pool, job: { readPiece(ProduceRun.pieceSize) }) {
                 self.inputArrived($0)
@@ -132,7 +154,7 @@ package final class ProduceRun {
             lineNumber += 1
             producer.send(record) { [unowned self, lineNumber] in delivered(lineNumber, $0) }
         } catch {
-            guard error.needsRegistry else { return refuseNextLine(because: "\(error)") }
+            guard error.needsRegistry, let findRegistry else { return refuseNextLine(because: "\(error)") }
             isFindingRegistry = true
             findRegistry { result in
                 self.session.eventLoop.perform { self.registryFound(result, for: line, need: error) }
@@ -188,7 +210,7 @@ package final class ProduceRun {
 
     private func noteCreation() {
         isTopicMissing = false
-        if isQuiet { return }
+        if messages.isQuiet { return }
         progress.clear()
         session.terminal.writeError("note: created the topic \(parser.topic), which did not exist\n")
     }
@@ -207,7 +229,7 @@ package final class ProduceRun {
     private func reportLoss() {
         guard let (line, error) = lossReason.take() else { return }
         progress.clear()
-        let advice = error.code == .recordTooLarge ? "; --max-request-size allows more" : ""
+        let advice = error.code == .recordTooLarge ? "; \(messages.requestSizeOption) allows more" : ""
         session.report(ClientError(error.code, "line \(line): \(error)"), advice)
     }
 
@@ -250,7 +272,7 @@ package final class ProduceRun {
         hasEnded = true
         progress.clear()
         reportLoss()
-        if !isQuiet, transactions?.conclusion == nil { session.terminal.writeError("\(summary)\n") }
+        if !messages.isQuiet, transactions?.conclusion == nil { session.terminal.writeError("\(summary)\n") }
         if let conclusion = transactions?.conclusion ?? lines.conclusion {
             session.terminal.writeError("\(conclusion)\n")
         }

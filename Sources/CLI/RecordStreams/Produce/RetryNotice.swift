@@ -23,14 +23,17 @@ final class RetryNotice {
     private let session: ClusterSession
     /// After this many seconds the producer gives up on a record.
     private let limit: Int64
+    /// The option that sets the limit.
+    private let option: String
     /// Clears the progress line, before a notice is printed.
     private let clear: () -> Void
     private var state = State.idle
     private var failing: [TopicPartition: ClientError] = [:]
 
-    init(_ session: ClusterSession, giveUpAfter limit: Interval, clear: @escaping () -> Void) {
+    init(_ session: ClusterSession, giveUpAfter limit: Interval, option: String, clear: @escaping () -> Void) {
         self.session = session
         self.limit = limit.milliseconds / 1_000
+        self.option = option
         self.clear = clear
     }
 
@@ -64,7 +67,7 @@ final class RetryNotice {
         session.terminal.writeError(
             """
             \(session.terminal.errorStyle.yellow("warning")): \(error)\(others), trying again; records that are not written \
-            within \(limit) s are lost (--delivery-timeout)
+            within \(limit) s are lost (\(option))
 
             """)
     }

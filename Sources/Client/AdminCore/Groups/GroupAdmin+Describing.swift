@@ -69,11 +69,12 @@ extension ConsumerGroupDescribeResponse.DescribedGroup: DescribedGroupRow {
                 id: $0.memberId, instanceId: $0.instanceId, clientId: $0.clientId, host: shownHost($0.clientHost),
                 assignment: partitions($0.assignment.topicPartitions.map { ($0.topicName, $0.partitions) }),
                 target: partitions($0.targetAssignment.topicPartitions.map { ($0.topicName, $0.partitions) }),
-                subscription: $0.subscribedTopicNames.sorted())
+                subscription: $0.subscribedTopicNames.sorted(), epoch: $0.memberEpoch)
         }
         return GroupDescription(
             name: groupId, kind: .consumer, state: groupState, protocolType: ConsumerProtocolBytes.protocolType,
-            assignor: assignorName, epoch: groupEpoch, coordinator: coordinator, members: members)
+            assignor: assignorName, epoch: groupEpoch, coordinator: coordinator, members: members,
+            targetEpoch: assignmentEpoch)
     }
 }
 

@@ -39,6 +39,8 @@ public struct GroupDescription: Sendable, Equatable {
         public let target: [TopicPartition]?
         /// Topics that it wants to read; nil where it does not say so in a form that is known.
         public let subscription: [String]?
+        /// Only in a group of the kind `consumer`.
+        package var epoch: Int32?
     }
 
     public let name: String
@@ -54,6 +56,8 @@ public struct GroupDescription: Sendable, Equatable {
     public let coordinator: Int32
     /// In the order of their ids.
     public let members: [Member]
+    /// The epoch of the members' target assignments. Only in a group of the kind `consumer`.
+    package var targetEpoch: Int32?
 }
 
 extension ListedGroup: JSONRepresentable {

@@ -10,8 +10,10 @@ package enum OffsetFile {
         package var description: String { "line \(line): \(message)" }
     }
 
-    package static func text(_ moves: [OffsetMove]) -> String {
-        moves.map { "\(quoted($0.partition.topic)),\($0.partition.partition),\($0.to)\n" }.joined()
+    /// - Parameter group: begins each line, for a file that has several groups.
+    package static func text(_ moves: [OffsetMove], group: String? = nil) -> String {
+        let prefix = group.map { "\(quoted($0))," } ?? ""
+        return moves.map { "\(prefix)\(quoted($0.partition.topic)),\($0.partition.partition),\($0.to)\n" }.joined()
     }
 
     /// Reads the offsets of one group; lines of other groups are skipped.

@@ -32,12 +32,21 @@ public struct DescribedSetting: Sendable, Equatable {
         case group = 8
     }
 
+    /// A value that would count if those before it in the list were not set (KIP-226).
+    package struct Synonym: Sendable, Equatable {
+        package let name: String
+        package let value: String?
+        package let source: Source
+    }
+
     public let name: String
     /// Nil where there is none, and where it is a secret.
     public let value: String?
     public let source: Source
     public let isReadOnly: Bool
     public let isSensitive: Bool
+    /// Empty unless they were requested.
+    package let synonyms: [Synonym]
 }
 
 /// A change of one setting.
@@ -73,10 +82,11 @@ public struct SettingsAdmin {
     /// Describes settings: those named, or all. Each resource is reported by itself, in the order given; all of them have
     /// to be sent to the same broker (a broker responds for itself, for topics and for groups).
     public func describe(
-        of resources: [SettingsOwner], names: [String]? = nil,
+        of resources: [SettingsOwner], names: [String]? = nil, includesSynonyms: Bool = false,
         completion: @escaping ([Result<[DescribedSetting], ClientError>]) -> Void
     ) {
         var request = DescribeConfigsRequest()
+        request.includeSynonyms = includesSynonyms
         request.resources = resources.map { resource in
             var entry = DescribeConfigsRequest.DescribeConfigsResource()
             entry.resourceType = resource.type
@@ -101,6 +111,19 @@ public struct SettingsAdmin {
                     }
                 })
         }
+    }
+
+    /// Lists the names of the groups that have settings of their own (KIP-1142).
+    package func listGroups(completion: @escaping AdminCompletion<[String]>) {
+        var request = ListConfigResourcesRequest()
+        request.resourceTypes = [SettingsOwner.group("").type]
+        let received = orFail(completion) { (response: ListConfigResourcesResponse) in
+            guard response.errorCode == .none else {
+                return completion(.failure(ClientError(response.errorCode, doing: "listing the groups with settings")))
+            }
+            completion(.success(response.configResources.map(\.resourceName)))
+        }
+        client.send(request) { received($0) }
     }
 
     /// Changes settings of one resource: all of them or, where one is refused, none.
@@ -221,6 +244,11 @@ extension DescribedSetting {
         source = Source(rawValue: config.configSource) ?? .unknown
         isReadOnly = config.readOnly
         isSensitive = config.isSensitive
+        synonyms = config.synonyms.map {
+            Synonym(
+                name: $0.name, value: config.isSensitive ? nil : $0.value,
+                source: Source(rawValue: $0.source) ?? .unknown)
+        }
     }
 }
 
@@ -260,7 +288,7 @@ extension DescribedSetting: JSONRepresentable {
 
 extension DescribedSetting.Source {
     /// Kafka's name of the source.
-    fileprivate var kafkaName: String {
+    package var kafkaName: String {
         switch self {
         case .unknown: "UNKNOWN"
         case .topic: "DYNAMIC_TOPIC_CONFIG"

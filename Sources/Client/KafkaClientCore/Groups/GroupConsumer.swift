@@ -227,6 +227,7 @@ public final class GroupConsumer {
     }
 
     private func commitOrWarn(_ offsets: [TopicPartition: Int64], completion: @escaping () -> Void) {
+        guard configuration.commitsOffsets else { return completion() }
         commits.commit(offsets, within: .seconds(10)) { [weak self] result in
             if let self, case .failure(let error) = result { delegate?.groupConsumer(self, couldNotCommit: error) }
             completion()

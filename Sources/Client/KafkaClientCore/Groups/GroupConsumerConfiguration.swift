@@ -23,6 +23,8 @@ public struct GroupConsumerConfiguration: Sendable {
     public var commitInterval = Interval.seconds(1)
     /// Where to begin in a partition that the group has no offset of; nil makes that an error.
     public var start: StartPosition? = .latest
+    /// Whether the member commits by itself: what was processed, and the end at which it begins a partition.
+    package var commitsOffsets = true
     public var fetching = ConsumerConfiguration()
 
     /// Leaves time within the session to find the successor of a coordinator that hangs.

@@ -59,15 +59,24 @@ public struct AclAdmin {
 
     /// Removes rules, and gives those of them that existed.
     public func delete(_ rules: [AclBinding], completion: @escaping (Result<[AclBinding], ClientError>) -> Void) {
+        delete(matching: rules.map { .init(exactly: $0) }) { result in
+            completion(result.map { counts in zip(rules, counts).filter { $1 > 0 }.map(\.0) })
+        }
+    }
+
+    /// Removes the rules that filters select, and gives their number for each filter.
+    package func delete(
+        matching filters: [DeleteAclsRequest.DeleteAclsFilter], completion: @escaping AdminCompletion<[Int]>
+    ) {
         var request = DeleteAclsRequest()
-        request.filters = rules.map { .init(exactly: $0) }
-        var removed: [AclBinding] = []
+        request.filters = filters
+        var counts: [Int] = []
         client.change(request, subject: "the ACLs", doing: "removing ACLs") { response in
-            removed = zip(rules, response.filterResults).filter { !$1.matchingAcls.isEmpty }.map(\.0)
+            counts = response.filterResults.map(\.matchingAcls.count)
             let failed = response.filterResults.first { $0.errorCode != .none }
             return ChangeResult(failed?.errorCode ?? .none, failed?.errorMessage)
         } completion: {
-            completion($0.map { removed })
+            completion($0.map { counts })
         }
     }
 }

@@ -15,25 +15,32 @@ public struct UserAdmin {
 
     /// The users who have a password, with the mechanisms that it is kept for.
     public func describe(completion: @escaping (Result<[String: [ScramMechanism]], ClientError>) -> Void) {
+        describeCredentials { result in
+            completion(result.map { users in users.mapValues { $0.map(\.mechanism) } })
+        }
+    }
+
+    /// The users who have a password, with what a broker tells about each of their credentials.
+    package func describeCredentials(completion: @escaping AdminCompletion<[String: [DescribedCredential]]>) {
         var request = DescribeUserScramCredentialsRequest()
         // Empty means all.
         request.users = []
         client.send(request) { result in
             completion(
-                result.flatMap { response -> Result<[String: [ScramMechanism]], ClientError> in
+                result.flatMap { response -> Result<[String: [DescribedCredential]], ClientError> in
                     guard response.errorCode == .none else {
                         return .failure(
                             ClientError(response.errorCode, response.errorMessage, doing: "listing the users"))
                     }
                     let users = response.results.map {
-                        ($0.user, $0.credentialInfos.compactMap { ScramMechanism(rawValue: $0.mechanism) })
+                        ($0.user, $0.credentialInfos.compactMap(DescribedCredential.init))
                     }
                     return .success(Dictionary(users, uniquingKeysWith: +))
                 })
         }
     }
 
-    /// The same, sorted by name.
+    /// The users who have a password, sorted by name.
     package func list(completion: @escaping AdminCompletion<[UserSummary]>) {
         describe { result in
             completion(
@@ -62,14 +69,24 @@ public struct UserAdmin {
         _ password: String, of user: String, completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         client.changeEach(ScramMechanism.allCases, completion: completion) { mechanism, next in
-            let salting = ScramSalting(randomBytes: .secureRandom(count: 17))
-            var row = AlterUserScramCredentialsRequest.ScramCredentialUpsertion()
-            (row.name, row.mechanism, row.iterations) = (user, mechanism.rawValue, salting.iterations)
-            (row.salt, row.saltedPassword) = (salting.salt, salting.salted(password, for: mechanism))
-            var request = AlterUserScramCredentialsRequest()
-            request.upsertions = [row]
-            alter(user, request, doing: "setting the password of \(user)", next)
+            setPassword(
+                password, of: user, for: mechanism, iterations: ScramMechanism.iterations.lowerBound, completion: next)
         }
+    }
+
+    /// Adds or replaces a user's password for one mechanism.
+    package func setPassword(
+        _ password: String, of user: String, for mechanism: ScramMechanism, iterations: Int32,
+        completion: @escaping AdminCompletion<Void>
+    ) {
+        let salting = ScramSalting(randomBytes: .secureRandom(count: 17), iterations: iterations)
+        var request = AlterUserScramCredentialsRequest()
+        request.upsertions = [
+            .init(
+                name: user, mechanism: mechanism.rawValue, iterations: iterations, salt: salting.salt,
+                saltedPassword: salting.salted(password, for: mechanism))
+        ]
+        alter(user, request, doing: "setting the password of \(user)", completion)
     }
 
     /// Deletes a user's password for one mechanism after another. Fails with RESOURCE_NOT_FOUND if there is none.
@@ -80,14 +97,19 @@ public struct UserAdmin {
                     .failure(ClientError(.broker(.resourceNotFound), "there is no user \(user.printable)")))
             }
             client.changeEach(mechanisms, completion: completion) { mechanism, next in
-                var row = AlterUserScramCredentialsRequest.ScramCredentialDeletion()
-                (row.name, row.mechanism) = (user, mechanism.rawValue)
-                var request = AlterUserScramCredentialsRequest()
-                request.deletions = [row]
-                alter(user, request, doing: "deleting the user \(user)", next)
+                deletePassword(of: user, for: mechanism, completion: next)
             }
         }
         describe(completion: described)
+    }
+
+    /// Deletes a user's password for one mechanism. Fails with RESOURCE_NOT_FOUND if there is none.
+    package func deletePassword(
+        of user: String, for mechanism: ScramMechanism, completion: @escaping AdminCompletion<Void>
+    ) {
+        var request = AlterUserScramCredentialsRequest()
+        request.deletions = [.init(name: user, mechanism: mechanism.rawValue)]
+        alter(user, request, doing: "deleting the user \(user)", completion)
     }
 
     private func alter(
@@ -97,6 +119,19 @@ public struct UserAdmin {
         client.change(
             request, subject: "the user \(user)", doing: what,
             outcome: { $0.results.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
+    }
+}
+
+/// What a broker tells about a user's password for one mechanism (KIP-554).
+package struct DescribedCredential {
+    package let mechanism: ScramMechanism
+    package let iterations: Int32
+
+    /// Nil for a mechanism that this client does not know.
+    fileprivate init?(_ row: DescribeUserScramCredentialsResponse.CredentialInfo) {
+        guard let mechanism = ScramMechanism(rawValue: row.mechanism) else { return nil }
+        self.mechanism = mechanism
+        iterations = row.iterations
     }
 }
 

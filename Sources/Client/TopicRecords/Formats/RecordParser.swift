@@ -20,6 +20,8 @@ package struct RecordParser {
         case text(keySeparator: [UInt8]?)
         /// The line is a JSON object, in the format that `martlet consume --json` writes.
         case json
+        /// The function makes the whole record of a line. The parser's other settings do not apply.
+        case custom((_ line: [UInt8]) throws -> ProducerRecord)
     }
 
     package let topic: String
@@ -62,7 +64,15 @@ package struct RecordParser {
     }
 
     package func record(_ line: [UInt8]) throws(LineError) -> ProducerRecord {
-        guard case .text(let separator) = input else { return try record(json: parse(line)) }
+        switch input {
+        case .text(let separator): return try record(text: line, keySeparator: separator)
+        case .json: return try record(json: parse(line))
+        case .custom(let makeRecord):
+            do { return try makeRecord(line) } catch { throw LineError(description: "\(error)") }
+        }
+    }
+
+    private func record(text line: [UInt8], keySeparator separator: [UInt8]?) throws(LineError) -> ProducerRecord {
         var record = template
         record.value = line
         if let separator {

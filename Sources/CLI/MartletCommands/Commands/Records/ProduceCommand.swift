@@ -151,10 +151,13 @@ struct ProduceCommand: ParsableCommand {
                 try SchemaEncoder(subject: $0.subject, version: $0.version, message: message, client)
             }
         }
+        let messages = ProduceRun.Messages(
+            isQuiet: quiet, prompt: nil, requestSizeOption: "--max-request-size",
+            deliveryTimeoutOption: "--delivery-timeout")
         try ClusterSession.run(connection, createsTopics: true) { session in
             ProduceRun(
                 session: session, parser: parser, configuration: producerConfiguration,
-                commitEvery: transaction.commitEvery, isQuiet: quiet,
+                commitEvery: transaction.commitEvery, messages: messages,
                 findRegistry: { registry.findClient(connection, in: session, completion: $0) }
             ).start()
         }

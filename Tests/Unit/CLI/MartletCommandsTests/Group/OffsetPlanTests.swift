@@ -1,5 +1,6 @@
 import MartletArgumentParsing
 import MartletBytes
+import MartletCommandSession
 import Testing
 
 @testable import MartletAdminCore

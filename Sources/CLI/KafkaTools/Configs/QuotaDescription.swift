@@ -1,0 +1,41 @@
+import MartletAdminCore
+import MartletCommandSession
+import MartletSASL
+import MartletServerAdmin
+
+/// `kafka-configs --describe` for users, clients and addresses: their quotas, and the SCRAM credentials of users.
+struct QuotaDescription {
+    let entity: ConfigEntity
+
+    func start(in session: ClusterSession) {
+        let kinds = Set(entity.parts.compactMap(\.kind.quotaKind))
+        session.call({ session.admin.quotas.describe(of: entity.quotaEntity, completion: $0) }) { found in
+            let lines = found.filter { Set($0.entity.keys) == kinds }.map(Self.line)
+            session.write(lines.sorted().joined())
+            guard kinds == [.user], entity.first.selection != .defaults else { return session.finish() }
+            describeCredentials(in: session)
+        }
+    }
+
+    private func describeCredentials(in session: ClusterSession) {
+        session.call({ session.admin.users.describeCredentials(completion: $0) }) { users in
+            for (user, credentials) in users.sorted(by: { $0.key < $1.key })
+            where entity.first.selection == .each || entity.first.selection == .named(user) {
+                let texts = credentials.map { "\($0.mechanism.sasl.rawValue)=iterations=\($0.iterations)" }
+                session.write(
+                    "SCRAM credential configs for user-principal '\(user)' are \(texts.joined(separator: ", "))\n")
+            }
+            session.finish()
+        }
+    }
+
+    private static func line(of quotas: DescribedQuotas) -> String {
+        let parts = QuotaEntityKind.allCases.compactMap { kind -> String? in
+            guard let name = quotas.entity[kind] else { return nil }
+            let type = kind == .user ? "user-principal" : kind.rawValue
+            return name.map { "\(type) '\($0)'" } ?? "the default \(type)"
+        }
+        let values = quotas.values.map { "\($0.key)=\($0.value.javaText)" }.sorted()
+        return "Quota configs for \(parts.joined(separator: ", ")) are \(values.joined(separator: ", "))\n"
+    }
+}

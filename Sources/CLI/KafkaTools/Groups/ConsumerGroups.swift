@@ -1,0 +1,164 @@
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+
+/// The actions of `kafka-consumer-groups`. Each prints its result and finishes the session.
+///
+/// As with Kafka's tool, what a broker refuses is printed on standard output, and the exit status is 0 all the same.
+struct ConsumerGroups {
+    enum View { case offsets, members, state }
+
+    let session: ClusterSession
+
+    /// Finds the groups of consumers: not those of Kafka Connect, of share consumers or of Kafka Streams' own protocol.
+    func find(completion: @escaping ([ListedGroup]) -> Void) {
+        session.admin.groups.list(
+            completion: orFail { groups in
+                completion(groups.filter { ["", "consumer"].contains($0.protocolType) })
+            })
+    }
+
+    /// - Parameters:
+    ///   - states: in lower case. Nil leaves their column out, and an empty set shows groups in any state.
+    ///   - types: likewise.
+    func list(states: Set<String>?, types: Set<String>?) {
+        func isSelected(_ value: String?, by filter: Set<String>?) -> Bool {
+            guard let filter, !filter.isEmpty else { return true }
+            return filter.contains(value?.lowercased() ?? "")
+        }
+        find { all in
+            let groups = all.filter { isSelected($0.state, by: states) && isSelected($0.type, by: types) }
+            if states == nil, types == nil {
+                session.write(groups.map { "\($0.name)\n" }.joined())
+            } else {
+                session.write(GroupTables.list(groups, showsType: types != nil, showsState: states != nil))
+            }
+            session.finish()
+        }
+    }
+
+    func describe(_ names: [String], view: View, isVerbose: Bool) {
+        session.client.changeEach(names, completion: orFail { session.finish() }) { name, next in
+            describe(name, view: view, isVerbose: isVerbose) { result in
+                guard case .failure(let error) = result, error.code == .broker(.groupIdNotFound) else {
+                    return next(result)
+                }
+                fail(error, javaText: error.javaText(message: "Group \(name) not found."))
+            }
+        }
+    }
+
+    func delete(_ names: [String]) {
+        var deleted: [String] = []
+        var failures = ""
+        let finish = orFail { (_: Void) in
+            let list = deleted.map { "'\($0)'" }.joined(separator: ", ")
+            if failures.isEmpty {
+                session.write("Deletion of requested consumer groups (\(list)) was successful.\n")
+            } else {
+                writeError("Deletion of some consumer groups failed:")
+                session.write(failures)
+                if !deleted.isEmpty { session.write("\nThese consumer groups were deleted successfully: \(list)\n") }
+            }
+            session.finish()
+        }
+        session.client.changeEach(names, completion: finish) { name, next in
+            session.admin.groups.delete(name) { result in
+                switch result {
+                case .success: deleted.append(name)
+                case .failure(let error) where error.isOfConnection: return next(result)
+                case .failure(let error):
+                    failures += "* Group '\(name)' could not be deleted due to: \(error.javaText)\n"
+                }
+                next(.success(()))
+            }
+        }
+    }
+
+    func deleteOffsets(of group: String, in topics: [PartitionSelection]) {
+        let found = orFail { (listed: [TopicPartition]) in
+            let partitions = Set(listed).sorted()
+            session.admin.groups.deleteOffsets(of: group, in: partitions) { result in
+                if case .failure(let error) = result, error.isOfConnection { return session.fail(error) }
+                reportDeletion(of: partitions, in: group, result: result)
+            }
+        }
+        session.client.collect(topics[...], each: { session.admin.topics.find($0, completion: $1) }, completion: found)
+    }
+
+    /// Returns a completion that continues with `body`, or else ends the tool.
+    func orFail<Value>(_ body: @escaping (Value) -> Void) -> AdminCompletion<Value> {
+        { result in
+            switch result {
+            case .success(let value): body(value)
+            case .failure(let error): fail(error, javaText: error.javaText)
+            }
+        }
+    }
+
+    private func fail(_ error: ClientError, javaText: String) {
+        guard !session.hasFinished else { return }
+        writeError("Executing consumer group command failed due to \(javaText)")
+        session.report(error)
+        // Unlike with Kafka's tool, a health check can tell that no broker has responded.
+        session.finish(error.isOfConnection ? .failure : .success)
+    }
+
+    func writeError(_ text: String) { session.write("\nError: \(text)\n") }
+
+    private func describe(_ name: String, view: View, isVerbose: Bool, completion: @escaping AdminCompletion<Void>) {
+        guard view != .offsets else {
+            return session.admin.groups.report(on: name) { result in
+                completion(
+                    result.flatMap { report in
+                        session.warn(report.problems)
+                        return show(GroupTables.offsets(report, isVerbose: isVerbose), of: report.description)
+                    })
+            }
+        }
+        session.admin.groups.describe(name) { result in
+            completion(
+                result.flatMap { group in
+                    if view == .members { return show(GroupTables.members(of: group, isVerbose: isVerbose), of: group) }
+                    let coordinator = session.client.metadata.brokers[group.coordinator]?.endpoint
+                    return show(GroupTables.state(of: group, coordinator: coordinator, isVerbose: isVerbose), of: group)
+                })
+        }
+    }
+
+    private func show(_ table: String, of group: GroupDescription) -> Result<Void, ClientError> {
+        guard group.kind == .classic || group.kind == .consumer else {
+            return .failure(ClientError(.groupIdNotFound, doing: "describing group \(group.name)"))
+        }
+        switch group.state {
+        case "Stable": break
+        case "Empty": session.terminal.writeError("\nConsumer group '\(group.name)' has no active members.\n")
+        default: session.terminal.writeError("\nWarning: Consumer group '\(group.name)' is rebalancing.\n")
+        }
+        session.write(table)
+        return .success(())
+    }
+
+    private func reportDeletion(
+        of partitions: [TopicPartition], in group: String,
+        result: Result<[TopicPartition: Result<Void, ClientError>], ClientError>
+    ) {
+        let outcomes = partitions.map { partition -> (topic: String, partition: Int32, error: ClientError?) in
+            let outcome = result.flatMap { $0[partition] ?? .failure(.leftOut(partition.description)) }
+            guard case .failure(let error) = outcome else { return (partition.topic, partition.partition, nil) }
+            return (partition.topic, partition.partition, error)
+        }
+        if case .failure(let error) = result {
+            writeError(error.javaMessage)
+        } else if outcomes.contains(where: { $0.error != nil }) {
+            writeError("Encountered some partition-level error, see the follow-up details.")
+        } else {
+            session.write("Request succeeded for deleting offsets from group \(group).\n")
+        }
+        session.write(GroupTables.deletedOffsets(outcomes))
+        session.finish()
+    }
+}

@@ -1,0 +1,139 @@
+import MartletAdminCore
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletKafkaClientCore
+import MartletKafkaToolSyntax
+import MartletPlainText
+import MartletRuntime
+
+/// `kafka-consumer-groups --reset-offsets` (KIP-122).
+struct GroupOffsetReset {
+    private enum Target {
+        case fixed(OffsetTarget)
+        case ago(milliseconds: Int64)
+        /// The text of a file that `--export` wrote.
+        case file(String)
+    }
+
+    static let options =
+        targetOptions + [
+            ToolOption("all-topics", .flag, help: "Reset all topics in which the group has offsets."),
+            ToolOption("dry-run", .flag, help: "Only print the new offsets. This is the default."),
+            ToolOption("execute", .flag, help: "Set the new offsets."),
+            ToolOption("export", .flag, help: "Print the new offsets as CSV."),
+        ]
+
+    private static let targetOptions = [
+        ToolOption("to-earliest", .flag, help: "Reset to the first record."),
+        ToolOption("to-latest", .flag, help: "Reset to the end."),
+        ToolOption("to-current", .flag, help: "Reset to the present offset."),
+        ToolOption("to-offset", .value, help: "Reset to this offset."),
+        ToolOption("shift-by", .value, help: "Move the offset by this number, which may be negative."),
+        ToolOption("to-datetime", .value, help: "Reset to a time: YYYY-MM-DDThh:mm:ss.sss."),
+        ToolOption("by-duration", .value, help: "Reset to so long ago: PnDTnHnMnS."),
+        ToolOption("from-file", .value, help: "Reset to the offsets in a CSV file."),
+    ]
+
+    /// Empty for all topics.
+    private let topics: [PartitionSelection]
+    private let target: Target
+    private let executes: Bool
+    private let exports: Bool
+    /// Whether exported lines begin with their group. They do unless exactly one group is named.
+    private let exportsGroups: Bool
+
+    init(_ arguments: ToolArguments, topics: [PartitionSelection]) throws {
+        try arguments.check("execute", excludes: ["dry-run"])
+        target = try Self.target(arguments)
+        if !arguments.has("from-file") { _ = try arguments.exactlyOne(of: ["topic", "all-topics"]) }
+        self.topics = topics
+        executes = arguments.has("execute")
+        exports = arguments.has("export")
+        exportsGroups = arguments.values("group").count != 1
+        if !executes, !arguments.has("dry-run") {
+            Terminal.current().warn("No action will be performed as the --execute option is missing.")
+        }
+    }
+
+    func start(for names: [String], in groups: ConsumerGroups) {
+        var moves: [(group: String, move: OffsetMove)] = []
+        let finish = groups.orFail { (_: Void) in
+            groups.session.write(exports ? csv(of: moves) + "\n" : GroupTables.newOffsets(moves))
+            groups.session.finish()
+        }
+        groups.session.client.changeEach(names, completion: finish) { name, next in
+            reset(name, in: groups) { result in
+                if case .success(let own) = result { moves += own.map { (name, $0) } }
+                next(result.map { _ in })
+            }
+        }
+    }
+
+    /// - Parameter completion: gets no moves for a group that is skipped.
+    private func reset(_ name: String, in groups: ConsumerGroups, completion: @escaping AdminCompletion<[OffsetMove]>) {
+        let session = groups.session
+        let offsets: OffsetTarget
+        switch target {
+        case .fixed(let fixed): offsets = fixed
+        case .ago(let milliseconds): offsets = .time(max(0, session.eventLoop.wallClockMs - milliseconds))
+        case .file(let text):
+            do { offsets = .listed(try OffsetFile.offsets(text, of: name)) } catch {
+                return session.refuse("--from-file, \(error)", nil)
+            }
+        }
+        let planned = orFail(completion) { (plan: GroupAdmin.OffsetPlan) in
+            switch plan {
+            case .success(let moves):
+                session.warn(moves.compactMap { move in move.note.map { "\(move.partition): \($0)" } })
+                if executes {
+                    execute(moves, for: name, in: session, completion: completion)
+                } else {
+                    completion(.success(moves))
+                }
+            case .failure(.groupInUse(let group)):
+                groups.writeError(
+                    "Assignments can only be reset if the group '\(name)' is inactive, but the current state is \(group.state)."
+                )
+                completion(.success([]))
+            case .failure(.noOffsets): completion(.success([]))
+            case .failure(.emptyList):
+                groups.writeError("No reset plan for group \(name) found")
+                completion(.success([]))
+            case .failure(let error): session.refuse("\(error)", nil)
+            }
+        }
+        session.admin.groups.planReset(of: name, in: topics, to: offsets, onMissingGroup: {}, completion: planned)
+    }
+
+    private func execute(
+        _ moves: [OffsetMove], for name: String, in session: ClusterSession,
+        completion: @escaping AdminCompletion<[OffsetMove]>
+    ) {
+        session.admin.groups.reset(name, by: moves) { result in
+            completion(result.flatMap { errors in errors.first.map(Result.failure) ?? .success(moves) })
+        }
+    }
+
+    private func csv(of moves: [(group: String, move: OffsetMove)]) -> String {
+        moves.map { OffsetFile.text([$0.move], group: exportsGroups ? $0.group : nil) }.joined()
+    }
+
+    private static func target(_ arguments: ToolArguments) throws -> Target {
+        let option = try arguments.exactlyOne(of: targetOptions.map(\.name))
+        let text = try arguments.required(option)
+        let target: Target? =
+            switch option {
+            case "to-earliest": .fixed(.earliest)
+            case "to-latest": .fixed(.latest)
+            case "to-current": .fixed(.current)
+            case "to-offset": Int64(text).map { .fixed(.offset($0)) }
+            case "shift-by": Int64(text).map { .fixed(.shift($0)) }
+            case "to-datetime": Instant.milliseconds(text).map { .fixed(.time(max(0, $0))) }
+            case "by-duration": Instant.durationOfISO8601(text).map { .ago(milliseconds: $0) }
+            default: .file(try readText(text))
+            }
+        guard let target else { throw ToolError("Cannot parse argument '\(text)' of option \(option)") }
+        return target
+    }
+}

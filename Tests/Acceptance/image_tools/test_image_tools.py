@@ -1,0 +1,201 @@
+"""What the image's tools promise beyond the transcripts: no lost line, exact commits, logins, and clear refusals."""
+
+import os
+import shlex
+import signal
+import subprocess
+
+import pytest
+
+from testkit.cli import martlet
+from testkit.groups import committed
+from testkit.image_tools import link_tools
+from testkit.pages import shell_blocks
+from testkit.reserved_ports import reserve_port
+from testkit.sasl import jaas
+from testkit.secured import Secured
+
+pytestmark = pytest.mark.martlet
+
+
+class ImageTools:
+    def __init__(self, folder):
+        self.folder = folder
+
+    def command(self, line):
+        name, *arguments = shlex.split(line)
+        return [self.folder / name, *arguments]
+
+    def run(self, line, status=0, input="", **options):
+        done = subprocess.run(self.command(line), input=input, capture_output=True, text=True, timeout=60, **options)
+        assert done.returncode == status, done.stdout + done.stderr
+        return done
+
+    def start(self, line):
+        return subprocess.Popen(self.command(line), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+
+
+@pytest.fixture
+def tools(tmp_path):
+    return ImageTools(link_tools(tmp_path))
+
+
+@pytest.fixture
+def broker(make_broker):
+    broker = make_broker(settings={"group.initial.rebalance.delay.ms": 0}).start()
+    martlet("topic", "create", "t", "--partitions", "1", broker=broker, status=0)
+    return broker
+
+
+def produce(broker, count, topic="t"):
+    martlet("produce", topic, broker=broker, input="".join(f"{n}\n" for n in range(count)), status=0)
+
+
+def consumer(broker, options):
+    return f"kafka-console-consumer --bootstrap-server {broker.address} --from-beginning {options}"
+
+
+def offset(broker):
+    return committed(broker, "g", [("t", 0)]).get(("t", 0))
+
+
+def test_the_commands_of_the_page(tools, broker):
+    (script,) = shell_blocks("docs/KAFKA-TOOLS.md")
+    environment = os.environ | {"PATH": f"{tools.folder}:{os.environ['PATH']}"}
+    command = ["bash", "-ec", script.replace("localhost:9092", broker.address)]
+    output = subprocess.check_output(command, env=environment, text=True, timeout=60)
+    assert output.startswith("hello\nCompleted updating config for topic greetings.\n\nGROUP ")
+
+
+def test_the_producer_ends_at_a_line_that_the_broker_refuses(tools, broker):
+    martlet("config", "set", "--topic", "t", "max.message.bytes=1000", broker=broker, status=0)
+    producer = f"kafka-console-producer --broker-list INTERNAL://{broker.address} --topic t --batch-size 0"
+    done = tools.run(producer, input=f"first\n{'x' * 2000}\nthird\n", status=1)
+    assert "line 2 is the first that was not written" in done.stderr
+    assert martlet("consume", "t", "--until-end", broker=broker).stdout == "first\n"
+
+
+def test_without_a_broker(tools):
+    server = f"--bootstrap-server 127.0.0.1:{reserve_port()}"
+    tools.run(f"kafka-console-producer {server} --topic t --max-block-ms 500", input="lost\n", status=1)
+    tools.run(f"kafka-consumer-groups {server} --list --timeout 500", status=1)
+    done = tools.run(f"kafka-console-consumer {server} --topic t --group g --timeout-ms 500")
+    assert done.stderr.endswith("Processed a total of 0 messages\n")
+
+
+@pytest.mark.parametrize(("number", "status"), [(signal.SIGINT, 130), (signal.SIGTERM, 143)])
+def test_a_signal_commits_what_was_printed(tools, broker, number, status):
+    produce(broker, 50_000)
+    with tools.start(consumer(broker, "--topic t --group g --consumer-property auto.commit.interval.ms=600000")) as run:
+        assert run.stdout.readline() == "0\n"
+        run.send_signal(number)
+        printed = 1 + len(run.stdout.readlines())
+        assert run.stderr.read().endswith(f"Processed a total of {printed} messages\n")
+    assert run.returncode == status
+    assert offset(broker) == printed
+
+
+def test_a_closed_pipe_commits_nothing_that_was_not_printed(tools, broker):
+    produce(broker, 3)
+    with tools.start(consumer(broker, "--topic t --group g")) as run:
+        assert [run.stdout.readline() for _ in range(3)] == ["0\n", "1\n", "2\n"]
+        run.stdout.close()
+        produce(broker, 3)
+        assert "Unable to write to standard out" in run.stderr.read()
+    assert run.returncode == 0
+    assert offset(broker) == 3
+
+
+def test_a_record_that_cannot_be_printed_is_not_committed_unless_it_is_skipped(tools, broker):
+    martlet("produce", "t", broker=broker, input="\0\1\nodd\n\0\2\n", status=0)
+    shorts = "--topic t --group g --value-deserializer org.apache.kafka.common.serialization.ShortDeserializer"
+    assert tools.run(consumer(broker, shorts), status=1).stdout == "1\n"
+    assert offset(broker) == 1
+    assert tools.run(consumer(broker, f"{shorts} --skip-message-on-error --max-messages 2")).stdout == "2\n"
+    assert offset(broker) == 3
+
+
+def test_a_timeout_commits_what_was_printed(tools, broker):
+    produce(broker, 3)
+    done = tools.run(consumer(broker, "--topic t --group g --timeout-ms 2000"))
+    assert "TimeoutException" in done.stderr
+    assert (offset(broker) or 0) == len(done.stdout.splitlines())
+
+
+def test_a_pattern_finds_a_later_topic_and_leaves_no_offsets_without_a_group(tools, broker):
+    produce(broker, 1)
+    with tools.start(consumer(broker, "--whitelist 't|later' --max-messages 3")) as run:
+        assert run.stdout.readline() == "0\n"
+        produce(broker, 2, topic="later")
+        assert run.stdout.read() == "0\n1\n"
+    described = tools.run(f"kafka-consumer-groups --bootstrap-server {broker.address} --describe --all-groups")
+    assert described.stdout == ""
+
+
+def test_an_init_script_makes_a_user_who_logs_in_with_a_jaas_file(tools, tmp_path):
+    settings = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+    settings |= {"super.users": "User:ANONYMOUS", "sasl.enabled.mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512"}
+    with Secured(tmp_path / "broker", settings) as broker:
+        admin = f"--bootstrap-server {broker.address_of('PLAINTEXT')}"
+        address = broker.address_of("SASL_PLAINTEXT")
+        login = broker.file({"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-512"})
+        (tmp_path / "jaas").write_text(f"KafkaClient {{ {jaas('Scram', username='ann', password='a,b=c')} }};")
+        ann = os.environ | {"KAFKA_OPTS": f"-Xmx1g -Djava.security.auth.login.config={tmp_path / 'jaas'}"}
+
+        tools.run(f"cub kafka-ready -b {address} -c {login} 1 1", env=ann, status=1)
+        passwords = "SCRAM-SHA-256=[password=a,b=c],SCRAM-SHA-512=[password=a,b=c]"
+        tools.run(f"kafka-configs {admin} --alter --user ann --add-config {passwords}")
+        tools.run(f"cub kafka-ready -b {address} -c {login} -s SASL_PLAINTEXT 1 30", env=ann)
+
+        producer = f"kafka-console-producer --bootstrap-server {address} --producer.config {login} --topic t"
+        tools.run(f"kafka-acls {admin} --add --allow-principal User:ann --producer --topic t")
+        tools.run(producer, input="allowed\n", env=ann)
+        removal = f"kafka-acls {admin} --remove --topic t"
+        assert "Are you sure" in tools.run(removal, input="n\n").stdout
+        tools.run(removal, status=1)
+        tools.run(producer, input="still allowed\n", env=ann)
+        tools.run(removal, input="y\n")
+        tools.run(producer, input="denied\n", env=ann, status=1)
+        reader = f"kafka-console-consumer --bootstrap-server {address} --consumer.config {login} --topic t"
+        assert "AuthorizationException" in tools.run(reader, env=ann).stderr
+
+
+def test_cub_waits_for_enough_brokers(tools, make_broker):
+    broker = make_broker().start()
+    broker.stop()
+    with tools.start(f"cub kafka-ready -b {broker.address} 1 60") as waiting:
+        broker.start()
+    assert waiting.returncode == 0
+    assert "Expected 2 brokers but found only" in tools.run(f"cub kafka-ready 2 1 -b {broker.address}", status=1).stderr
+
+
+@pytest.mark.parametrize(
+    ("line", "reason"),
+    [
+        ("kafka-console-producer --topic t --line-reader x.Reader", "--line-reader is not supported"),
+        ("kafka-console-producer --topic t --producer-property transactional.id=x", "transactional.id is not"),
+        ("kafka-console-producer --topic t --property parse.key=yes", "parse.key"),
+        ("kafka-console-producer --topic t --producer.config /missing", "/missing cannot be read"),
+        ("kafka-console-consumer --topic t --formatter x.Formatter", "x.Formatter is not supported"),
+        ("kafka-console-consumer --topic a --topic b", "multiple arguments"),
+        ("kafka-console-consumer --topic t --enable-systest-events", "not a recognized option"),
+        ("kafka-configs --describe --topic t --zookeeper z:2181", "Use --bootstrap-server"),
+        ("kafka-configs --alter --user ann --add-config SCRAM-SHA-512=[password=secret", "Invalid entity config"),
+        ("kafka-configs --alter --user ann --add-config SCRAM-SHA-521=[password=secret]", "SCRAM-SHA-521"),
+        ("kafka-acls --list --authorizer-properties zookeeper.connect=z:2181", "Use --bootstrap-server"),
+        ("kafka-consumer-groups --delete --group g --dry-run", "needs option --reset-offsets"),
+    ],
+)
+def test_what_is_not_served_is_refused_before_any_connection(tools, line, reason):
+    done = tools.run(f"{line} --bootstrap-server nowhere:1", status=1)
+    assert reason in done.stderr and "secret" not in done.stderr
+    assert "--help" in tools.run(f"{line.split()[0]} --help").stdout
+
+
+def test_cub_refuses_its_other_actions(tools):
+    assert "only the action kafka-ready" in tools.run("cub sr-ready registry 8081 10", status=2).stderr
+
+
+def test_a_property_without_effect_is_named(tools, broker):
+    producer = f"kafka-console-producer --bootstrap-server {broker.address} --topic t"
+    assert "no effect in Martlet's image: retries" in tools.run(f"{producer} --message-send-max-retries 3").stderr
