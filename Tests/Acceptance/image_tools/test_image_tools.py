@@ -6,6 +6,7 @@ import signal
 import subprocess
 
 import pytest
+from confluent_kafka import Producer
 
 from testkit.cli import martlet
 from testkit.groups import committed
@@ -85,14 +86,18 @@ def test_without_a_broker(tools):
 
 @pytest.mark.parametrize(("number", "status"), [(signal.SIGINT, 130), (signal.SIGTERM, 143)])
 def test_a_signal_commits_what_was_printed(tools, broker, number, status):
-    produce(broker, 50_000)
+    # These are more than one fetch and a pipe hold, so the signal comes while records are left.
+    producer = Producer({"bootstrap.servers": broker.address})
+    for _ in range(4000):
+        producer.produce("t", b"x" * 1000)
+    assert producer.flush(60) == 0
     with tools.start(consumer(broker, "--topic t --group g --consumer-property auto.commit.interval.ms=600000")) as run:
-        assert run.stdout.readline() == "0\n"
+        assert run.stdout.readline().startswith("x")
         run.send_signal(number)
         printed = 1 + len(run.stdout.readlines())
         assert run.stderr.read().endswith(f"Processed a total of {printed} messages\n")
     assert run.returncode == status
-    assert offset(broker) == printed
+    assert offset(broker) == printed < 4000
 
 
 def test_a_closed_pipe_commits_nothing_that_was_not_printed(tools, broker):

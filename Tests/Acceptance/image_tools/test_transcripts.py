@@ -32,7 +32,7 @@ SETTINGS = {
 # Kafka 4.3 puts these among the records on standard output. The image's tools do not.
 DEPRECATION = re.compile(r"^(Warning:|Option) --\S+ is deprecated .*\n", re.MULTILINE)
 # These differ from run to run. Their replacements have the same length, so the columns stay in place.
-MEMBER_ID = re.compile(r"(?<=martlet-)[0-9a-f-]{36}|(?<= )[\w-]{22}(?= +(modern-1|/127))")
+MEMBER_ID = re.compile(r"(?<=martlet-)[0-9a-f-]{36}|(?<= )[\w+/-]{22}(?= +(modern-1|/127))")
 
 
 @pytest.fixture

@@ -76,7 +76,7 @@ package final class ProduceRun {
         self.parser = parser
         self.messages = messages
         producer = Producer(client: session.client, configuration: configuration)
-        let progress = ProgressLine(session: session, verb: "written")
+        let progress = ProgressLine(session: session, verb: "written", isEnabled: messages.prompt == nil)
         self.progress = progress
         retries = RetryNotice(
             session, giveUpAfter: configuration.deliveryTimeout, option: messages.deliveryTimeoutOption,
