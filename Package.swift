@@ -285,7 +285,7 @@ let clusterTargets: [Target] = [
 
 /// The broker.
 let serverTargets: [Target] = [
-    library("Server/Authorization", ["Bytes", "KafkaMessages", "KafkaProtocol", "Metadata"]),
+    library("Server/Authorization", ["Bytes", "KafkaMessages", "KafkaProtocol", "Metadata", "Networking"]),
     library("Server/Quotas", ["Bytes", "Metadata"]),
     tests("Server/Quotas", ["Bytes", "Metadata"]),
     library("Server/Coordination", ["Bytes", "KafkaProtocol", "MartletCollections"]),
@@ -684,8 +684,8 @@ let package = Package(
 let fuzzed: [String] = [
     "Bytes", "CertificatePrincipals", "DeclarationFiles", "Declarations", "EmbeddedStore", "EtcdGateway", "EtcdStore",
     "Files", "FilterLanguage", "HTTPClient", "KafkaProtocol", "KafkaToolSyntax", "LagHistory", "LogStorage",
-    "MartletConfiguration", "MessageCodecs", "Metadata", "OTLPMetrics", "ObjectStorage", "OpenIDConnect", "Records",
-    "RemoteStorage", "SASL", "SimulatedDisk", "TLS", "TextFormats", "WriteAheadLog", "YAML",
+    "MartletConfiguration", "MessageCodecs", "Metadata", "Networking", "OTLPMetrics", "ObjectStorage", "OpenIDConnect",
+    "Records", "RemoteStorage", "SASL", "SimulatedDisk", "TLS", "TextFormats", "WriteAheadLog", "YAML",
 ]
 if variant == "fuzz" {
     package.targets.append(

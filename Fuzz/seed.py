@@ -270,6 +270,8 @@ def main():
     bucket_objects(seeds)
     lag_chunks(seeds)
     declarations(seeds)
+    for subnet in ("10.0.0.0/8", "0.0.0.0/0", "192.0.2.1/32", "2001:db8::/32", "::/0", "::ffff:10.0.0.0/104"):
+        seeds.add("subnets", subnet.encode())
     for files in archives(FIXTURES):
         logs(seeds, files)
         metadata(seeds, files)

@@ -31,6 +31,7 @@ enum FuzzTarget: String, CaseIterable {
     case bucket
     case lag
     case tools
+    case subnets
 
     func run(_ bytes: UnsafeRawBufferPointer) {
         var input = FuzzInput(bytes)
@@ -64,6 +65,7 @@ enum FuzzTarget: String, CaseIterable {
         case .bucket: BucketObjects.run(&input)
         case .lag: LagChunks.run(&input)
         case .tools: ToolTexts.run(&input)
+        case .subnets: Subnets.run(&input)
         }
     }
 }

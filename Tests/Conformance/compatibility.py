@@ -9,7 +9,7 @@ ACCEPTED_IN_A_CLUSTER = ROOT / "Tests/Conformance/accepted-in-a-cluster.txt"
 DOCUMENT = ROOT / "docs/COMPATIBILITY.md"
 
 INTRODUCTION = """\
-# Where Martlet differs from Apache Kafka 4.3
+# Where Martlet differs from Apache Kafka
 
 This page is made by `make compatibility` from `accepted.txt` and `accepted-in-a-cluster.txt` in `Tests/Conformance`: do not edit it.
 
@@ -68,6 +68,30 @@ With an authorizer ([the comparison](../Tests/Acceptance/security/test_authoriza
 * AlterShareGroupOffsets does not tell the id of a topic that it refuses.
 """  # noqa: E501 (the lines of a Markdown page)
 
+KAFKA_4_4 = """\
+
+## Kafka 4.4
+
+**No broker or client of Kafka 4.4 was at hand, so nothing of that release was compared with it.** Martlet's definitions follow Kafka's
+upgrade notes and development branch, and the codecs that other projects have generated from Kafka's definitions.
+[The tests](../Tests/Acceptance/clients/test_kafka_4_4.py) send the new requests themselves.
+
+| New in 4.4 | In Martlet |
+|---|---|
+| ApiVersions 5 (KIP-1242) | A client that expects another cluster or broker gets REBOOTSTRAP_REQUIRED. Martlet's own client does not send these ids. |
+| TxnOffsetCommit 6 (KIP-1319) | It has topic ids, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. |
+| DeleteGroups 3 (KIP-1331) | GROUP_DELETION_FAILED never occurs, because there is no plugin that could fail. |
+| Topology descriptions (KIP-1331) | They are always stored, up to 512 KiB for a group, and the plugin's setting has no effect. Reading one needs DESCRIBE on each topic in it. The first member of an empty group is asked again. |
+| StreamsGroupHeartbeat 1 | It allows static members and offsets of tasks; version 0 refuses them, as Kafka 4.3 does. The offsets are neither described nor used for assignments. |
+| Assignors of streams groups (KIP-1357) | Only `sticky` exists. Other entries of `group.streams.assignors` cause a warning. There are no warm-up tasks. |
+| UnregisterController (KIP-1312) | The response is CONTROLLER_ID_NOT_REGISTERED, because Martlet has no separate controllers. |
+| ACLs for subnets (KIP-1276) | They [work](security/ACCESS.md#addresses) from `metadata.version` 32 on. |
+| `remote.copy.lag.*` (KIP-1241) | These settings are accepted, but [delay no upload](TIERED-STORAGE.md#settings). A topic is described with them only if it sets them. |
+| `metadata.version` 31 to 33, `share.version` 2 | They [can be set, and taken back](UPGRADES.md#feature-levels). A new cluster begins with 30 and 1. |
+
+## The accepted differences from Kafka 4.3.1
+"""  # noqa: E501
+
 
 def differences(text):
     """(scenario, part of the response, reason) of every line."""
@@ -92,7 +116,7 @@ def sections(text):
 
 
 def document():
-    parts = [INTRODUCTION]
+    parts = [INTRODUCTION, KAFKA_4_4]
     for section, rows in sections(ACCEPTED.read_text() + ACCEPTED_IN_A_CLUSTER.read_text()):
         parts.append(f"\n{section}\n\n| Why | Part of the response | Scenarios |\n|---|---|---|\n")
         for (reason, part), group in groupby(rows, key=lambda row: (row[2], row[1])):

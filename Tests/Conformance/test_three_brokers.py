@@ -86,4 +86,5 @@ def test_responses_are_those_of_kafka(kafka, martlet, name):
 @pytest.mark.martlet
 def test_every_api_that_is_served_is_asked(martlet):
     asked = {step.split()[0] for steps in martlet.responses.values() for step in steps}
-    assert {schema.codec().api_names[key] for key in martlet.served} - asked == NOT_ASKED
+    # Kafka 4.3 has nothing to compare the APIs 93 and 94 with.
+    assert {schema.codec().api_names[key] for key in martlet.served if key not in (93, 94)} - asked == NOT_ASKED

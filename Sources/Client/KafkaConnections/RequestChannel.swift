@@ -33,6 +33,10 @@ struct RequestChannel {
         let request: OutgoingRequest
     }
 
+    /// Version 5 only adds fields that this side does not fill (KIP-1242). Asking for it would cost a round trip with
+    /// Kafka 4.3 and with earlier versions of Martlet.
+    static let firstApiVersionsVersion: Int16 = 4
+
     private(set) var state = State.connecting
     private let clientId: String
     private var supported: [Int16: ClosedRange<Int16>] = [:]
@@ -58,7 +62,7 @@ struct RequestChannel {
     /// The connection is open: requests the broker's versions.
     mutating func opened(into writer: inout ByteWriter) {
         precondition(state == .connecting, "a connection opens once")
-        negotiate(ApiVersionsRequest.versions.upperBound, into: &writer)
+        negotiate(Self.firstApiVersionsVersion, into: &writer)
     }
 
     /// Sends a request, or keeps it until versions are agreed.

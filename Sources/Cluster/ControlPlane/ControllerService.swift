@@ -32,6 +32,7 @@ package final class ControllerService: ShardService {
             ServedApi(.describeQuorum, DescribeQuorumHandler.handle),
             ServedApi(.updateFeatures, UpdateFeaturesHandler.handle),
             ServedApi(.unregisterBroker, UnregisterBrokerHandler.handle),
+            ServedApi(.unregisterController, UnregisterControllerHandler.handle),
             ServedApi(.listConfigResources, ListConfigResourcesHandler.handle),
         ]
     }

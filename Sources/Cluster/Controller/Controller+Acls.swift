@@ -14,6 +14,7 @@ extension Controller {
         result.reply.results = request.creations.map { creation in
             do throws(InvalidAcl) {
                 let rule = try AclBinding(creation)
+                if rule.isForSubnet, let refusal = refusal(ofSubnetRule: rule) { return .init(refusal) }
                 if image.acls.contains(rule) { present.insert(rule) } else { added.insert(rule) }
                 return .init(nil)
             } catch {
@@ -27,6 +28,20 @@ extension Controller {
         result.records = added.sorted().map { .acl(AclRecord($0)) }
         result.records += added.union(present).sorted().flatMap { adopt(.acl($0)) }
         return result
+    }
+
+    /// An older broker would never match a rule for a subnet, and so admit clients that the rule denies. The feature
+    /// level keeps such brokers out of the cluster.
+    private func refusal(ofSubnetRule rule: AclBinding) -> ControllerError? {
+        guard rule.hasMatchableHost else {
+            return ControllerError(.invalidRequest, "A subnet has the form ADDRESS/LENGTH, as in 10.0.0.0/8.")
+        }
+        let level = image.features[FinalizedFeatures.metadataVersion] ?? 0
+        if level >= FinalizedFeatures.metadataVersionForSubnets { return nil }
+        return ControllerError(
+            .unsupportedVersion,
+            "A rule for a subnet needs metadata.version 4.4. Run 'kafka-features.sh upgrade --feature "
+                + "metadata.version=\(FinalizedFeatures.newestMetadataVersion)' first.")
     }
 
     /// Removes the rules that each filter selects.

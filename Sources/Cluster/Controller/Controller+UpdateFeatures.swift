@@ -1,3 +1,4 @@
+import MartletAuthorization
 import MartletConfiguration
 import MartletKafkaMessages
 import MartletKafkaProtocol
@@ -64,7 +65,28 @@ extension Controller {
             case .safeDowngrade, .unsafeDowngrade: break
             }
         }
-        if wanted > present, type != .upgrade { return "Can't downgrade to a newer version." }
+        if wanted > present {
+            guard type == .upgrade else { return "Can't downgrade to a newer version." }
+            return problemOfOtherBrokers(withLevel: wanted, of: name)
+        }
+        let endsSubnets =
+            name == FinalizedFeatures.metadataVersion && wanted < present
+            && wanted < FinalizedFeatures.metadataVersionForSubnets
+        if endsSubnets, image.acls.all.contains(where: \.isForSubnet) { return "Delete the ACLs for subnets first." }
+        return nil
+    }
+
+    /// Names a broker that does not support a level. Stopped brokers count too, because they could not register again.
+    private func problemOfOtherBrokers(withLevel level: Int16, of name: String) -> String? {
+        // The other registrations of a broker that is alone remain from an earlier `node.id`.
+        guard image.isShared else { return nil }
+        for broker in image.brokers.values.sorted(by: { $0.id < $1.id }) {
+            let supported = broker.registration.features.first { $0.name == name }
+            guard let supported else { return "Broker \(broker.id) does not support this feature." }
+            if level > supported.maximum {
+                return "Broker \(broker.id) only supports versions \(supported.minimum)-\(supported.maximum)"
+            }
+        }
         return nil
     }
 

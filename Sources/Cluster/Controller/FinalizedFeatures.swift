@@ -11,6 +11,12 @@ public enum FinalizedFeatures {
     static let share = "share.version"
     static let streams = "streams.version"
 
+    /// Kafka's 4.4-IV1, from which the host of an ACL may be a subnet (KIP-1276).
+    static let metadataVersionForSubnets: Int16 = 32
+    /// Kafka's 4.4-IV2.
+    static let newestMetadataVersion: Int16 = 33
+
+    /// These are the levels of Kafka 4.3. With higher ones, no earlier version of Martlet could open the data.
     public static let initial: [(name: String, level: Int16)] = [
         (metadataVersion, 30), (kraftVersion, 1), (eligibleLeaderReplicas, 1), (group, 1), (transaction, 2), (share, 1),
         (streams, 1),
@@ -18,12 +24,12 @@ public enum FinalizedFeatures {
 
     /// The feature levels that this version supports, for a broker's registration and for ApiVersions.
     public static let supported: [SupportedFeature] = [
-        SupportedFeature(name: metadataVersion, minimum: 7, maximum: 30),
+        SupportedFeature(name: metadataVersion, minimum: 7, maximum: newestMetadataVersion),
         SupportedFeature(name: kraftVersion, minimum: 0, maximum: 1),
         SupportedFeature(name: eligibleLeaderReplicas, minimum: 0, maximum: 1),
         SupportedFeature(name: group, minimum: 0, maximum: 1),
         SupportedFeature(name: transaction, minimum: 0, maximum: 2),
-        SupportedFeature(name: share, minimum: 0, maximum: 1),
+        SupportedFeature(name: share, minimum: 0, maximum: 2),
         SupportedFeature(name: streams, minimum: 0, maximum: 1),
     ]
 }

@@ -50,4 +50,5 @@ extension ShareGroupHeartbeatResponse: Outcome {}
 extension StreamsGroupDescribeResponse.DescribedGroup: Outcome {}
 extension StreamsGroupHeartbeatResponse: Outcome {}
 extension UnregisterBrokerResponse: Outcome {}
+extension UnregisterControllerResponse: Outcome {}
 extension UpdateFeaturesResponse: Outcome {}

@@ -46,5 +46,17 @@ extension BrokerKeys {
         list(
             "group.share.assignors", "simple",
             about: "Assignor that divides partitions among the members of share groups. Only simple exists."),
+        list(
+            "group.streams.assignors", "sticky",
+            about: "Assignors that divide tasks among the members of streams groups. Only sticky exists."),
+        int(
+            "group.streams.num.warmup.replicas", 2, .atLeast(0),
+            about: "Number of warm-up tasks that a streams group may have at a time."),
+        int(
+            "group.streams.max.warmup.replicas", 20, .atLeast(0),
+            about: "Largest number of warm-up tasks that a streams group may ask for."),
+        className(
+            "group.streams.topology.description.plugin.class",
+            about: "Java class that stores the topology descriptions of streams groups. Martlet stores them itself."),
     ].withoutEffect
 }

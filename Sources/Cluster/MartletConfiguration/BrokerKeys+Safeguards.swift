@@ -20,6 +20,7 @@ extension BrokerKeys {
         warned(
             "remote.log.storage.system.enable",
             "Java plugins are not loaded; martlet.remote.url turns tiered storage on"),
+        warned("group.streams.assignors", "Java classes are not loaded; all streams groups use sticky"),
     ]
 
     private static let insteadOfPolicyClasses =

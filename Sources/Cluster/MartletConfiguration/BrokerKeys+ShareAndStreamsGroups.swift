@@ -165,6 +165,21 @@ extension BrokerSetting<Int64> {
             "group.streams.max.standby.replicas", 2, .atLeast(0),
             about: "Largest streams.num.standby.replicas that a group may set."))
 
+    public static let groupStreamsTaskOffsetIntervalMs = Self(
+        int(
+            "group.streams.task.offset.interval.ms", 60_000, .atLeast(1),
+            about: "Milliseconds between two reports of a member's task offsets. Groups may override it."))
+
+    public static let groupStreamsMinTaskOffsetIntervalMs = Self(
+        int(
+            "group.streams.min.task.offset.interval.ms", 15_000, .atLeast(1),
+            about: "Smallest streams.task.offset.interval.ms that a group may set."))
+
+    public static let groupStreamsAcceptableRecoveryLag = Self(
+        long(
+            "group.streams.acceptable.recovery.lag", 10_000, .atLeast(0),
+            about: "Lag in records up to which a member takes a task's state as caught up. Groups may override it."))
+
     public static let shareCoordinatorWriteTimeoutMs = Self(
         int(
             "share.coordinator.write.timeout.ms", 5000, .atLeast(1),
@@ -176,6 +191,13 @@ extension BrokerSetting<String> {
         string(
             "errors.deadletterqueue.topic.name.prefix", "dlq.", update: .clusterWide,
             about: "What the names of the dead-letter topics of share groups have to begin with."))
+}
+
+extension BrokerSetting<[String]> {
+    public static let groupStreamsRackAwareAssignmentTags = Self(
+        list(
+            "group.streams.rack.aware.assignment.tags", "",
+            about: "Client tags whose absence is reported to the members of streams groups. Groups may override it."))
 }
 
 extension BrokerSetting<Bool> {
@@ -198,6 +220,7 @@ extension BrokerKeys {
         .groupStreamsHeartbeatIntervalMs, .groupStreamsMinHeartbeatIntervalMs, .groupStreamsMaxHeartbeatIntervalMs,
         .groupStreamsSessionTimeoutMs, .groupStreamsMinSessionTimeoutMs, .groupStreamsMaxSessionTimeoutMs,
         .groupStreamsInitialRebalanceDelayMs, .groupStreamsMaxSize, .groupStreamsNumStandbyReplicas,
-        .groupStreamsMaxStandbyReplicas, .errorsDeadletterqueueTopicNamePrefix,
+        .groupStreamsMaxStandbyReplicas, .groupStreamsTaskOffsetIntervalMs, .groupStreamsMinTaskOffsetIntervalMs,
+        .groupStreamsAcceptableRecoveryLag, .groupStreamsRackAwareAssignmentTags, .errorsDeadletterqueueTopicNamePrefix,
         .errorsDeadletterqueueAutoCreateTopicsEnable, .shareCoordinatorWriteTimeoutMs)
 }

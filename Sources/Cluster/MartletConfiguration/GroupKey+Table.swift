@@ -67,6 +67,15 @@ extension GroupSetting<Int64> {
         "streams.num.standby.replicas", allowed: .atLeast(0), default: .groupStreamsNumStandbyReplicas,
         maximum: .groupStreamsMaxStandbyReplicas, about: "Number of standby replicas of each task.")
 
+    public static let streamsTaskOffsetIntervalMs = Self(
+        "streams.task.offset.interval.ms", allowed: .atLeast(1), default: .groupStreamsTaskOffsetIntervalMs,
+        minimum: .groupStreamsMinTaskOffsetIntervalMs,
+        about: "Milliseconds between two reports of a member's task offsets.")
+
+    public static let streamsAcceptableRecoveryLag = Self(
+        "streams.acceptable.recovery.lag", like: .groupStreamsAcceptableRecoveryLag,
+        about: "Lag in records up to which a member takes a task's state as caught up.")
+
     public static let shareRetryBackoffMs = Self(
         int(
             "martlet.share.retry.backoff.ms", 0, .atLeast(0), update: .clusterWide,
@@ -100,7 +109,18 @@ extension GroupSetting<OffsetResetPolicy> {
             about: "Where a new group begins to read: earliest, latest, or a time back such as by_duration:PT1H."))
 }
 
+extension GroupSetting<[String]> {
+    public static let streamsRackAwareAssignmentTags = Self(
+        "streams.rack.aware.assignment.tags", like: .groupStreamsRackAwareAssignmentTags,
+        about: "Client tags whose absence is reported to the members. The assignor does not use them.")
+}
+
 extension GroupSetting<String> {
+    public static let streamsAssignorName = Self(
+        string(
+            "streams.assignor.name", "sticky", .oneOf(["sticky"]), update: .clusterWide,
+            about: "Assignor that divides the tasks among the group's members (KIP-1357)."))
+
     public static let shareIsolationLevel = Self(
         string(
             "share.isolation.level", "read_uncommitted", .oneOf(["read_committed", "read_uncommitted"]),
@@ -151,7 +171,9 @@ extension GroupKey {
         .shareAssignmentIntervalMs, .shareHeartbeatIntervalMs, .shareSessionTimeoutMs, .shareRecordLockDurationMs,
         .shareDeliveryCountLimit, .sharePartitionMaxRecordLocks, .streamsAssignmentIntervalMs,
         .streamsHeartbeatIntervalMs, .streamsSessionTimeoutMs, .streamsInitialRebalanceDelayMs,
-        .streamsNumStandbyReplicas, .shareAutoOffsetReset, .shareIsolationLevel, .shareRenewAcknowledgeEnable,
+        .streamsNumStandbyReplicas, .streamsTaskOffsetIntervalMs, .streamsAcceptableRecoveryLag,
+        .streamsRackAwareAssignmentTags, .streamsAssignorName, .shareAutoOffsetReset, .shareIsolationLevel,
+        .shareRenewAcknowledgeEnable,
         .errorsDeadletterqueueTopicName, .errorsDeadletterqueueCopyRecordEnable, .shareRetryBackoffMs,
         .shareRetryBackoffMaxMs, .shareFairLocksEnable, .shareOrder, .shareOrderOnDead, .shareDelayMs, .shareDelayMaxMs)
 }

@@ -42,6 +42,14 @@ public struct GroupSetting<Value: SettingValue>: Sendable {
         key = GroupKey(definition: definition)
         fallback = .constant(Value.defaultValue(of: definition))
     }
+
+    /// Declares a setting without bounds that has the type, the range and the default of a setting of the broker.
+    init(_ name: String, like inherited: BrokerSetting<Value>, about summary: String) {
+        let model = inherited.definition
+        let definition = ConfigurationKey(name, model.type, model.defaultText, model.allowed, .clusterWide, summary)
+        key = GroupKey(definition: definition, brokerKey: inherited.name)
+        fallback = .broker(inherited)
+    }
 }
 
 extension GroupSetting<Int64> {

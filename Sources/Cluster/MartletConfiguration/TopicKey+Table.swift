@@ -8,6 +8,7 @@ extension TopicKey {
         .indexIntervalBytes, .leaderReplicationThrottledReplicas, .localRetentionBytes, .localRetentionMs,
         .maxCompactionLagMs, .maxMessageBytes, .messageTimestampAfterMaxMs, .messageTimestampBeforeMaxMs,
         .messageTimestampType, .minCleanableDirtyRatio, .minCompactionLagMs, .minInSyncReplicas, .preallocate,
+        .remoteCopyLagBytes, .remoteCopyLagMs,
         .remoteLogCopyDisable, .remoteLogDeleteOnDisable, .remoteStorageEnable, .retentionBytes, .retentionMs,
         .segmentBytes, .segmentIndexBytes, .segmentJitterMs, .segmentMs, .uncleanLeaderElectionEnable, .mirrorOrigins,
         .remoteBackupEnable, .deadLetterQueue,
@@ -338,6 +339,22 @@ extension TopicKey {
                 about: "Bytes of a partition in remote storage that the broker keeps too; -2: as log.retention.bytes.")
         ]
     ) { $0.localRetentionBytes = $1.integer }
+
+    /// Kafka delays uploads by this key and the next one (KIP-1241). Here the uploads are the backup too, and a restore
+    /// point that lacked one topic's newest records would have only parts of transactions.
+    public static let remoteCopyLagMs = TopicKey(
+        long(
+            "remote.copy.lag.ms", 0, .atLeast(-1),
+            about: "Milliseconds by which Kafka delays an upload. Martlet uploads with each round of the backup."),
+        broker: [.same("log.remote.copy.lag.ms")], hasEffect: false
+    ) { _, _ in }
+
+    public static let remoteCopyLagBytes = TopicKey(
+        long(
+            "remote.copy.lag.bytes", -1, .atLeast(-1),
+            about: "Bytes by which Kafka delays an upload. Martlet uploads with each round of the backup."),
+        broker: [.same("log.remote.copy.lag.bytes")], hasEffect: false
+    ) { _, _ in }
 
     public static let remoteLogCopyDisable = TopicKey(
         boolean(

@@ -27,7 +27,7 @@ public struct TopicKey: Sendable {
         return value?.boolean ?? false
     }
 
-    /// The keys that a topic with these settings is described with. One that Apache Kafka lacks is left out unless it
+    /// The keys that a topic with these settings is described with. One that Kafka 4.3 lacks is left out unless it
     /// is set, because tools copy what is described to other clusters.
     public static func described(for overrides: [String: String]) -> [TopicKey] {
         allCases.filter {
@@ -96,6 +96,9 @@ extension TopicKey.BrokerKey {
 }
 
 extension ConfigurationKey {
-    /// Whether Apache Kafka 4.3 has the key.
-    var isOfKafka: Bool { !["martlet.", "confluent.", "errors.deadletterqueue."].contains(where: name.hasPrefix) }
+    /// Whether the key is described even if it is not set. Martlet's own keys are not, nor are those of Kafka 4.4 for dead
+    /// letters and delayed uploads.
+    var isOfKafka: Bool {
+        !["martlet.", "confluent.", "errors.deadletterqueue.", "remote.copy.lag."].contains(where: name.hasPrefix)
+    }
 }

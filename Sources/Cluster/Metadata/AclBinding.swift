@@ -42,7 +42,7 @@ public struct AclBinding: Hashable, Comparable, Sendable {
     public let principal: Principal
     public let operation: AclOperation
     public let pattern: ResourcePattern
-    /// The client's IP address, or `*`.
+    /// The client's IP address, a subnet such as `10.0.0.0/8`, or `*`.
     public let host: Name
 
     public init(

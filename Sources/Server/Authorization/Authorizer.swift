@@ -116,7 +116,7 @@ public struct Authorizer: Sendable {
 
 extension AclBinding {
     fileprivate func applies(to wanted: AclOperation, by requester: Requester) -> Bool {
-        guard host == "*" || requester.hosts.contains(host) else { return false }
+        guard covers(hosts: requester.hosts) else { return false }
         switch (permission, operation) {
         case (_, .all), (_, wanted): return true
         case (.allow, .read), (.allow, .write), (.allow, .delete), (.allow, .alter): return wanted == .describe

@@ -146,6 +146,9 @@ extension ErrorCode {
     public static let streamsInvalidTopologyEpoch = ErrorCode(131)
     public static let streamsTopologyFenced = ErrorCode(132)
     public static let shareSessionLimitReached = ErrorCode(133)
+    public static let groupDeletionFailed = ErrorCode(134)
+    public static let streamsTopologyDescriptionUpdateFailed = ErrorCode(135)
+    public static let controllerIdNotRegistered = ErrorCode(136)
 }
 
 extension ErrorCode {

@@ -244,7 +244,7 @@ def test_elections_features_and_the_quorum(kafka_tools, broker):
     )
     assert "Valid replica already elected for partitions t-0" in elected
     features = kafka_tools.call("kafka-features", "describe")
-    assert re.search(r"Feature: metadata.version\s+SupportedMinVersion: \S+\s+SupportedMaxVersion: 4.3-IV0", features)
+    assert re.search(r"Feature: metadata.version\s.*FinalizedVersionLevel: 4.3-IV0", features)
     assert "Local controller 1 does not support this feature" in kafka_tools.call(
         "kafka-features", "upgrade", "--feature", "no.such.feature=1"
     )

@@ -85,6 +85,7 @@ WITHOUT_RIGHTS = {
             "getGroup",
             "deleteGroup",
             "getGroupHistory",
+            "getGroupTopology",
             "getLagHistory",
             "getSchema",
             "getSchemaSample",

@@ -133,7 +133,16 @@ def test_every_api_that_is_served_has_a_scenario_in_its_newest_version(stage):
     # These two come before the login, in any version.
     before_login = {"ApiVersions", "SaslHandshake"}
     without_permission = {"GetTelemetrySubscriptions", "PushTelemetry"}
-    assert {api for api, _ in served - played} == before_login | without_permission
+    # Kafka 4.3 cannot play the newest versions of these. `clients/test_kafka_4_4.py` checks their permissions.
+    of_kafka_4_4 = {
+        "DeleteGroups",
+        "StreamsGroupDescribe",
+        "StreamsGroupHeartbeat",
+        "StreamsGroupTopologyDescriptionUpdate",
+        "TxnOffsetCommit",
+        "UnregisterController",
+    }
+    assert {api for api, _ in served - played} == before_login | without_permission | of_kafka_4_4
 
 
 @pytest.mark.martlet

@@ -131,7 +131,8 @@ extension StreamsGroupDescribeResponse.DescribedGroup: DescribedGroupRow {
                 subscription: inputs.values.joined().sorted())
         }
         return GroupDescription(
-            name: groupId, kind: .streams, state: groupState, protocolType: "streams", assignor: "", epoch: groupEpoch,
+            name: groupId, kind: .streams, state: groupState, protocolType: "streams", assignor: assignorName ?? "",
+            epoch: groupEpoch,
             coordinator: coordinator, members: members)
     }
 }

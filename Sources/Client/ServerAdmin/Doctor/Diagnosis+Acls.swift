@@ -3,7 +3,6 @@ import MartletAuthorization
 import MartletBytes
 import MartletMetadata
 import MartletPlainText
-import MartletRuntime
 
 extension Diagnosis {
     mutating func examineAcls(of cluster: ClusterFacts) {
@@ -27,9 +26,7 @@ extension AclBinding {
     /// Why no request can match the rule; nil if one can.
     package var flaw: String? {
         if principal.type != "User", principal.type != "Group" { return "Principals begin with User: or Group:." }
-        if host != "*", SocketAddress(host.text, port: 0)?.hostSpellings.contains(host.text) != true {
-            return "A host is one IP address: names and masks are not looked at."
-        }
+        if !hasMatchableHost { return "A host is an IP address, or a subnet such as 10.0.0.0/8. Names never match." }
         if pattern.type == .topic, !pattern.isWildcard,
             !pattern.name.text.allSatisfy({ TopicName.problem(with: "a\($0)") == nil })
         {

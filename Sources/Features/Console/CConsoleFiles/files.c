@@ -84,6 +84,15 @@ static const unsigned char table_js[] = {
 static const unsigned char theme_js[] = {
 #embed "web/theme.js"
 };
+static const unsigned char topology_layout_js[] = {
+#embed "web/topology/layout.js"
+};
+static const unsigned char topology_panel_js[] = {
+#embed "web/topology/panel.js"
+};
+static const unsigned char topology_css[] = {
+#embed "web/topology/topology.css"
+};
 static const unsigned char trend_js[] = {
 #embed "web/trend.js"
 };
@@ -243,6 +252,9 @@ static const martlet_console_file files[] = {
     FILE_AT("/console/sso.js", sso_js),
     FILE_AT("/console/table.js", table_js),
     FILE_AT("/console/theme.js", theme_js),
+    FILE_AT("/console/topology/layout.js", topology_layout_js),
+    FILE_AT("/console/topology/panel.js", topology_panel_js),
+    FILE_AT("/console/topology/topology.css", topology_css),
     FILE_AT("/console/trend.js", trend_js),
     FILE_AT("/console/widgets.js", widgets_js),
     FILE_AT("/console/pages/access-changes.js", pages_access_changes_js),

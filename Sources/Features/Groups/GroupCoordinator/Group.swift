@@ -61,7 +61,7 @@ extension Group {
     func checkCommit(_ request: OffsetCommitRequest, by committer: Committer) -> ErrorCode {
         if kind == .share { return .groupIdNotFound }
         // Producers from before KIP-447 cannot name a member.
-        if committer == .producer, !request.namesMember { return .none }
+        if committer.isProducer, !request.namesMember { return .none }
         return switch self {
         case .classic(let group): group.checkCommit(request, by: committer)
         case .modern(let group): group.checkCommit(request, by: committer)

@@ -60,6 +60,7 @@ public struct GroupMachine: CoordinatorMachine {
     }
 
     private var admin: GroupAdministration { GroupAdministration(store: store, history: history, offsets: offsets) }
+    private var descriptions: TopologyDescriptionManager { TopologyDescriptionManager(store: store) }
 
     public func list(_ request: ListGroupsRequest) -> [ListGroupsResponse.ListedGroup] { admin.list(request) }
 
@@ -85,17 +86,20 @@ public struct GroupMachine: CoordinatorMachine {
         case .shareGroupHeartbeat(let request, let client):
             effects.reply(token, .shareGroupHeartbeat(modernHeartbeats.respond(to: request, client, &effects)))
         case .streamsGroupHeartbeat(let request, let client):
-            effects.reply(token, .streamsGroupHeartbeat(modernHeartbeats.respond(to: request, client, &effects)))
+            effects.reply(token, .streamsGroupHeartbeat(streamsHeartbeat(request, client, &effects)))
+        case .updateTopologyDescription(let request):
+            effects.reply(token, .updateTopologyDescription(descriptions.update(request, &effects)))
         case .describeShareGroup(let group): effects.reply(token, .describeShareGroup(admin.describeShare(Name(group))))
-        case .describeStreamsGroup(let group):
-            effects.reply(token, .describeStreamsGroup(admin.describeStreams(Name(group))))
+        case .describeStreamsGroup(let group, let withTopologyDescription):
+            let row = admin.describeStreams(Name(group), withTopologyDescription: withTopologyDescription)
+            effects.reply(token, .describeStreamsGroup(row))
         case .shareState(let group, let command):
             effects.reply(token, .shareState(ShareStateManager(store: store, group: group).handle(command, &effects)))
         case .commitOffsets(let request, let client):
             offsets.commit(request, by: .consumer(version: client.version), token, &effects)
-        case .commitPendingOffsets(let request, let producer):
+        case .commitPendingOffsets(let request, let producer, let version):
             effects.transaction = .records(of: producer)
-            offsets.commit(request, by: .producer, token, &effects)
+            offsets.commit(request, by: .producer(version: version), token, &effects)
         case .endTransaction(let marker):
             effects.transaction = .marker(marker)
             apply(marker, in: effects.version)
@@ -162,6 +166,17 @@ public struct GroupMachine: CoordinatorMachine {
             case .modern(let group): modernMembers.loaded(name, group, &effects)
             }
         }
+    }
+
+    private func streamsHeartbeat(
+        _ request: StreamsGroupHeartbeatRequest, _ client: GroupClient, _ effects: inout Effects<GroupMachine>
+    ) -> StreamsHeartbeatReply {
+        var reply = modernHeartbeats.respond(to: request, client, &effects)
+        let isMember = reply.response.errorCode == .none && request.memberEpoch >= 0
+        guard isMember, client.version >= 1 else { return reply }
+        reply.addSettings(store.settings(of: request.group), for: store.modern(request.group).members[request.member])
+        reply.response.topologyDescriptionRequired = descriptions.solicit(in: request, now: effects.now)
+        return reply
     }
 
     // MARK: Requests of the classic protocol, by the kind of their group

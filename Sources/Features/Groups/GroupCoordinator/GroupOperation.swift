@@ -35,11 +35,12 @@ public enum GroupOperation: Sendable {
 
     case shareGroupHeartbeat(ShareGroupHeartbeatRequest, GroupClient)
     case streamsGroupHeartbeat(StreamsGroupHeartbeatRequest, GroupClient)
+    case updateTopologyDescription(StreamsGroupTopologyDescriptionUpdateRequest)
     case shareState(Name, ShareStateCommand)
     /// The sender has checked that the topics and partitions exist.
     case commitOffsets(OffsetCommitRequest, GroupClient)
     /// The same within a transaction, of which the sender has checked that this partition is a part (TxnOffsetCommit).
-    case commitPendingOffsets(OffsetCommitRequest, of: ProducerIDAndEpoch)
+    case commitPendingOffsets(OffsetCommitRequest, of: ProducerIDAndEpoch, version: Int16)
     /// Writes the marker that ends a producer's transaction.
     case endTransaction(TransactionMarker)
     /// With `requiresStable`, a partition for which a transaction has an offset gets UNSTABLE_OFFSET_COMMIT (KIP-447).
@@ -50,7 +51,7 @@ public enum GroupOperation: Sendable {
     case describeGroup(String, GroupClient)
     case describeConsumerGroup(String)
     case describeShareGroup(String)
-    case describeStreamsGroup(String)
+    case describeStreamsGroup(String, withTopologyDescription: Bool)
     case listGroups(ListGroupsRequest)
     case deleteGroup(String)
     /// Requests the recent events of a group, and for the members that it waits for.
@@ -76,6 +77,7 @@ public enum GroupReply: Sendable {
     case consumerGroupHeartbeat(ConsumerGroupHeartbeatResponse)
     case shareGroupHeartbeat(ShareGroupHeartbeatResponse)
     case streamsGroupHeartbeat(StreamsHeartbeatReply)
+    case updateTopologyDescription(StreamsGroupTopologyDescriptionUpdateResponse)
     case shareState(Result<ShareStates, MemberRefusal>)
     case commitOffsets(OffsetCommitResponse)
     case endTransaction

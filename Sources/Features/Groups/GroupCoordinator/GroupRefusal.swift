@@ -56,11 +56,13 @@ extension GroupOperation {
             request.refusal(client, rules, GroupReply.shareGroupHeartbeat)
         case .streamsGroupHeartbeat(let request, let client):
             request.refusal(client, rules, GroupReply.streamsGroupHeartbeat)
+        case .updateTopologyDescription(let request):
+            request.refusal(by: rules).map { GroupRefusal(.updateTopologyDescription(.init(refusing: $0))) }
         case .describeShareGroup(let group):
             GroupOperation.nameError(group).map {
                 GroupRefusal(.describeShareGroup(.init(group, MemberRefusal($0, ""))))
             }
-        case .describeStreamsGroup(let group):
+        case .describeStreamsGroup(let group, _):
             GroupOperation.nameError(group).map {
                 GroupRefusal(.describeStreamsGroup(.init(group, MemberRefusal($0, ""))))
             }
@@ -103,6 +105,23 @@ extension SyncGroupRequest {
         // Since version 5 the request has the member's protocol, too. Kafka checks that before the group's name.
         if version >= 5, protocolType == nil || protocolName == nil { return .inconsistentGroupProtocol }
         return groupId.isEmpty ? .invalidGroupId : nil
+    }
+}
+
+extension StreamsGroupTopologyDescriptionUpdateRequest {
+    fileprivate func refusal(by rules: GroupRules) -> MemberRefusal? {
+        guard rules.kinds.contains(.streams) else { return MemberRefusal(.unsupportedVersion, "") }
+        if memberId.isEmpty { return MemberRefusal(.invalidRequest, "MemberId can't be empty.") }
+        if groupId.isEmpty { return MemberRefusal(.invalidRequest, "GroupId can't be empty.") }
+        let nodes = topologyDescription.subtopologies.lazy.flatMap(\.nodes)
+        if nodes.contains(where: { TopologyNodeType(rawValue: $0.nodeType) == nil }) {
+            return MemberRefusal(.invalidRequest, "A node of the topology has an unknown type.")
+        }
+        let areStoresValid = topologyDescription.globalStores.allSatisfy {
+            $0.source.nodeType == TopologyNodeType.source.rawValue
+                && $0.processor.nodeType == TopologyNodeType.processor.rawValue
+        }
+        return areStoresValid ? nil : MemberRefusal(.invalidRequest, "A global store needs a source and a processor.")
     }
 }
 

@@ -37,9 +37,15 @@ public struct GroupRules: Sendable {
         public var heartbeatInterval: Int64
         public var sessionTimeout: Int64
         public var assignmentInterval: Int64
-        /// Only streams groups have these two.
+        // Only streams groups have the rest.
         public var initialDelay: Int64 = 0
         public var standbyCount: Int64 = 0
+        var taskAssignor = ""
+        var taskOffsetInterval: Int64 = 0
+        /// In records.
+        var acceptableRecoveryLag: Int64 = 0
+        /// The client tags that each member should have.
+        var rackAwareTags: [String] = []
 
         fileprivate init(_ settings: GroupSettings, kind: GroupKind) {
             switch kind {
@@ -57,6 +63,10 @@ public struct GroupRules: Sendable {
                 assignmentInterval = settings[.streamsAssignmentIntervalMs]
                 initialDelay = settings[.streamsInitialRebalanceDelayMs]
                 standbyCount = settings[.streamsNumStandbyReplicas]
+                taskAssignor = settings[.streamsAssignorName]
+                taskOffsetInterval = settings[.streamsTaskOffsetIntervalMs]
+                acceptableRecoveryLag = settings[.streamsAcceptableRecoveryLag]
+                rackAwareTags = settings[.streamsRackAwareAssignmentTags].filter { !$0.isEmpty }
             }
         }
     }

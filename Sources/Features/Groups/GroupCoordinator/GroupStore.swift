@@ -30,6 +30,8 @@ final class GroupStore {
     var initialDelays: [Name: Int64] = [:]
     /// By streams group: the member that has asked all to shut down.
     var shutdowns: [Name: Name] = [:]
+    /// By streams group: until when no member is asked for the topology's description, by `CoordinatorTime.clock`.
+    var descriptionBackoffs: [Name: Int64] = [:]
 
     init(image: ClusterImage, rules: GroupRules) {
         self.image = image
@@ -106,6 +108,7 @@ final class GroupStore {
         if group.kind != .consumer { write(.kind(name, nil), &effects) }
         write(.consumerGroup(name, nil), &effects)
         (initialDelays[name], shutdowns[name]) = (nil, nil)
+        descriptionBackoffs[name] = nil
         topics.invalidate(name)
         awaited = awaited.filter { !$0.isOfConsumer(name) }
         abandonWork(of: name)

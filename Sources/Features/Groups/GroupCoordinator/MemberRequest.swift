@@ -31,14 +31,21 @@ extension LeaveGroupRequest.MemberIdentity {
 }
 
 /// The sender of an offset commit.
-enum Committer: Equatable {
+enum Committer {
     /// By OffsetCommit of this version.
     case consumer(version: Int16)
-    /// By TxnOffsetCommit, on behalf of a member or of none.
-    case producer
+    /// By TxnOffsetCommit of this version, on behalf of a member or of none.
+    case producer(version: Int16)
+
+    var isProducer: Bool { if case .producer = self { true } else { false } }
 
     /// Whether the committer knows the errors of KIP-848. Others get ILLEGAL_GENERATION instead.
-    var knowsMemberEpochs: Bool { if case .consumer(9...) = self { true } else { false } }
+    var knowsMemberEpochs: Bool {
+        switch self {
+        case .consumer(let version): version >= 9
+        case .producer(let version): version >= 6
+        }
+    }
 }
 
 extension OffsetCommitRequest {

@@ -61,6 +61,8 @@ package final class GroupCoordinatorService: ShardService {
             ServedApi(.shareGroupDescribe, self, ShareGroupDescribeHandler.handle),
             ServedApi(.streamsGroupHeartbeat, self, StreamsGroupHeartbeatHandler.handle),
             ServedApi(.streamsGroupDescribe, self, StreamsGroupDescribeHandler.handle),
+            ServedApi(
+                .streamsGroupTopologyDescriptionUpdate, self, StreamsGroupTopologyDescriptionUpdateHandler.handle),
         ]
     }
 

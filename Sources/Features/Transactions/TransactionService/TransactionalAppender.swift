@@ -140,19 +140,23 @@ final class TransactionalAppender {
 
     /// Submits offsets to a group's coordinator, on any shard, that take effect once the transaction commits.
     ///
-    /// - Parameter bytes: the size of the request.
+    /// - Parameters:
+    ///   - version: the version of TxnOffsetCommit.
+    ///   - bytes: the size of the request.
     func commit(
-        _ request: OffsetCommitRequest, for claim: TransactionClaim, bytes: Int,
+        _ request: OffsetCommitRequest, version: Int16, for claim: TransactionClaim, bytes: Int,
         completion: @escaping (OffsetsOutcome) -> Void
     ) {
         peers.call(
             groups.shard(of: request.groupId),
-            { appender, reply in appender.commitHere(request, for: claim, bytes: bytes, completion: reply) },
+            { appender, reply in
+                appender.commitHere(request, version: version, for: claim, bytes: bytes, completion: reply)
+            },
             completion: completion)
     }
 
     private func commitHere(
-        _ request: OffsetCommitRequest, for claim: TransactionClaim, bytes: Int,
+        _ request: OffsetCommitRequest, version: Int16, for claim: TransactionClaim, bytes: Int,
         completion: @escaping (OffsetsOutcome) -> Void
     ) {
         let coordinator: LocalCoordinator<GroupMachine>
@@ -163,7 +167,7 @@ final class TransactionalAppender {
             return
         }
         let write = {
-            coordinator.call(.commitPendingOffsets(request, of: claim.producer)) { result in
+            coordinator.call(.commitPendingOffsets(request, of: claim.producer, version: version)) { result in
                 switch result {
                 case .success(.commitOffsets(let response)): completion(.completed(response))
                 case .success: preconditionFailure("the coordinator replied to another command")

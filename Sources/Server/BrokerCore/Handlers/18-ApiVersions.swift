@@ -1,16 +1,17 @@
+import MartletBytes
 import MartletController
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletPartitions
 
-/// ApiVersions, versions 0 to 4; the response's header always has version 0. Version 3 added flexible encoding, the
-/// client's software and the features; 4 features whose lowest level is 0, which older clients cannot read.
+/// ApiVersions, versions 0 to 5; the response's header always has version 0. Version 3 added flexible encoding, the
+/// client's software and the features; 4 features whose lowest level is 0, which older clients cannot read; 5 the
+/// cluster and the broker that the client expects (KIP-1242).
 enum ApiVersionsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(ApiVersionsRequest.self)
-        if context.version >= 3,
-            !isValidSoftware(body.clientSoftwareName) || !isValidSoftware(body.clientSoftwareVersion)
-        {
-            context.respond(ApiVersionsResponse(errorCode: .invalidRequest))
+        if let error = error(in: body, context) {
+            context.respond(ApiVersionsResponse(errorCode: error))
             return
         }
         context.session.usage.software =
@@ -19,6 +20,20 @@ enum ApiVersionsHandler {
         var response = ApiVersionsResponse(apiKeys: apis)
         if context.version >= 3 { addFeatures(of: context.image, to: &response, version: context.version) }
         context.respond(response)
+    }
+
+    /// The error for a request that is invalid, or meant for another broker; nil for any other.
+    private static func error(in body: ApiVersionsRequest, _ context: RequestContext) -> ErrorCode? {
+        guard context.version >= 3 else { return nil }
+        guard isValidSoftware(body.clientSoftwareName), isValidSoftware(body.clientSoftwareVersion) else {
+            return .invalidRequest
+        }
+        // A client names both the cluster and the broker, or neither.
+        let namesBroker = body.nodeId != -1
+        guard let cluster = body.clusterId else { return namesBroker ? .invalidRequest : nil }
+        guard namesBroker else { return .invalidRequest }
+        let isThisBroker = cluster == context.view.clusterID && body.nodeId == context.topics.nodeID.rawValue
+        return isThisBroker ? nil : .rebootstrapRequired
     }
 
     /// Responds to a request of a version that is not served. The response has version 0, which every client can read,

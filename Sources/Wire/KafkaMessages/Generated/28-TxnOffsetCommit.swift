@@ -4,11 +4,11 @@
 import MartletBytes
 import MartletKafkaProtocol
 
-/// TxnOffsetCommit request (key 28), versions 0 to 5, flexible from 3.
+/// TxnOffsetCommit request (key 28), versions 0 to 6, flexible from 3.
 public struct TxnOffsetCommitRequest: KafkaRequest {
     public typealias Response = TxnOffsetCommitResponse
     public static let apiKey = ApiKey.txnOffsetCommit
-    public static let versions: ClosedRange<Int16> = 0...5
+    public static let versions: ClosedRange<Int16> = 0...6
     public static let flexibleVersions: Int16 = 3
 
     public var transactionalId: String = ""
@@ -76,33 +76,38 @@ public struct TxnOffsetCommitRequest: KafkaRequest {
 
     public struct TxnOffsetCommitRequestTopic: KafkaStructure {
         public var name: String = ""
+        public var topicId: UUID = .zero
         public var partitions: [TxnOffsetCommitRequestPartition] = []
 
         public init() {}
 
         public init(
             name: String = "",
+            topicId: UUID = .zero,
             partitions: [TxnOffsetCommitRequestPartition] = [],
         ) {
             self.name = name
+            self.topicId = topicId
             self.partitions = partitions
         }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
-            name = try cursor.string(compact: compact)
+            if version <= 5 { name = try cursor.string(compact: compact) }
+            if version >= 6 { topicId = try cursor.uuid() }
             partitions = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 3
-            try writer.write(name, compact: compact)
+            if version <= 5 { try writer.write(name, compact: compact) }
+            if version >= 6 { writer.write(topicId) }
             try writer.writeArray(partitions, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 3 ? 3 : 6 }
+        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 18 : version >= 3 ? 3 : 6 }
     }
 
     public struct TxnOffsetCommitRequestPartition: KafkaStructure {
@@ -147,9 +152,9 @@ public struct TxnOffsetCommitRequest: KafkaRequest {
     }
 }
 
-/// TxnOffsetCommit response (key 28), versions 0 to 5, flexible from 3.
+/// TxnOffsetCommit response (key 28), versions 0 to 6, flexible from 3.
 public struct TxnOffsetCommitResponse: ThrottledResponse {
-    public static let versions: ClosedRange<Int16> = 0...5
+    public static let versions: ClosedRange<Int16> = 0...6
     public static let flexibleVersions: Int16 = 3
 
     public var throttleTimeMs: Int32 = 0
@@ -187,33 +192,38 @@ public struct TxnOffsetCommitResponse: ThrottledResponse {
 
     public struct TxnOffsetCommitResponseTopic: KafkaStructure {
         public var name: String = ""
+        public var topicId: UUID = .zero
         public var partitions: [TxnOffsetCommitResponsePartition] = []
 
         public init() {}
 
         public init(
             name: String = "",
+            topicId: UUID = .zero,
             partitions: [TxnOffsetCommitResponsePartition] = [],
         ) {
             self.name = name
+            self.topicId = topicId
             self.partitions = partitions
         }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
-            name = try cursor.string(compact: compact)
+            if version <= 5 { name = try cursor.string(compact: compact) }
+            if version >= 6 { topicId = try cursor.uuid() }
             partitions = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
         }
 
         package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 3
-            try writer.write(name, compact: compact)
+            if version <= 5 { try writer.write(name, compact: compact) }
+            if version >= 6 { writer.write(topicId) }
             try writer.writeArray(partitions, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 3 ? 3 : 6 }
+        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 18 : version >= 3 ? 3 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in partitions { row.forEachError(in: version, body) }

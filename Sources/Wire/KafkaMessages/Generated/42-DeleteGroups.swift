@@ -4,11 +4,11 @@
 import MartletBytes
 import MartletKafkaProtocol
 
-/// DeleteGroups request (key 42), versions 0 to 2, flexible from 2.
+/// DeleteGroups request (key 42), versions 0 to 3, flexible from 2.
 public struct DeleteGroupsRequest: KafkaRequest {
     public typealias Response = DeleteGroupsResponse
     public static let apiKey = ApiKey.deleteGroups
-    public static let versions: ClosedRange<Int16> = 0...2
+    public static let versions: ClosedRange<Int16> = 0...3
     public static let flexibleVersions: Int16 = 2
 
     public var groupsNames: [String] = []
@@ -36,9 +36,9 @@ public struct DeleteGroupsRequest: KafkaRequest {
     }
 }
 
-/// DeleteGroups response (key 42), versions 0 to 2, flexible from 2.
+/// DeleteGroups response (key 42), versions 0 to 3, flexible from 2.
 public struct DeleteGroupsResponse: ThrottledResponse {
-    public static let versions: ClosedRange<Int16> = 0...2
+    public static let versions: ClosedRange<Int16> = 0...3
     public static let flexibleVersions: Int16 = 2
 
     public var throttleTimeMs: Int32 = 0
@@ -77,21 +77,25 @@ public struct DeleteGroupsResponse: ThrottledResponse {
     public struct DeletableGroupResult: KafkaStructure {
         public var groupId: String = ""
         public var errorCode: ErrorCode = .none
+        public var errorMessage: String? = nil
 
         public init() {}
 
         public init(
             groupId: String = "",
             errorCode: ErrorCode = .none,
+            errorMessage: String? = nil,
         ) {
             self.groupId = groupId
             self.errorCode = errorCode
+            self.errorMessage = errorMessage
         }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             groupId = try cursor.string(compact: compact)
             errorCode = ErrorCode(rawValue: try cursor.int16())
+            if version >= 3 { errorMessage = try cursor.nullableString(compact: compact) }
             if compact { try cursor.skipTaggedFields() }
         }
 
@@ -99,10 +103,11 @@ public struct DeleteGroupsResponse: ThrottledResponse {
             let compact = version >= 2
             try writer.write(groupId, compact: compact)
             writer.write(errorCode.rawValue)
+            if version >= 3 { try writer.write(errorMessage, compact: compact) }
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 4 }
+        package static func minimumSize(version: Int16) -> Int { version >= 3 ? 5 : 4 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

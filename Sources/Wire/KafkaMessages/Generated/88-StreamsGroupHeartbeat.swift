@@ -4,11 +4,11 @@
 import MartletBytes
 import MartletKafkaProtocol
 
-/// StreamsGroupHeartbeat request (key 88), versions 0 to 0, flexible from 0.
+/// StreamsGroupHeartbeat request (key 88), versions 0 to 1, flexible from 0.
 public struct StreamsGroupHeartbeatRequest: KafkaRequest {
     public typealias Response = StreamsGroupHeartbeatResponse
     public static let apiKey = ApiKey.streamsGroupHeartbeat
-    public static let versions: ClosedRange<Int16> = 0...0
+    public static let versions: ClosedRange<Int16> = 0...1
     public static let flexibleVersions: Int16 = 0
 
     public var groupId: String = ""
@@ -391,9 +391,9 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
     }
 }
 
-/// StreamsGroupHeartbeat response (key 88), versions 0 to 0, flexible from 0.
+/// StreamsGroupHeartbeat response (key 88), versions 0 to 1, flexible from 0.
 public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
-    public static let versions: ClosedRange<Int16> = 0...0
+    public static let versions: ClosedRange<Int16> = 0...1
     public static let flexibleVersions: Int16 = 0
 
     public var throttleTimeMs: Int32 = 0
@@ -402,12 +402,14 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
     public var memberId: String = ""
     public var memberEpoch: Int32 = 0
     public var heartbeatIntervalMs: Int32 = 0
-    public var acceptableRecoveryLag: Int32 = 0
+    public var acceptableRecoveryLagLegacy: Int32 = 0
     public var taskOffsetIntervalMs: Int32 = 0
+    public var acceptableRecoveryLag: Int64 = -1
     public var status: [Status]? = []
     public var activeTasks: [TaskIds]? = nil
     public var standbyTasks: [TaskIds]? = nil
     public var warmupTasks: [TaskIds]? = nil
+    public var topologyDescriptionRequired: Bool = false
     public var endpointInformationEpoch: Int32 = 0
     public var partitionsByUserEndpoint: [EndpointToPartitions]? = nil
 
@@ -420,12 +422,14 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
         memberId: String = "",
         memberEpoch: Int32 = 0,
         heartbeatIntervalMs: Int32 = 0,
-        acceptableRecoveryLag: Int32 = 0,
+        acceptableRecoveryLagLegacy: Int32 = 0,
         taskOffsetIntervalMs: Int32 = 0,
+        acceptableRecoveryLag: Int64 = -1,
         status: [Status]? = [],
         activeTasks: [TaskIds]? = nil,
         standbyTasks: [TaskIds]? = nil,
         warmupTasks: [TaskIds]? = nil,
+        topologyDescriptionRequired: Bool = false,
         endpointInformationEpoch: Int32 = 0,
         partitionsByUserEndpoint: [EndpointToPartitions]? = nil,
     ) {
@@ -435,12 +439,14 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
         self.memberId = memberId
         self.memberEpoch = memberEpoch
         self.heartbeatIntervalMs = heartbeatIntervalMs
-        self.acceptableRecoveryLag = acceptableRecoveryLag
+        self.acceptableRecoveryLagLegacy = acceptableRecoveryLagLegacy
         self.taskOffsetIntervalMs = taskOffsetIntervalMs
+        self.acceptableRecoveryLag = acceptableRecoveryLag
         self.status = status
         self.activeTasks = activeTasks
         self.standbyTasks = standbyTasks
         self.warmupTasks = warmupTasks
+        self.topologyDescriptionRequired = topologyDescriptionRequired
         self.endpointInformationEpoch = endpointInformationEpoch
         self.partitionsByUserEndpoint = partitionsByUserEndpoint
     }
@@ -453,12 +459,14 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
         memberId = try cursor.string(compact: true)
         memberEpoch = try cursor.int32()
         heartbeatIntervalMs = try cursor.int32()
-        acceptableRecoveryLag = try cursor.int32()
+        if version <= 0 { acceptableRecoveryLagLegacy = try cursor.int32() }
         taskOffsetIntervalMs = try cursor.int32()
+        if version >= 1 { acceptableRecoveryLag = try cursor.int64() }
         status = try cursor.nullableArray(compact: true, version: version)
         activeTasks = try cursor.nullableArray(compact: true, version: version)
         standbyTasks = try cursor.nullableArray(compact: true, version: version)
         warmupTasks = try cursor.nullableArray(compact: true, version: version)
+        if version >= 1 { topologyDescriptionRequired = try cursor.bool() }
         endpointInformationEpoch = try cursor.int32()
         partitionsByUserEndpoint = try cursor.nullableArray(compact: true, version: version)
         try cursor.skipTaggedFields()
@@ -472,12 +480,16 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
         try writer.write(memberId, compact: true)
         writer.write(memberEpoch)
         writer.write(heartbeatIntervalMs)
-        writer.write(acceptableRecoveryLag)
+        if version <= 0 {
+            writer.write(acceptableRecoveryLagLegacy)
+        } else if acceptableRecoveryLagLegacy != 0 { throw .unsupportedField }
         writer.write(taskOffsetIntervalMs)
+        if version >= 1 { writer.write(acceptableRecoveryLag) }
         try writer.writeArray(status, compact: true, version: version)
         try writer.writeArray(activeTasks, compact: true, version: version)
         try writer.writeArray(standbyTasks, compact: true, version: version)
         try writer.writeArray(warmupTasks, compact: true, version: version)
+        if version >= 1 { writer.write(topologyDescriptionRequired) }
         writer.write(endpointInformationEpoch)
         try writer.writeArray(partitionsByUserEndpoint, compact: true, version: version)
         writer.writeUnsignedVarint(0)

@@ -4,30 +4,34 @@
 import MartletBytes
 import MartletKafkaProtocol
 
-/// StreamsGroupDescribe request (key 89), versions 0 to 0, flexible from 0.
+/// StreamsGroupDescribe request (key 89), versions 0 to 1, flexible from 0.
 public struct StreamsGroupDescribeRequest: KafkaRequest {
     public typealias Response = StreamsGroupDescribeResponse
     public static let apiKey = ApiKey.streamsGroupDescribe
-    public static let versions: ClosedRange<Int16> = 0...0
+    public static let versions: ClosedRange<Int16> = 0...1
     public static let flexibleVersions: Int16 = 0
 
     public var groupIds: [String] = []
     public var includeAuthorizedOperations: Bool = false
+    public var includeTopologyDescription: Bool = false
 
     public init() {}
 
     public init(
         groupIds: [String] = [],
         includeAuthorizedOperations: Bool = false,
+        includeTopologyDescription: Bool = false,
     ) {
         self.groupIds = groupIds
         self.includeAuthorizedOperations = includeAuthorizedOperations
+        self.includeTopologyDescription = includeTopologyDescription
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         groupIds = try cursor.array(compact: true)
         includeAuthorizedOperations = try cursor.bool()
+        if version >= 1 { includeTopologyDescription = try cursor.bool() }
         try cursor.skipTaggedFields()
     }
 
@@ -35,13 +39,16 @@ public struct StreamsGroupDescribeRequest: KafkaRequest {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         try writer.writeArray(groupIds, compact: true)
         writer.write(includeAuthorizedOperations)
+        if version >= 1 {
+            writer.write(includeTopologyDescription)
+        } else if includeTopologyDescription { throw .unsupportedField }
         writer.writeUnsignedVarint(0)
     }
 }
 
-/// StreamsGroupDescribe response (key 89), versions 0 to 0, flexible from 0.
+/// StreamsGroupDescribe response (key 89), versions 0 to 1, flexible from 0.
 public struct StreamsGroupDescribeResponse: ThrottledResponse {
-    public static let versions: ClosedRange<Int16> = 0...0
+    public static let versions: ClosedRange<Int16> = 0...1
     public static let flexibleVersions: Int16 = 0
 
     public var throttleTimeMs: Int32 = 0
@@ -269,6 +276,56 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
         package static func minimumSize(version: Int16) -> Int { 9 }
     }
 
+    public struct TopologyDescriptionNode: KafkaStructure {
+        public var name: String = ""
+        public var nodeType: Int8 = 0
+        public var sourceTopics: [String] = []
+        public var sinkTopic: String? = nil
+        public var stores: [String] = []
+        public var successors: [String] = []
+
+        public init() {}
+
+        public init(
+            name: String = "",
+            nodeType: Int8 = 0,
+            sourceTopics: [String] = [],
+            sinkTopic: String? = nil,
+            stores: [String] = [],
+            successors: [String] = [],
+        ) {
+            self.name = name
+            self.nodeType = nodeType
+            self.sourceTopics = sourceTopics
+            self.sinkTopic = sinkTopic
+            self.stores = stores
+            self.successors = successors
+        }
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            name = try cursor.string(compact: true)
+            nodeType = try cursor.int8()
+            sourceTopics = try cursor.array(compact: true)
+            sinkTopic = try cursor.nullableString(compact: true)
+            stores = try cursor.array(compact: true)
+            successors = try cursor.array(compact: true)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(name, compact: true)
+            writer.write(nodeType)
+            try writer.writeArray(sourceTopics, compact: true)
+            try writer.write(sinkTopic, compact: true)
+            try writer.writeArray(stores, compact: true)
+            try writer.writeArray(successors, compact: true)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 7 }
+        var isDefault: Bool { !(!name.isEmpty) && !(nodeType != 0) && !(!sourceTopics.isEmpty) && !(sinkTopic != nil) && !(!stores.isEmpty) && !(!successors.isEmpty) }
+    }
+
     public struct DescribedGroup: KafkaStructure {
         public var errorCode: ErrorCode = .none
         public var errorMessage: String? = nil
@@ -279,6 +336,9 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
         public var topology: Topology? = nil
         public var members: [Member] = []
         public var authorizedOperations: Int32 = -2147483648
+        public var topologyDescription: TopologyDescription? = nil
+        public var topologyDescriptionStatus: Int8 = 0
+        public var assignorName: String? = nil
 
         public init() {}
 
@@ -292,6 +352,9 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             topology: Topology? = nil,
             members: [Member] = [],
             authorizedOperations: Int32 = -2147483648,
+            topologyDescription: TopologyDescription? = nil,
+            topologyDescriptionStatus: Int8 = 0,
+            assignorName: String? = nil,
         ) {
             self.errorCode = errorCode
             self.errorMessage = errorMessage
@@ -302,6 +365,9 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.topology = topology
             self.members = members
             self.authorizedOperations = authorizedOperations
+            self.topologyDescription = topologyDescription
+            self.topologyDescriptionStatus = topologyDescriptionStatus
+            self.assignorName = assignorName
         }
 
         package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -314,6 +380,11 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             topology = try cursor.nullableStructure(version: version)
             members = try cursor.array(compact: true, version: version)
             authorizedOperations = try cursor.int32()
+            if version >= 1 {
+                topologyDescription = try cursor.nullableStructure(version: version)
+                topologyDescriptionStatus = try cursor.int8()
+                assignorName = try cursor.nullableString(compact: true)
+            }
             try cursor.skipTaggedFields()
         }
 
@@ -327,10 +398,15 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             try writer.writeNullable(topology, version: version)
             try writer.writeArray(members, compact: true, version: version)
             writer.write(authorizedOperations)
+            if version >= 1 {
+                try writer.writeNullable(topologyDescription, version: version)
+                writer.write(topologyDescriptionStatus)
+                try writer.write(assignorName, compact: true)
+            } else if topologyDescription != nil || topologyDescriptionStatus != 0 { throw .unsupportedField }
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 20 }
+        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 23 : 20 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -502,5 +578,92 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
         }
 
         package static func minimumSize(version: Int16) -> Int { 28 }
+    }
+
+    public struct TopologyDescription: KafkaStructure {
+        public var subtopologies: [TopologyDescriptionSubtopology] = []
+        public var globalStores: [TopologyDescriptionGlobalStore] = []
+
+        public init() {}
+
+        public init(
+            subtopologies: [TopologyDescriptionSubtopology] = [],
+            globalStores: [TopologyDescriptionGlobalStore] = [],
+        ) {
+            self.subtopologies = subtopologies
+            self.globalStores = globalStores
+        }
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            subtopologies = try cursor.array(compact: true, version: version)
+            globalStores = try cursor.array(compact: true, version: version)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.writeArray(subtopologies, compact: true, version: version)
+            try writer.writeArray(globalStores, compact: true, version: version)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 3 }
+    }
+
+    public struct TopologyDescriptionSubtopology: KafkaStructure {
+        public var subtopologyId: String = ""
+        public var nodes: [TopologyDescriptionNode] = []
+
+        public init() {}
+
+        public init(
+            subtopologyId: String = "",
+            nodes: [TopologyDescriptionNode] = [],
+        ) {
+            self.subtopologyId = subtopologyId
+            self.nodes = nodes
+        }
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            subtopologyId = try cursor.string(compact: true)
+            nodes = try cursor.array(compact: true, version: version)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(subtopologyId, compact: true)
+            try writer.writeArray(nodes, compact: true, version: version)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 3 }
+    }
+
+    public struct TopologyDescriptionGlobalStore: KafkaStructure {
+        public var source: TopologyDescriptionNode = TopologyDescriptionNode()
+        public var processor: TopologyDescriptionNode = TopologyDescriptionNode()
+
+        public init() {}
+
+        public init(
+            source: TopologyDescriptionNode = TopologyDescriptionNode(),
+            processor: TopologyDescriptionNode = TopologyDescriptionNode(),
+        ) {
+            self.source = source
+            self.processor = processor
+        }
+
+        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            source = try TopologyDescriptionNode(from: &cursor, version: version)
+            processor = try TopologyDescriptionNode(from: &cursor, version: version)
+            try cursor.skipTaggedFields()
+        }
+
+        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try source.encode(into: &writer, version: version)
+            try processor.encode(into: &writer, version: version)
+            writer.writeUnsignedVarint(0)
+        }
+
+        package static func minimumSize(version: Int16) -> Int { 15 }
     }
 }

@@ -39,29 +39,44 @@ public struct GroupKindValue: KafkaMessage {
 
     public var kind: String = ""
     public var topology: [UInt8] = []
+    public var topologyDescription: [UInt8] = []
 
     public init() {}
 
     public init(
         kind: String = "",
         topology: [UInt8] = [],
+        topologyDescription: [UInt8] = [],
     ) {
         self.kind = kind
         self.topology = topology
+        self.topologyDescription = topologyDescription
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         kind = try cursor.string(compact: true)
         topology = try cursor.bytes(compact: true)
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 0: topologyDescription = try field.bytes(compact: true)
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         try writer.write(kind, compact: true)
         try writer.write(topology, compact: true)
-        writer.writeUnsignedVarint(0)
+        let hasTopologyDescription = !topologyDescription.isEmpty
+        writer.writeTagCount(hasTopologyDescription)
+        if hasTopologyDescription {
+            let start = writer.beginTaggedField(0)
+            try writer.write(topologyDescription, compact: true)
+            writer.insertSize(at: start)
+        }
     }
 }
 

@@ -3,24 +3,30 @@
 
 import MartletBytes
 
-/// ApiVersions request (key 18), versions 0 to 4, flexible from 3.
+/// ApiVersions request (key 18), versions 0 to 5, flexible from 3.
 public struct ApiVersionsRequest: KafkaRequest {
     public typealias Response = ApiVersionsResponse
     public static let apiKey = ApiKey.apiVersions
-    public static let versions: ClosedRange<Int16> = 0...4
+    public static let versions: ClosedRange<Int16> = 0...5
     public static let flexibleVersions: Int16 = 3
 
     public var clientSoftwareName: String = ""
     public var clientSoftwareVersion: String = ""
+    public var clusterId: String? = nil
+    public var nodeId: Int32 = -1
 
     public init() {}
 
     public init(
         clientSoftwareName: String = "",
         clientSoftwareVersion: String = "",
+        clusterId: String? = nil,
+        nodeId: Int32 = -1,
     ) {
         self.clientSoftwareName = clientSoftwareName
         self.clientSoftwareVersion = clientSoftwareVersion
+        self.clusterId = clusterId
+        self.nodeId = nodeId
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -29,6 +35,10 @@ public struct ApiVersionsRequest: KafkaRequest {
         if version >= 3 {
             clientSoftwareName = try cursor.string(compact: compact)
             clientSoftwareVersion = try cursor.string(compact: compact)
+        }
+        if version >= 5 {
+            clusterId = try cursor.nullableString(compact: compact)
+            nodeId = try cursor.int32()
         }
         if compact { try cursor.skipTaggedFields() }
     }
@@ -40,13 +50,17 @@ public struct ApiVersionsRequest: KafkaRequest {
             try writer.write(clientSoftwareName, compact: compact)
             try writer.write(clientSoftwareVersion, compact: compact)
         }
+        if version >= 5 {
+            try writer.write(clusterId, compact: compact)
+            writer.write(nodeId)
+        }
         if compact { writer.writeUnsignedVarint(0) }
     }
 }
 
-/// ApiVersions response (key 18), versions 0 to 4, flexible from 3.
+/// ApiVersions response (key 18), versions 0 to 5, flexible from 3.
 public struct ApiVersionsResponse: ThrottledResponse {
-    public static let versions: ClosedRange<Int16> = 0...4
+    public static let versions: ClosedRange<Int16> = 0...5
     public static let flexibleVersions: Int16 = 3
 
     public var errorCode: ErrorCode = .none

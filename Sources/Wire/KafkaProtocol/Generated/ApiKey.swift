@@ -92,6 +92,8 @@ public enum ApiKey: Int16, CaseIterable, Sendable {
     case describeShareGroupOffsets = 90
     case alterShareGroupOffsets = 91
     case deleteShareGroupOffsets = 92
+    case streamsGroupTopologyDescriptionUpdate = 93
+    case unregisterController = 94
     case manageMirrors = 1000
     case forwardSchema = 1001
     case describeUsage = 1002
@@ -121,7 +123,7 @@ extension ApiVersionTable {
         Row(.describeGroups, "DescribeGroups", 0...6, flexibleFrom: 5, on: [.broker]),
         Row(.listGroups, "ListGroups", 0...5, flexibleFrom: 3, on: [.broker]),
         Row(.saslHandshake, "SaslHandshake", 0...1, flexibleFrom: .max, on: [.broker, .controller]),
-        Row(.apiVersions, "ApiVersions", 0...4, flexibleFrom: 3, on: [.broker, .controller]),
+        Row(.apiVersions, "ApiVersions", 0...5, flexibleFrom: 3, on: [.broker, .controller]),
         Row(.createTopics, "CreateTopics", 2...7, flexibleFrom: 5, on: [.broker, .controller]),
         Row(.deleteTopics, "DeleteTopics", 1...6, flexibleFrom: 4, on: [.broker, .controller]),
         Row(.deleteRecords, "DeleteRecords", 0...2, flexibleFrom: 2, on: [.broker]),
@@ -131,7 +133,7 @@ extension ApiVersionTable {
         Row(.addOffsetsToTxn, "AddOffsetsToTxn", 0...4, flexibleFrom: 3, on: [.broker]),
         Row(.endTxn, "EndTxn", 0...5, flexibleFrom: 3, on: [.broker]),
         Row(.writeTxnMarkers, "WriteTxnMarkers", 1...2, flexibleFrom: 1, on: [.broker]),
-        Row(.txnOffsetCommit, "TxnOffsetCommit", 0...5, flexibleFrom: 3, on: [.broker]),
+        Row(.txnOffsetCommit, "TxnOffsetCommit", 0...6, flexibleFrom: 3, on: [.broker]),
         Row(.describeAcls, "DescribeAcls", 1...3, flexibleFrom: 2, on: [.broker, .controller]),
         Row(.createAcls, "CreateAcls", 1...3, flexibleFrom: 2, on: [.broker, .controller]),
         Row(.deleteAcls, "DeleteAcls", 1...3, flexibleFrom: 2, on: [.broker, .controller]),
@@ -145,7 +147,7 @@ extension ApiVersionTable {
         Row(.renewDelegationToken, "RenewDelegationToken", 1...2, flexibleFrom: 2, on: [.broker, .controller]),
         Row(.expireDelegationToken, "ExpireDelegationToken", 1...2, flexibleFrom: 2, on: [.broker, .controller]),
         Row(.describeDelegationToken, "DescribeDelegationToken", 1...3, flexibleFrom: 2, on: [.broker, .controller]),
-        Row(.deleteGroups, "DeleteGroups", 0...2, flexibleFrom: 2, on: [.broker]),
+        Row(.deleteGroups, "DeleteGroups", 0...3, flexibleFrom: 2, on: [.broker]),
         Row(.electLeaders, "ElectLeaders", 0...2, flexibleFrom: 2, on: [.broker, .controller]),
         Row(.incrementalAlterConfigs, "IncrementalAlterConfigs", 0...1, flexibleFrom: 1, on: [.broker, .controller]),
         Row(.alterPartitionReassignments, "AlterPartitionReassignments", 0...1, flexibleFrom: 0, on: [.broker, .controller]),
@@ -191,11 +193,13 @@ extension ApiVersionTable {
         Row(.writeShareGroupState, "WriteShareGroupState", 0...1, flexibleFrom: 0, on: [.broker]),
         Row(.deleteShareGroupState, "DeleteShareGroupState", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.readShareGroupStateSummary, "ReadShareGroupStateSummary", 0...1, flexibleFrom: 0, on: [.broker]),
-        Row(.streamsGroupHeartbeat, "StreamsGroupHeartbeat", 0...0, flexibleFrom: 0, on: [.broker]),
-        Row(.streamsGroupDescribe, "StreamsGroupDescribe", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.streamsGroupHeartbeat, "StreamsGroupHeartbeat", 0...1, flexibleFrom: 0, on: [.broker]),
+        Row(.streamsGroupDescribe, "StreamsGroupDescribe", 0...1, flexibleFrom: 0, on: [.broker]),
         Row(.describeShareGroupOffsets, "DescribeShareGroupOffsets", 0...1, flexibleFrom: 0, on: [.broker]),
         Row(.alterShareGroupOffsets, "AlterShareGroupOffsets", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.deleteShareGroupOffsets, "DeleteShareGroupOffsets", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.streamsGroupTopologyDescriptionUpdate, "StreamsGroupTopologyDescriptionUpdate", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.unregisterController, "UnregisterController", 0...0, flexibleFrom: 0, on: [.broker, .controller]),
         Row(.manageMirrors, "ManageMirrors", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.forwardSchema, "ForwardSchema", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.describeUsage, "DescribeUsage", 0...0, flexibleFrom: 0, on: [.broker]),

@@ -86,7 +86,7 @@ struct RequestChannelTests {
         var body = ApiVersionsResponse()
         body.apiKeys = [range]
         let versions = try response(0, headerVersion: 0) {
-            try body.encode(into: &$0, version: ApiVersionsRequest.versions.upperBound)
+            try body.encode(into: &$0, version: RequestChannel.firstApiVersionsVersion)
         }
         #expect(receive(versions, &channel, &writer) == "negotiated")
         writer.truncate(to: 0)
@@ -112,10 +112,10 @@ struct RequestChannelTests {
         channel.opened(into: &writer)
         let asked = try headers(writer)
         #expect(asked.map(\.requestApiKey) == [18])
-        #expect(asked.map(\.requestApiVersion) == [ApiVersionsRequest.versions.upperBound])
+        #expect(asked.map(\.requestApiVersion) == [RequestChannel.firstApiVersionsVersion])
         #expect(asked[0].clientId == "me")
         writer.truncate(to: 0)
-        let result = try versions(0, ApiVersionsRequest.versions.upperBound, metadata: 1...7)
+        let result = try versions(0, RequestChannel.firstApiVersionsVersion, metadata: 1...7)
         #expect(receive(result, &channel, &writer) == "negotiated")
         let sent = try headers(writer)
         #expect(sent.map(\.requestApiKey) == [3])
@@ -145,7 +145,7 @@ struct RequestChannelTests {
         // A broker that refuses its own version would be asked for ever.
         var again = RequestChannel(clientId: "me")
         again.opened(into: &writer)
-        range.maxVersion = ApiVersionsRequest.versions.upperBound
+        range.maxVersion = RequestChannel.firstApiVersionsVersion
         refusal.apiKeys = [range]
         let wrong = try response(0, headerVersion: 0) { try refusal.encode(into: &$0, version: 0) }
         #expect(receive(wrong, &again, &writer).hasPrefix("violation"))

@@ -53,6 +53,20 @@ import Testing
         #expect(cluster.controller.image.features["metadata.version"] == 30)
     }
 
+    @Test func anUpgradeWaitsForTheLastBrokerOfAnEarlierVersion() throws {
+        var cluster = try TestCluster.shared(brokers: 2)
+        let earlier = FinalizedFeatures.initial.map { SupportedFeature(name: $0.name, minimum: 0, maximum: $0.level) }
+        _ = try cluster.start(3) { $0.features = earlier }.get()
+        let upgrade: [(String, Int16, Int8)] = [("metadata.version", 33, 1), ("share.version", 2, 1)]
+        #expect(try update(&cluster, upgrade).errorMessage?.hasSuffix("Broker 3 only supports versions 0-30") == true)
+
+        _ = try cluster.start(3).get()
+        #expect(try update(&cluster, upgrade).errorCode == .none)
+        #expect(cluster.controller.image.features["share.version"] == 2)
+        let late = try cluster.start(4) { $0.features = earlier }
+        #expect(throws: ControllerError.self) { try late.get() }
+    }
+
     @Test func eligibleLeaderReplicasMakeMinInSyncReplicasOneForAll() throws {
         var cluster = try TestCluster(settings: [("min.insync.replicas", "3")])
         let feature = "eligible.leader.replicas.version"

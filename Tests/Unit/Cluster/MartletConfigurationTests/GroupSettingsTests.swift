@@ -96,7 +96,7 @@ import Testing
         let settings = group(
             ["consumer.session.timeout.ms": "50000"], cluster: ["group.consumer.assignment.interval.ms": "2000"])
         let described = settings.describe()
-        #expect(described.count == 17)
+        #expect(described.count == 21)
         let session = try #require(described.first { $0.name == "consumer.session.timeout.ms" })
         #expect(session.value == "50000")
         #expect(session.synonyms.map(\.name) == ["consumer.session.timeout.ms", "group.consumer.session.timeout.ms"])

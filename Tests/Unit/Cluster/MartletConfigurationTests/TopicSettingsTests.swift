@@ -42,9 +42,8 @@ import Testing
             "confluent.value.subject.name.strategy": "RecordNameStrategy",
             "errors.deadletterqueue.group.enable": "true",
         ]
-        #expect(
-            Set(overrides.keys)
-                == Set(TopicKey.allCases.filter { ![.mirrorOrigins, .remoteBackupEnable].contains($0) }.map(\.name)))
+        let others: Set<TopicKey> = [.mirrorOrigins, .remoteBackupEnable, .remoteCopyLagMs, .remoteCopyLagBytes]
+        #expect(Set(overrides.keys) == Set(TopicKey.allCases.filter { !others.contains($0) }.map(\.name)))
         for (name, text) in overrides {
             #expect(TopicConfiguration.standard.overridden(by: [name: text]) != .standard, "\(name)")
         }

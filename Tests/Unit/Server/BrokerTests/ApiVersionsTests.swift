@@ -4,7 +4,8 @@ import MartletTestSupport
 import MartletTesting
 import Testing
 
-/// Compares the advertised versions with the response of Apache Kafka 4.3.1 (`Tests/Conformance/golden`).
+/// Compares the advertised versions with the response of Apache Kafka 4.3.1 (`Tests/Conformance/golden`), and with
+/// what 4.4 adds.
 @Suite struct ApiVersionsTests {
     private struct Golden: Decodable {
         struct Step: Decodable { let result: Response }
@@ -50,17 +51,23 @@ import Testing
     @Test func everyRangeIsTheReferences() throws {
         let golden = try #require(try golden())
         let response = try advertised(version: 4)
-        #expect(response.apiKeys.count == 70)
+        #expect(response.apiKeys.count == 72)
         // Kafka advertises these only with a plugin.
         let telemetry = [ApiKey.getTelemetrySubscriptions.rawValue, ApiKey.pushTelemetry.rawValue]
         for row in response.apiKeys where !telemetry.contains(row.apiKey) {
+            let newVersion = Kafka44.newVersions[try #require(ApiKey(rawValue: row.apiKey)).name]
+            if newVersion == 0 {
+                #expect(row.minVersion == 0 && row.maxVersion == 0, "versions of \(row.apiKey)")
+                continue
+            }
             let reference = try #require(golden.apiKeys.first { $0.apiKey == row.apiKey })
             #expect(row.minVersion == reference.minVersion, "minimum of \(row.apiKey)")
-            #expect(row.maxVersion == reference.maxVersion, "maximum of \(row.apiKey)")
+            #expect(row.maxVersion == newVersion ?? reference.maxVersion, "maximum of \(row.apiKey)")
         }
         for feature in response.supportedFeatures {
             let reference = try #require(golden.supportedFeatures.first { $0.name == feature.name })
-            #expect((feature.minVersion, feature.maxVersion) == (reference.minVersion, reference.maxVersion))
+            #expect(feature.minVersion == reference.minVersion)
+            #expect(feature.maxVersion == Kafka44.featureLevels[feature.name] ?? reference.maxVersion)
         }
         for feature in response.finalizedFeatures {
             let reference = try #require(golden.finalizedFeatures.first { $0.name == feature.name })

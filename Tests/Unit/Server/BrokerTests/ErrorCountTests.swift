@@ -181,6 +181,7 @@ import Testing
         try asker.call(ConsumerGroupDescribeRequest.self) { $0.groupIds = ["g", "missing"] }
         try asker.call(ShareGroupHeartbeatRequest.self) { $0.groupId = "g" }
         try asker.call(StreamsGroupHeartbeatRequest.self) { $0.groupId = "g" }
+        try asker.call(StreamsGroupTopologyDescriptionUpdateRequest.self) { $0.groupId = "g" }
         try asker.call(ShareFetchRequest.self) { $0.groupId = "g" }
         try asker.call(ShareAcknowledgeRequest.self) { $0.groupId = "g" }
         try asker.call(AlterShareGroupOffsetsRequest.self) { $0.groupId = "g" }
@@ -264,6 +265,7 @@ import Testing
         try asker.call(UpdateFeaturesRequest.self)
         try asker.call(DescribeClusterRequest.self)
         try asker.call(UnregisterBrokerRequest.self) { $0.brokerId = 99 }
+        try asker.call(UnregisterControllerRequest.self)
         try asker.call(ListConfigResourcesRequest.self)
         try asker.call(GetTelemetrySubscriptionsRequest.self)
         try asker.call(PushTelemetryRequest.self)

@@ -4,7 +4,8 @@ import Testing
 
 @testable import MartletMessageGenerator
 
-/// Our notation against Kafka's own definitions, where they are at hand.
+/// Our notation against Kafka's own definitions, where they are at hand. They are those of 4.3, so the versions that
+/// `Kafka44` lists are left out.
 @Suite("The notation says what Kafka's definitions say")
 struct KafkaDefinitionsTests {
     typealias Object = [String: Any]
@@ -17,6 +18,10 @@ struct KafkaDefinitionsTests {
         let ownRecords = ["GroupKindKey", "GroupKindValue", "SharePartitionKey", "SharePartitionValue"]
         for schema in schemas where schema.api?.key ?? 0 < 1_000 {
             for message in schema.messages where !ownRecords.contains(message.name) {
+                if Kafka44.newVersion(ofMessage: message.name) == 0 {
+                    #expect(definitions[message.name] == nil, "\(message.name)")
+                    continue
+                }
                 let definition = try #require(definitions[message.name], "Kafka has no \(message.name)")
                 compare(message, of: schema, with: definition)
                 compared.insert(message.name)
@@ -56,7 +61,10 @@ struct KafkaDefinitionsTests {
     private func compare(_ message: Message, of schema: Schema, with definition: Object) {
         let all = VersionRange(first: 0, last: .max)
         let name = message.name
-        #expect(range(definition["validVersions"], within: all) == message.versions, "\(name)")
+        let versions = range(definition["validVersions"], within: all)
+        let newVersion = Kafka44.newVersion(ofMessage: name)
+        #expect(newVersion == nil || newVersion == versions.last + 1, "\(name)")
+        #expect(VersionRange(first: versions.first, last: newVersion ?? versions.last) == message.versions, "\(name)")
         let flexible = range(definition["flexibleVersions"], within: message.versions)
         #expect((flexible.isEmpty ? nil : flexible.first) == message.flexibleFrom, "\(name)")
         #expect((definition["latestVersionUnstable"] as? Bool ?? false) == message.newestIsUnstable, "\(name)")
@@ -69,12 +77,12 @@ struct KafkaDefinitionsTests {
         }
         let common = definition["commonStructs"] as? [Object] ?? []
         let context = Context(message: message, common: common)
-        compare(message.fields, with: definition["fields"], versions: message.versions, in: context, path: name)
+        compare(message.fields, with: definition["fields"], versions: versions, in: context, path: name)
         for structure in common {
             let name = structure["name"] as? String ?? ""
             let ours = message.structures.first { $0.name == name }
             let path = "\(message.name).\(name)"
-            compare(ours?.fields ?? [], with: structure["fields"], versions: message.versions, in: context, path: path)
+            compare(ours?.fields ?? [], with: structure["fields"], versions: versions, in: context, path: path)
         }
     }
 
@@ -86,12 +94,12 @@ struct KafkaDefinitionsTests {
     private func compare(
         _ fields: [Field], with definitions: Any?, versions: VersionRange, in context: Context, path: String
     ) {
-        let fields = fields.filter { !$0.isOwn }
+        let fields = fields.filter { !$0.isOwn && !$0.versions.intersection(versions).isEmpty }
         let present = (definitions as? [Object] ?? []).filter { definition in
             !range(definition["versions"] ?? definition["taggedVersions"], within: versions).isEmpty
         }
         let names = present.map { ($0["name"] as? String ?? "").lowercased() }
-        #expect(names == fields.map { $0.name.lowercased() }, "\(path)")
+        #expect(names == fields.map { (Kafka44.formerNames[$0.name] ?? $0.name).lowercased() }, "\(path)")
         guard present.count == fields.count else { return }
         for (field, definition) in zip(fields, present) {
             compare(field, with: definition, versions: versions, in: context, path: "\(path).\(field.name)")
@@ -102,14 +110,17 @@ struct KafkaDefinitionsTests {
         _ field: Field, with definition: Object, versions: VersionRange, in context: Context, path: String
     ) {
         let present = range(definition["versions"] ?? definition["taggedVersions"], within: versions)
-        #expect(present == field.versions, "\(path)")
+        #expect(present == field.versions.intersection(versions), "\(path)")
         let nullable = range(definition["nullableVersions"], within: present)
-        #expect(nullable.isEmpty ? field.nullable.isEmpty : nullable == field.nullable, "\(path)")
+        let ours = field.nullable.intersection(versions)
+        #expect(nullable.isEmpty ? ours.isEmpty : nullable == ours, "\(path)")
         #expect((definition["tag"] as? Int).map { UInt32($0) } == field.tag, "\(path)")
         if definition["taggedVersions"] != nil {
-            #expect(range(definition["taggedVersions"], within: versions) == field.versions, "\(path)")
+            #expect(range(definition["taggedVersions"], within: versions) == present, "\(path)")
         }
-        #expect((definition["ignorable"] as? Bool ?? false) == field.isIgnorable, "\(path)")
+        // A field that the new version drops may have become ignorable with it.
+        let endsWithOldVersions = field.versions.last == versions.last && context.message.versions.last > versions.last
+        #expect((definition["ignorable"] as? Bool ?? false) == field.isIgnorable || endsWithOldVersions, "\(path)")
         #expect((definition["mapKey"] as? Bool ?? false) == field.isKey, "\(path)")
         #expect((definition["flexibleVersions"] as? String == "none") == field.isClassic, "\(path)")
         #expect(defaultValue(of: definition) == field.defaultValue, "\(path)")

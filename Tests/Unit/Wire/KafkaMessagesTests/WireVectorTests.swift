@@ -39,9 +39,12 @@ struct WireVectorTests {
             ApiKey.allCases.filter(\.isOwn).flatMap { ["\($0.name)Request", "\($0.name)Response"] } + [
                 "GroupKindKey", "GroupKindValue", "SharePartitionKey", "SharePartitionValue",
             ]
-        #expect(Set(versions.keys) == Set(Codec.all.keys).subtracting(own))
+        let new = Codec.all.keys.filter { Kafka44.newVersion(ofMessage: $0) == 0 }
+        #expect(Set(versions.keys) == Set(Codec.all.keys).subtracting(own).subtracting(new))
         for type in allMessages where !own.contains("\(type)") {
-            #expect(versions[String(describing: type)] == Set(type.versions), "\(type)")
+            let name = String(describing: type)
+            let ofKafka43 = type.versions.filter { $0 != Kafka44.newVersion(ofMessage: name) }
+            #expect(versions[name, default: []] == Set(ofKafka43), "\(name)")
         }
         print("\(lines.count) vectors: \(counts)")
     }

@@ -5,13 +5,13 @@ import Testing
 @Suite("The version table")
 struct ApiVersionTableTests {
     @Test func everyKeyHasItsRow() {
-        #expect(ApiVersionTable.all.map(\.key.rawValue) == Array(0...3) + Array(8...92) + Array(1_000...1_010))
+        #expect(ApiVersionTable.all.map(\.key.rawValue) == Array(0...3) + Array(8...94) + Array(1_000...1_010))
         for key in ApiKey.allCases { #expect(key.row.key == key) }
         #expect(ApiKey.describeTopicPartitions.name == "DescribeTopicPartitions")
-        #expect(ApiKey(rawValue: 4) == nil && ApiKey(rawValue: 93) == nil && ApiKey(rawValue: -1) == nil)
+        #expect(ApiKey(rawValue: 4) == nil && ApiKey(rawValue: 95) == nil && ApiKey(rawValue: -1) == nil)
     }
 
-    @Test("Ranges are those of 4.3; an unstable version is not offered")
+    @Test("Ranges are those of 4.4; an unstable version is not offered")
     func ranges() {
         #expect(ApiKey.produce.row.versions == 3...13 && ApiKey.produce.row.advertisedVersions == 0...13)
         #expect(ApiKey.fetch.row.versions == 4...18 && ApiKey.fetch.row.advertisedVersions == 4...18)
@@ -38,7 +38,9 @@ struct ErrorCodeTests {
         #expect(ErrorCode.none.rawValue == 0 && "\(ErrorCode.none)" == "NONE")
         #expect(ErrorCode.rebootstrapRequired.rawValue == 129)
         #expect("\(ErrorCode.shareSessionLimitReached)" == "SHARE_SESSION_LIMIT_REACHED")
-        #expect("\(ErrorCode(rawValue: 134))" == "134" && "\(ErrorCode(rawValue: -2))" == "-2")
+        #expect("\(ErrorCode.groupDeletionFailed)" == "GROUP_DELETION_FAILED")
+        #expect("\(ErrorCode.controllerIdNotRegistered)" == "CONTROLLER_ID_NOT_REGISTERED")
+        #expect("\(ErrorCode(rawValue: 137))" == "137" && "\(ErrorCode(rawValue: -2))" == "-2")
         #expect("\(ErrorCode(rawValue: .min))" == "-32768" && "\(ErrorCode(rawValue: .max))" == "32767")
     }
 

@@ -56,16 +56,23 @@ struct AclScopeOptions: ParsableArguments {
     var subject: [String]
     @Flag(help: "The cluster itself.")
     var cluster = false
-    @Option(valueName: "ADDRESS", help: "The IP address of the client.")
+    @Option(valueName: "ADDRESS", help: "The IP address of the client. A rule may have a subnet, as in 10.0.0.0/8.")
     var host: String?
 
     /// Empty for any address. The last one is that of Java, which Kafka needs.
     func hostSpellings() throws -> [Name] {
         guard let host, host != "*" else { return [] }
         guard let address = SocketAddress(host, port: 0) else {
-            throw ValidationError("--host must be one IP address, without a name or a mask")
+            throw ValidationError("--host must be an IP address")
         }
         return address.hostSpellings.map { Name($0) }
+    }
+
+    /// The host of a rule, which may be a subnet too.
+    func ruleHost() throws -> Name {
+        guard let host, host.contains("/") else { return try hostSpellings().last ?? "*" }
+        guard Subnet(host) != nil else { throw ValidationError("--host is no subnet such as 10.0.0.0/8") }
+        return Name(host)
     }
 
     func resources(topics: [String]) throws -> [Resource] {
@@ -89,7 +96,7 @@ struct AclRuleArguments: ParsableArguments {
     @OptionGroup(title: "Other resources") var scope: AclScopeOptions
 
     func rules(_ permission: AclPermission) throws -> [AclBinding] {
-        let host = try scope.hostSpellings().last ?? "*"
+        let host = try scope.ruleHost()
         return try scope.resources(topics: topics).flatMap { resource -> [AclBinding] in
             do throws(InvalidGrant) {
                 return try AclBinding.rules(permission, to: principal, roles: [role], on: resource, host: host)

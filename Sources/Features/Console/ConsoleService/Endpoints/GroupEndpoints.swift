@@ -16,6 +16,9 @@ enum GroupEndpoints {
             },
             Endpoint(.get, path: "/groups/{group}/history", handler: history),
             Endpoint(.get, path: "/groups/{group}/lag", handler: lagHistory),
+            Endpoint(.get, path: "/groups/{group}/topology") { call, _ in
+                call.admin.groups.topology(of: call[path: "group"], completion: call.responding(\.json))
+            },
             Endpoint(
                 .post, path: "/groups/{group}/reset",
                 parameters: ["to", "offset", "shift", "time", "topic", "partition", "dryRun"], handler: reset),

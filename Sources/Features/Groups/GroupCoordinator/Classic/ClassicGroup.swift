@@ -196,7 +196,7 @@ final class ClassicGroup {
         let error = check(request.member, request.instance)
         if error != .none { return error }
         if request.generationIdOrMemberEpoch != generation { return .illegalGeneration }
-        return state == .completing && committer != .producer ? .rebalanceInProgress : .none
+        return state == .completing && !committer.isProducer ? .rebalanceInProgress : .none
     }
 
     // MARK: Protocols

@@ -25,6 +25,13 @@ public struct MemberRefusal: Error, Equatable {
     }
 }
 
+extension StreamsGroupTopologyDescriptionUpdateResponse {
+    init(refusing refusal: MemberRefusal) {
+        let (code, message) = refusal.fields
+        self.init(errorCode: code, errorMessage: message)
+    }
+}
+
 extension ModernMember {
     /// Checks the member epoch of a request.
     func checkEpoch(_ received: Int32, owned: PartitionSet?, _ kind: GroupKind) throws(MemberRefusal) {

@@ -21,6 +21,8 @@ struct ModernGroup: Sendable, Equatable {
     private(set) var kind = GroupKind.consumer
     /// Of a streams group. It never changes.
     private(set) var topology: StreamsTopology?
+    /// Of a streams group, once a member has sent it.
+    private(set) var topologyDescription: StoredTopologyDescription?
     /// Whether topics of the topology were missing or wrong when the epoch was last raised.
     private(set) var isNotReady = false
     private(set) var assignment = GroupAssignment()
@@ -63,9 +65,9 @@ struct ModernGroup: Sendable, Equatable {
     }
 
     var kindValue: GroupKindValue {
-        var value = GroupKindValue()
-        (value.kind, value.topology) = (kind.rawValue, topology?.stored ?? [])
-        return value
+        GroupKindValue(
+            kind: kind.rawValue, topology: topology?.stored ?? [], topologyDescription: topologyDescription?.bytes ?? []
+        )
     }
 
     var orderedMembers: [ModernMember] { members.values.sorted { $0.id < $1.id } }
@@ -160,6 +162,7 @@ struct ModernGroup: Sendable, Equatable {
         case .kind(_, let value):
             kind = value.flatMap { GroupKind(rawValue: $0.kind) } ?? .consumer
             topology = value.flatMap { StreamsTopology(stored: $0.topology) }
+            topologyDescription = value.flatMap { StoredTopologyDescription(bytes: $0.topologyDescription) }
         case .consumerMember(_, let id, let value):
             guard let value else { return set(nil, of: id) }
             var member = members[id] ?? ModernMember(id: id)

@@ -49,7 +49,7 @@ struct OffsetManager {
             return .none
         }
         let error = group.checkCommit(request, by: committer)
-        if error == .none, committer != .producer, case .classic(let group) = group, !request.memberId.isEmpty {
+        if error == .none, !committer.isProducer, case .classic(let group) = group, !request.memberId.isEmpty {
             group.renewSession(of: request.member, in: request.group, &effects)
         }
         return error
@@ -89,7 +89,8 @@ struct OffsetManager {
             let (expiry, overflow) = effects.now.wall.addingReportingOverflow(request.retentionTimeMs)
             value.expireTimestamp = overflow ? .max : expiry
         }
-        value.topicId = store.image.topics.id(of: topic.name) ?? topic.topicId
+        // The name may belong to a new topic by now, for which an offset of the requested one means nothing.
+        value.topicId = topic.topicId.isZero ? store.image.topics.id(of: topic.name) ?? .zero : topic.topicId
         store.write(.offset(key, value), &effects)
         return .none
     }

@@ -11,6 +11,7 @@ public struct StreamsStatus: Error {
         case missingInternalTopics
         case shutdownApplication
         case assignmentDelayed
+        case missingClientTags
     }
 
     let code: Code

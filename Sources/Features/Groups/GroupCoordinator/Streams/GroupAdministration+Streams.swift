@@ -8,7 +8,7 @@ private typealias Response = StreamsGroupDescribeResponse
 
 extension GroupAdministration {
     /// Handles StreamsGroupDescribe.
-    func describeStreams(_ name: Name) -> StreamsGroupDescribeResponse.DescribedGroup {
+    func describeStreams(_ name: Name, withTopologyDescription: Bool) -> StreamsGroupDescribeResponse.DescribedGroup {
         guard let group = store.modernIfAny(name), let topology = group.topology else {
             return .init(name.text, store.absence(of: name, as: .streams))
         }
@@ -20,6 +20,8 @@ extension GroupAdministration {
         row.members = group.orderedMembers.map {
             Response.Member($0, target: group.assignment.targets[$0.id] ?? [:], topology)
         }
+        row.assignorName = store.settings(of: name).taskAssignor
+        if withTopologyDescription { row.add(group.topologyDescription) }
         return row
     }
 }
@@ -28,6 +30,16 @@ extension StreamsGroupDescribeResponse.DescribedGroup {
     init(_ group: String, _ refusal: MemberRefusal) {
         self.init()
         (groupId, (errorCode, errorMessage)) = (group, refusal.fields)
+    }
+
+    fileprivate mutating func add(_ stored: StoredTopologyDescription?) {
+        guard let stored else {
+            topologyDescriptionStatus = TopologyDescriptionStatus.notStored.rawValue
+            return
+        }
+        topologyDescription = stored.decoded()
+        let status: TopologyDescriptionStatus = topologyDescription == nil ? .error : .available
+        topologyDescriptionStatus = status.rawValue
     }
 }
 
@@ -65,6 +77,7 @@ extension Response.Member {
         (rackId, clientId, clientHost) = (
             member.metadata.rackID?.text, member.metadata.clientID.text, member.metadata.host
         )
+        instanceId = member.metadata.instanceID?.text
         userEndpoint = streams.host.map {
             var endpoint = Response.Endpoint()
             (endpoint.host, endpoint.port) = ($0, streams.port)

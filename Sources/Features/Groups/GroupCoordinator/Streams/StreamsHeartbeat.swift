@@ -17,13 +17,17 @@ extension StreamsGroupHeartbeatRequest: ModernHeartbeat {
     var newGroup: ModernGroup { ModernGroup(.streams, topology: topology.map(StreamsTopology.init)) }
 
     func check(_ version: Int16, _ rules: GroupRules) throws(MemberRefusal) {
-        try checkSupport()
+        try checkSupport(version)
         try checkText(memberId, "MemberId")
         try checkText(groupId, "GroupId")
+        try checkText(instanceId, "InstanceId")
         try checkText(rackId, "RackId")
         let lists = [activeTasks, standbyTasks, warmupTasks]
         guard memberEpoch == 0 else {
-            if memberEpoch < -1 { throw invalid("MemberEpoch is invalid.") }
+            if memberEpoch < CurrentAssignment.awayEpoch { throw invalid("MemberEpoch is invalid.") }
+            if memberEpoch == CurrentAssignment.awayEpoch, instanceId == nil {
+                throw invalid("InstanceId can't be null.")
+            }
             if topology != nil { throw invalid("Topology can only be provided when (re-)joining.") }
             if Set(lists.map { $0 == nil }).count > 1 {
                 throw invalid("If one task-type is non-null, all must be non-null.")
@@ -38,10 +42,13 @@ extension StreamsGroupHeartbeatRequest: ModernHeartbeat {
         if let problem = StreamsTopology(topology).problem { throw MemberRefusal(.streamsInvalidTopology, problem) }
     }
 
-    /// Refuses the parts of KIP-1071 that Kafka 4.3 does not have either.
-    private func checkSupport() throws(MemberRefusal) {
-        if instanceId != nil { throw invalid("Static membership is not yet supported.") }
-        if taskOffsets != nil || taskEndOffsets != nil { throw invalid("Offsets of tasks are not supported yet.") }
+    /// Refuses the parts of KIP-1071 that Kafka does not have either. Static members and the offsets of tasks came
+    /// with Kafka 4.4, whose clients use version 1. The offsets are accepted, but the assignor does not use them.
+    private func checkSupport(_ version: Int16) throws(MemberRefusal) {
+        if version == 0 {
+            if instanceId != nil { throw invalid("Static membership is not yet supported.") }
+            if taskOffsets != nil || taskEndOffsets != nil { throw invalid("Offsets of tasks are not supported yet.") }
+        }
         if warmupTasks?.isEmpty == false { throw invalid("WarmupTasks are not supported yet.") }
         if topology?.subtopologies.contains(where: { !$0.sourceTopicRegex.isEmpty }) == true {
             throw invalid("Regular expressions for source topics are not supported yet.")
@@ -101,6 +108,19 @@ extension StreamsGroupHeartbeatRequest: ModernHeartbeat {
 }
 
 extension StreamsHeartbeatReply {
+    /// Adds what version 1 tells a member about the group's settings. A client of version 0 fails on the status.
+    mutating func addSettings(_ settings: GroupRules.Overridable, for member: ModernMember?) {
+        response.taskOffsetIntervalMs = Int32(clamping: settings.taskOffsetInterval)
+        response.acceptableRecoveryLag = settings.acceptableRecoveryLag
+        let missingTags = settings.rackAwareTags.filter { member?.metadata.streams?.tags[$0] == nil }
+        guard !missingTags.isEmpty else { return }
+        let names = missingTags.joined(separator: ", ").prefix(1_000)
+        let status = StreamsGroupHeartbeatResponse.Status(
+            statusCode: StreamsStatus.Code.missingClientTags.rawValue,
+            statusDetail: "The group expects the client tags \(names). Set them as client.tag.NAME.")
+        response.status?.append(status)
+    }
+
     fileprivate mutating func addStatus(of group: ModernGroup, shutdownBy member: Name?, _ topics: TopicsImage) {
         let configured = group.isNotReady ? group.topology.map { ConfiguredTopology($0, topics) } : nil
         missingTopics = configured?.missing ?? []

@@ -21,8 +21,7 @@ package enum OffsetCommitHandler {
         }
         // The record of each offset has the group's id.
         try context.limits.check(body.topics) { (body.groupId, $0.partitions.count) }
-        if context.version >= 10 { name(&body, context) }
-        let (known, refused) = split(body, context)
+        let (known, refused) = split(body, hasTopicIDs: context.version >= 10, context)
         let respond: (OffsetCommitResponse) -> Void = context.session.beginCommit(context.request)
         guard !known.isEmpty || refused.topics.isEmpty else { return respond(refused) }
         body.topics = known
@@ -36,19 +35,19 @@ package enum OffsetCommitHandler {
         }
     }
 
-    private static func name(_ body: inout OffsetCommitRequest, _ context: RequestContext) {
-        for index in body.topics.indices {
-            body.topics[index].name = context.topics[body.topics[index].topicId]?.name ?? ""
-        }
-    }
-
     /// Splits a request: returns the partitions that exist and may be read, and a response with errors for the others.
+    ///
+    /// - Parameter hasTopicIDs: whether the request has IDs in place of names. The returned topics then have both.
     package static func split(
-        _ body: OffsetCommitRequest, _ context: RequestContext
+        _ body: OffsetCommitRequest, hasTopicIDs: Bool, _ context: RequestContext
     ) -> ([OffsetCommitRequest.OffsetCommitRequestTopic], OffsetCommitResponse) {
-        var (topics, refused) = (body.topics.filter { !$0.partitions.isEmpty }, OffsetCommitResponse())
+        var topics = body.topics.filter { !$0.partitions.isEmpty }
+        for index in topics.indices where hasTopicIDs {
+            topics[index].name = context.topics[topics[index].topicId]?.name ?? ""
+        }
+        var refused = OffsetCommitResponse()
         refused.topics = topics.removeRefused { topic in
-            if context.version >= 10, topic.name.isEmpty { return .init(topic, .unknownTopicId) }
+            if hasTopicIDs, topic.name.isEmpty { return .init(topic, .unknownTopicId) }
             return context.may(.read, on: .topic(topic.name)) ? nil : .init(topic, .topicAuthorizationFailed)
         }
         let (known, missing) = topics.split(by: context.topics)

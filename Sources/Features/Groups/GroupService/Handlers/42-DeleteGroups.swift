@@ -5,7 +5,8 @@ import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
 
-/// DeleteGroups, versions 0 to 2. Version 1 added the throttle time; 2 flexible encoding.
+/// DeleteGroups, versions 0 to 3. Version 1 added the throttle time; 2 flexible encoding. Version 3 added a message for
+/// GROUP_DELETION_FAILED, which reports a failure of Kafka's plugin for topology descriptions, and so never occurs here.
 enum DeleteGroupsHandler {
     static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         let body = try context.decode(

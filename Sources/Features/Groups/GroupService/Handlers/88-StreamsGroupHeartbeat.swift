@@ -7,11 +7,13 @@ import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
 
-/// StreamsGroupHeartbeat, version 0 (KIP-1071). It creates missing internal topics, with the rights and the quota of its client.
+/// StreamsGroupHeartbeat, versions 0 and 1 (KIP-1071). It creates missing internal topics, with the rights and the quota
+/// of its client. Version 1 may ask for the topology's description (KIP-1331).
 enum StreamsGroupHeartbeatHandler {
     static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
-        let body = try context.decode(
-            StreamsGroupHeartbeatRequest.self, maximumElements: context.limits.partitions + context.limits.topics)
+        // A task can be in a list of tasks, and in two lists of offsets.
+        let maximumElements = 3 * context.limits.partitions + context.limits.topics
+        let body = try context.decode(StreamsGroupHeartbeatRequest.self, maximumElements: maximumElements)
         if let denial = context.denial(of: .read, on: .group(body.groupId))
             ?? context.denial(ofTopics: Set(body.subscribedTopicNames ?? []))
         {

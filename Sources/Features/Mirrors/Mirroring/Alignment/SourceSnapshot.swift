@@ -28,7 +28,7 @@ public struct SourceTopic: Sendable {
         .flushMessages, .flushMs, .preallocate, .fileDeleteDelayMs, .uncleanLeaderElectionEnable,
         .leaderReplicationThrottledReplicas, .followerReplicationThrottledReplicas, .localRetentionBytes,
         .localRetentionMs, .remoteStorageEnable, .remoteLogCopyDisable, .remoteLogDeleteOnDisable, .remoteBackupEnable,
-        .mirrorOrigins,
+        .remoteCopyLagBytes, .remoteCopyLagMs, .mirrorOrigins,
     ]
 
     /// The settings that decide which records are kept and accepted. A mirrored topic has the source's values also

@@ -9,8 +9,9 @@ import MartletKafkaProtocol
 import MartletMetadata
 import MartletTransactionCoordinator
 
-/// TxnOffsetCommit, versions 0 to 5. Version 2 added leader epochs; 3 flexible encoding and the member on whose behalf
+/// TxnOffsetCommit, versions 0 to 6. Version 2 added leader epochs; 3 flexible encoding and the member on whose behalf
 /// the producer commits (KIP-447); 4 the error TRANSACTION_ABORTABLE. Version 5 needs no AddOffsetsToTxn (KIP-890).
+/// Version 6 replaced topic names by IDs, and has the errors GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-1319).
 enum TxnOffsetCommitHandler {
     static func handle(_ context: RequestContext, transactions: TransactionCoordinatorService) throws {
         let body = try context.decode(TxnOffsetCommitRequest.self, maximumElements: context.limits.partitions)
@@ -26,7 +27,7 @@ enum TxnOffsetCommitHandler {
             return
         }
         try context.limits.check(body.topics) { (body.groupId, $0.partitions.count) }
-        let (known, refused) = OffsetCommitHandler.split(commit, context)
+        let (known, refused) = OffsetCommitHandler.split(commit, hasTopicIDs: context.version >= 6, context)
         commit.topics = known
         // The partitions that were refused already keep their own errors.
         let failure = { [commit] (error: ErrorCode) in
@@ -42,7 +43,8 @@ enum TxnOffsetCommitHandler {
         }
         let respond: (TxnOffsetCommitResponse) -> Void = context.respondLater()
         let version = context.version
-        transactions.appender.commit(commit, for: claim, bytes: context.request.body.count) { outcome in
+        let bytes = context.request.body.count
+        transactions.appender.commit(commit, version: version, for: claim, bytes: bytes) { outcome in
             switch outcome {
             case .completed(let response): respond(TxnOffsetCommitResponse(refused.adding(response)))
             case .failed(.transactionAbortable) where version < 4: respond(failure(.invalidTxnState))
@@ -60,7 +62,7 @@ extension OffsetCommitRequest {
                     partitionIndex: row.partitionIndex, committedOffset: row.committedOffset,
                     committedLeaderEpoch: row.committedLeaderEpoch, committedMetadata: row.committedMetadata)
             }
-            return OffsetCommitRequestTopic(name: topic.name, partitions: partitions)
+            return OffsetCommitRequestTopic(name: topic.name, topicId: topic.topicId, partitions: partitions)
         }
         self.init(
             groupId: body.groupId, generationIdOrMemberEpoch: body.generationId, memberId: body.memberId,
@@ -74,7 +76,7 @@ extension TxnOffsetCommitResponse {
             let partitions = topic.partitions.map { row in
                 TxnOffsetCommitResponsePartition(partitionIndex: row.partitionIndex, errorCode: row.errorCode)
             }
-            return TxnOffsetCommitResponseTopic(name: topic.name, partitions: partitions)
+            return TxnOffsetCommitResponseTopic(name: topic.name, topicId: topic.topicId, partitions: partitions)
         }
         self.init(topics: topics)
     }

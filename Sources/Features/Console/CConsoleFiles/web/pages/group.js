@@ -1,12 +1,13 @@
 import * as api from "../api.js";
 import { chart } from "../charts.js";
-import { h } from "../dom.js";
+import { h, slot } from "../dom.js";
 import * as format from "../format.js";
 import { lagHistoryChart } from "../lag-history.js";
 import { offer } from "../permissions.js";
 import { Poll } from "../poll.js";
 import { address, param } from "../router.js";
 import { column, localList, numeric, prose, shortTable, sortable, table } from "../table.js";
+import { topologyPanel } from "../topology/panel.js";
 import { lagFigure, lagHistory, lagTrend, recordLag } from "../trend.js";
 import { button, detailHeader, empty, link, muted, notice, part, right, section, stateBadge, stats, tabs } from "../widgets.js";
 import { deadLettersPage } from "./dead-letters.js";
@@ -64,7 +65,7 @@ export function groupPage(signal, group) {
       title: "Backlog now", series: { Records: "backlog" }, unit: format.number, samples: () => lagHistory(group),
       placeholder: "The trend appears while this page is open.",
     })),
-    tabs(signal, {
+    groupTabs(signal, poll, { Topology: tab => topologyPanel(tab, group, needs) }, {
       Offsets: tab => localList(tab, poll, {
         label: "offsets", columns: OFFSETS, items: offsetsWithClients, key: item => `${item.topic} ${item.partition}`,
         text: item => `${item.topic}-${item.partition} ${item.client ?? ""}`,
@@ -78,6 +79,20 @@ export function groupPage(signal, group) {
       Rebalances: tab => part(tab, new Poll(tab, loadHistory), history, needs),
     }),
   ];
+}
+
+/** Only a streams group has a topology, and the group's type is not known before the first response. */
+function groupTabs(signal, poll, streamsPanels, panels) {
+  const element = h("div.stack");
+  const show = slot(element, signal);
+  let isStreamsShown;
+  poll.watch(({ data }) => {
+    const isStreams = data?.type === "streams";
+    if (isStreams === isStreamsShown) return;
+    isStreamsShown = isStreams;
+    show(inner => tabs(inner, isStreams ? { ...panels, ...streamsPanels } : panels));
+  }, signal);
+  return element;
 }
 
 const isUnmeasured = ({ lag, uncommitted }) => lag == null && uncommitted == null;

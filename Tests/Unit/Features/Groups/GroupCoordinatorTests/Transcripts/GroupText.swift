@@ -77,7 +77,8 @@ enum GroupText {
         case .sampleLag: TranscriptReply(.none)
         case .consumerGroupHeartbeat(let response): described(response.errorCode, response)
         case .describeConsumerGroup(let row): described(row.errorCode, row)
-        case .shareGroupHeartbeat, .streamsGroupHeartbeat, .shareState, .describeShareGroup, .describeStreamsGroup:
+        case .shareGroupHeartbeat, .streamsGroupHeartbeat, .shareState, .describeShareGroup, .describeStreamsGroup,
+            .updateTopologyDescription:
             preconditionFailure("no transcript has such a request")
         }
     }

@@ -66,7 +66,8 @@ struct GroupTranscripts: TranscriptAdapter {
         case "commit": return .commitOffsets(try commit(&line, group, client), sender)
         case "txn-commit":
             return .commitPendingOffsets(
-                try commit(&line, group, client), of: .init(id: try line.number("producer", 1), epoch: 0))
+                try commit(&line, group, client), of: .init(id: try line.number("producer", 1), epoch: 0),
+                version: 5)
         case "marker":
             let producer = ProducerIDAndEpoch(id: try line.number("producer", 1), epoch: 0)
             return .endTransaction(

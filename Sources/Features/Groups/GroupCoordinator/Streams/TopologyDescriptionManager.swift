@@ -1,0 +1,60 @@
+import MartletBytes
+import MartletCollections
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+
+/// Asks the members of streams groups for the descriptions of their topologies, and stores these (KIP-1331).
+///
+/// Kafka hands a description to a plugin. Here it is a tagged field of the group's `GroupKindValue`. So it is replicated
+/// and loaded with its group, and an earlier version of Martlet that deletes the group deletes the description too.
+struct TopologyDescriptionManager {
+    /// Milliseconds that a member has to send the description, before the next one is asked.
+    static let backoff: Int64 = 30_000
+
+    let store: GroupStore
+
+    /// Decides whether the response to an accepted heartbeat asks for the description.
+    ///
+    /// The first member of an empty group is always asked. An application may come back with other processors but the
+    /// same topics, and nothing else would tell that the stored description is outdated.
+    func solicit(in request: StreamsGroupHeartbeatRequest, now: CoordinatorTime) -> Bool {
+        let name = request.group
+        let group = store.modern(name)
+        let isFirstMember = request.memberEpoch == 0 && group.members.count == 1
+        let isDue = group.topologyDescription == nil && now.clock >= store.descriptionBackoffs[name] ?? .min
+        guard isFirstMember || isDue else { return false }
+        store.descriptionBackoffs[name] = now.clock + Self.backoff
+        return true
+    }
+
+    /// Handles StreamsGroupTopologyDescriptionUpdate.
+    func update(
+        _ request: StreamsGroupTopologyDescriptionUpdateRequest, _ effects: inout Effects<GroupMachine>
+    ) -> StreamsGroupTopologyDescriptionUpdateResponse {
+        let name = Name(request.groupId)
+        let member = Name(request.memberId)
+        guard let group = store.modernIfAny(name), let topology = group.topology else {
+            return .init(refusing: store.absence(of: name, as: .streams))
+        }
+        guard group.members[member] != nil else { return .init(refusing: .unknownMember(member, of: name)) }
+        guard request.topologyEpoch == topology.epoch else {
+            let message = "Topology epoch \(request.topologyEpoch) is not the group's topology epoch \(topology.epoch)."
+            return .init(refusing: MemberRefusal(.invalidRequest, message))
+        }
+        // A description that is too large still replaces the stored one, which is that of another application.
+        let description = StoredTopologyDescription(request.topologyDescription)
+        if description != group.topologyDescription {
+            var value = group.kindValue
+            value.topologyDescription = description?.bytes ?? []
+            store.write(.kind(name, value), &effects)
+        }
+        guard description != nil else {
+            // The other members would send the same.
+            store.descriptionBackoffs[name] = .max
+            let message = "A topology description has at most \(StoredTopologyDescription.maximumBytes) bytes."
+            return .init(refusing: MemberRefusal(.streamsTopologyDescriptionUpdateFailed, message))
+        }
+        return StreamsGroupTopologyDescriptionUpdateResponse()
+    }
+}

@@ -1,0 +1,50 @@
+/// A range of IP addresses in CIDR notation (RFC 4632), such as `10.0.0.0/8` or `2001:db8::/32`.
+public struct Subnet: Sendable {
+    private let network: AddressBits
+    /// How many leading bits the addresses in the range have in common.
+    private let prefixLength: Int
+
+    /// Reads `ADDRESS/LENGTH`; nil for any other text. The address may have bits after the prefix, which are ignored.
+    ///
+    /// An IPv4 range has to be written as one. `::ffff:10.0.0.0/104` is refused, because it would contain nothing.
+    public init?(_ text: String) {
+        let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+        guard parts.count == 2, !text.utf8.contains(0) else { return nil }
+        guard let address = SocketAddress(String(parts[0]), port: 0) else { return nil }
+        guard parts[1].allSatisfy(\.isNumber), let length = Int(parts[1]) else { return nil }
+        let bits = AddressBits(address)
+        guard bits.isIPv6 == address.isIPv6, length <= bits.count else { return nil }
+        network = bits
+        prefixLength = length
+    }
+
+    /// Whether the address is in the range. An IPv4 address is in no IPv6 range, and the other way round.
+    public func contains(_ address: SocketAddress) -> Bool {
+        let bits = AddressBits(address)
+        let ignored = network.count - prefixLength
+        return bits.isIPv6 == network.isIPv6 && bits.value >> ignored == network.value >> ignored
+    }
+}
+
+/// An IP address as a number.
+private struct AddressBits: Sendable {
+    let value: UInt128
+    let isIPv6: Bool
+
+    var count: Int { isIPv6 ? 128 : 32 }
+
+    /// A listener for both families sees an IPv4 client as `::ffff:a.b.c.d`. That counts as the IPv4 address.
+    init(_ address: SocketAddress) {
+        switch address.host {
+        case .v4(let bits):
+            value = UInt128(bits)
+            isIPv6 = false
+        case .v6(let high, let low, _) where high == 0 && low >> 32 == 0xFFFF:
+            value = UInt128(low & 0xFFFF_FFFF)
+            isIPv6 = false
+        case .v6(let high, let low, _):
+            value = UInt128(high) << 64 | UInt128(low)
+            isIPv6 = true
+        }
+    }
+}
