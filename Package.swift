@@ -152,6 +152,7 @@ let systemTargets: [Target] = [
     cLibrary("System/CProgram"),
     cLibrary("System/CMicrohttpd", ["CMartletSystem"]),
     cLibrary("System/CCurl", ["CMartletSystem"]),
+    cLibrary("System/CKerberos", ["CMartletSystem"]),
     cLibrary("System/CRe2", links: [":libre2.a", "stdc++"]),
     cLibrary("System/CProtobuf", links: [":libprotobuf.a", "stdc++"], exclude: ["built_in_files.py"]),
 ]
@@ -212,6 +213,9 @@ let wireTargets: [Target] = [
     tests("Wire/Records", ["Bytes", "CAllocations", "CMartletSystem"], resources: [.copy("Interop")]),
     library("Wire/SASL", ["Cryptography", "TextFormats"]),
     tests("Wire/SASL", ["TextFormats"]),
+    library("Wire/Kerberos", ["CKerberos", "POSIXEventLoop", "SASL"]),
+    library("Wire/KerberosPrincipals", ["RegularExpressions", "SASL"]),
+    tests("Wire/KerberosPrincipals", ["SASL"]),
 ]
 
 /// Logs and their replication.
@@ -296,7 +300,8 @@ let serverTargets: [Target] = [
             "Authorization", "BugInjection", "Bytes", "CertificatePrincipals", "Controller", "Coordination",
             "Cryptography", "DiskScheduler",
             "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "HTTPServer", "KafkaConnections", "KafkaMessages",
-            "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
+            "KafkaProtocol", "Kerberos", "KerberosPrincipals", "LogStorage", "MartletCollections",
+            "MartletConfiguration", "MartletLogging",
             "MartletMetrics", "Metadata", "Mirroring", "ObjectStorage", "Partitions", "Quotas", "Records",
             "Replication", "Runtime",
             "SASL", "TLS", "TextFormats",
@@ -475,7 +480,7 @@ let clientTargets: [Target] = [
     library(
         "Client/KafkaConnections",
         [
-            "Bytes", "Cryptography", "HTTPClient", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "Bytes", "Cryptography", "HTTPClient", "KafkaMessages", "KafkaProtocol", "Kerberos", "MartletCollections",
             "Networking", "PlainText", "SASL", "TLS", "TextFormats",
         ]),
     tests("Client/KafkaConnections", ["Bytes", "KafkaProtocol", "Runtime"]),
@@ -566,8 +571,7 @@ let cliTargets: [Target] = [
         "CLI/CommandSession",
         [
             "AdminCore", "ArgumentParsing", "KafkaClientCore", "KafkaConnections", "KafkaProtocol",
-            "MartletConfiguration",
-            "Mirroring", "PlainText", "Runtime", "TLS", "TextFormats",
+            "Kerberos", "MartletConfiguration", "Mirroring", "PlainText", "Runtime", "SASL", "TLS", "TextFormats",
         ]),
     library(
         "CLI/RecordStreams",
@@ -600,8 +604,9 @@ let cliTargets: [Target] = [
         "CLI/Diagnostics",
         [
             "AdminCore", "Broker", "BrokerCore", "Bytes", "CProgram", "EtcdGateway", "EtcdStore", "Files", "HTTPClient",
-            "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
-            "MartletConfiguration", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText", "Records",
+            "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Kerberos", "KerberosPrincipals",
+            "LogStorage", "MartletConfiguration", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText",
+            "Records",
             "Runtime", "SASL", "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats",
         ]),
     library(
@@ -683,9 +688,9 @@ let package = Package(
 // see Fuzz/README.md.
 let fuzzed: [String] = [
     "Bytes", "CertificatePrincipals", "DeclarationFiles", "Declarations", "EmbeddedStore", "EtcdGateway", "EtcdStore",
-    "Files", "FilterLanguage", "HTTPClient", "KafkaProtocol", "KafkaToolSyntax", "LagHistory", "LogStorage",
-    "MartletConfiguration", "MessageCodecs", "Metadata", "Networking", "OTLPMetrics", "ObjectStorage", "OpenIDConnect",
-    "Records", "RemoteStorage", "SASL", "SimulatedDisk", "TLS", "TextFormats", "WriteAheadLog", "YAML",
+    "Files", "FilterLanguage", "HTTPClient", "KafkaProtocol", "KafkaToolSyntax", "KerberosPrincipals", "LagHistory",
+    "LogStorage", "MartletConfiguration", "MessageCodecs", "Metadata", "Networking", "OTLPMetrics", "ObjectStorage",
+    "OpenIDConnect", "Records", "RemoteStorage", "SASL", "SimulatedDisk", "TLS", "TextFormats", "WriteAheadLog", "YAML",
 ]
 if variant == "fuzz" {
     package.targets.append(

@@ -170,6 +170,19 @@ def logins(seeds):
     seeds.add("jaas", f"u=3D=SCRAM-SHA-256$4096:AAAA${key}:{key}".encode())
 
 
+def kerberos(seeds):
+    ticket = bytes.fromhex("6082010006092a864886f7120102020100") + b"ticket"
+    choice = part(b"\x01\x01\x00\x00kafka@host")
+    seeds.add("gssapi", b"\x00" + part(ticket) + choice)
+    seeds.add("gssapi", b"\x01" + part(ticket) + part(b"") + choice)
+    for principal in b"ann@R", b"web/one.shop@OTHER":
+        for rules in b"DEFAULT", rb"RULE:[1:$1@$0](.*@R)s/(.)(n*)@.*/$2\.$1/g/L,RULE:[2:$2-$1]s/x*/-/g/U":
+            seeds.add("principals", part(principal) + rules)
+    entry = b'com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true keyTab="file:/k" principal=ann;'
+    seeds.add("kerberos", part(entry) + b"0.5")
+    seeds.add("kerberos", part(entry.replace(b"useKeyTab", b"useTicketCache")) + b"2:18:AAECAw==,1:17:AQ==")
+
+
 def names(seeds):
     def der(tag, content):
         return bytes([tag, len(content)]) + content
@@ -265,6 +278,7 @@ def main():
     logins(seeds)
     names(seeds)
     key_stores(seeds)
+    kerberos(seeds)
     write_ahead_logs(seeds)
     client_metrics(seeds)
     bucket_objects(seeds)

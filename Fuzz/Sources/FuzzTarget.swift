@@ -23,6 +23,9 @@ enum FuzzTarget: String, CaseIterable {
     case jaas
     case names
     case jks
+    case gssapi
+    case principals
+    case kerberos
     case properties
     case declarations
     case filters
@@ -57,6 +60,9 @@ enum FuzzTarget: String, CaseIterable {
         case .jaas: Logins.runSetting(&input)
         case .names: CertificateNames.run(&input)
         case .jks: KeyStores.run(&input)
+        case .gssapi: KerberosLogins.runExchange(&input)
+        case .principals: KerberosLogins.runRules(&input)
+        case .kerberos: KerberosLogins.runSettings(&input)
         case .properties: Properties.run(&input)
         case .declarations: DeclarationFiles.run(bytes)
         case .filters: Filters.run(&input)

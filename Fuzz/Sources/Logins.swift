@@ -18,6 +18,8 @@ enum Logins {
         func identity(bearerToken: String) throws(SaslError) -> SaslIdentity {
             try BearerRules().identity(token: bearerToken, keys: JSONWebKeySet(), nowMs: 0)
         }
+
+        func accept(kerberosToken: [UInt8]) throws(SaslError) -> AcceptedTicket { throw .unknownUser }
     }
 
     private static let nonce: [UInt8] = [0, 0, 0]

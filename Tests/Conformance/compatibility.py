@@ -54,7 +54,8 @@ Logins by SASL:
 * A user who does not exist gets a salt and iterations that look like a real user's, and is refused at the last step of SCRAM. Kafka
   refuses at the first, which tells everybody which users there are. The text of a refusal never says why.
 * PLAIN accepts the users of SCRAM, and needs TLS unless `martlet.sasl.plain.without.tls=true`.
-* GSSAPI and OAuth tokens without a signature are not served. Settings for SASL change at a restart only.
+* OAuth tokens without a signature are not served. Settings for SASL change at a restart only.
+* A Kerberos principal that no rule maps is refused at its login. Kafka closes the connection at the next request.
 * In the middle of a login any request but SaslAuthenticate closes the connection; Kafka responds with ILLEGAL_SASL_STATE first.
 * Before a login a frame may have 32 KiB, not 512, unless `sasl.server.max.receive.size` is set.
 * A user's name and a salt have at most 1,024 bytes. The owner of a delegation token must be a `User`. There are at most 20,000 tokens,

@@ -12,6 +12,8 @@ enum Exceptions {
             "types of a C++ library that are built once and allow for threads"
         ),
         ("Sources/Support/TLS/OpenSSLObject.swift", "objects of a C library that are built once and allow for threads"),
+        ("Sources/Wire/Kerberos/LibraryObject.swift", "objects of a C library that never change and allow for threads"),
+        ("Sources/Wire/Kerberos/KerberosContext.swift", "the steps of one login use it one after the other"),
         (
             "Sources/Support/RegularExpressions/",
             "an expression of a C++ library that never changes and allows for threads"
@@ -21,6 +23,10 @@ enum Exceptions {
     static let locks: [Place] = [
         ("Sources/Client/MartletClient/Loop/", "where the tasks of an application meet the client's event loop"),
         ("Sources/Support/POSIXEventLoop/LoopInbox.swift", "where other threads meet the client's event loop"),
+        (
+            "Sources/Wire/Kerberos/TicketStore.swift",
+            "where the threads that ask a KDC meet the event loops, once for a login"
+        ),
         ("Sources/Testing/", "any task of a test may start and stop a broker"),
         ("Sources/Support/Runtime/", "mailboxes and the blocking pool: where threads meet"),
         ("Sources/Support/HTTPServer/", "where the library's thread meets those that respond"),

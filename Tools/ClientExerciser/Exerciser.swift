@@ -125,6 +125,8 @@ struct Exerciser {
             case "PLAIN": .plain(user: login[1], password: login[2])
             case "SCRAM-SHA-256": .scramSHA256(user: login[1], password: login[2])
             case "SCRAM-SHA-512": .scramSHA512(user: login[1], password: login[2])
+            case "keytab": .kerberos(principal: login[1], keytab: login[2])
+            case "ticket": .kerberosTicketCache()
             case "file": .oauthBearer(tokenFile: login[1])
             case "callback":
                 .oauthBearer { SASLOptions.Token(login[1], expiration: Date(timeIntervalSinceNow: 60)) }

@@ -1,8 +1,10 @@
 import MartletArgumentParsing
 import MartletConfiguration
 import MartletKafkaConnections
+import MartletKerberos
 import MartletMirroring
 import MartletPlainText
+import MartletSASL
 import MartletTLS
 import MartletTextFormats
 
@@ -30,7 +32,7 @@ package struct ClientSettings {
         }
     }
 
-    /// The settings for TLS and the login, with the contents of key and trust stores in place of their paths.
+    /// The settings for TLS and the login, with the contents of key stores, trust stores and keytabs in place of their paths.
     package func securityWithoutFiles() throws -> [String: String] {
         var inlined = values.filter { MirrorSettings.isOfSecurity($0.key) && !$0.key.hasPrefix("ssl.") }
         for key in ["ssl.endpoint.identification.algorithm", "ssl.enabled.protocols", "ssl.cipher.suites"] {
@@ -42,7 +44,21 @@ package struct ClientSettings {
             identity?.keyPEM, identity?.chainPEM
         )
         if !authorities.isEmpty { inlined["ssl.truststore.certificates"] = authorities.map(\.pem).joined() }
+        if let kerberos = security.kerberos {
+            kerberos.replaceFiles(in: &inlined, by: try Self.keys(of: kerberos))
+        }
         return inlined
+    }
+
+    /// Only the keys of the login's own principal, although its keytab may have others.
+    private static func keys(of login: KerberosLogin) throws -> [KerberosKey] {
+        if case .keys(let keys)? = login.secret { return keys }
+        guard case .keytab(let name)? = login.secret, let principal = login.principal else {
+            throw ValidationError("a mirror needs a keytab for Kerberos, since it runs longer than a ticket lasts")
+        }
+        let keys = try Keytab.read(name, for: principal).keys
+        guard !keys.isEmpty else { throw ValidationError("the keytab has no key for \(principal)") }
+        return keys
     }
 
     package subscript(key: String) -> String? { values[key] }

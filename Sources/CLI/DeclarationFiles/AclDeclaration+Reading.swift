@@ -45,11 +45,12 @@ extension AclDeclaration {
         return roles
     }
 
-    /// The address in Java's spelling, which Kafka needs, or `*`.
+    /// The address in Java's spelling, which Kafka needs; a subnet; or `*`.
     private static func host(in fields: Fields) throws(YAMLError) -> Name {
         guard let text = try fields.name("host"), text != "*" else { return "*" }
+        if Subnet(text) != nil { return Name(text) }
         guard let spelling = SocketAddress(text, port: 0)?.hostSpellings.last else {
-            throw fields.error(at: "host", "host must be one IP address, without a name or a mask")
+            throw fields.error(at: "host", "host must be an IP address, or a subnet such as 10.0.0.0/8")
         }
         return Name(spelling)
     }

@@ -26,6 +26,8 @@ package struct KafkaEnvironment {
     package private(set) var input: ConfigurationInput
     /// To be logged at the start. They have names of variables, and none of their values.
     package private(set) var warnings: [String] = []
+    /// The krb5.conf that `KAFKA_OPTS` names. MIT's library has to be told of it by `KRB5_CONFIG`.
+    package private(set) var kerberosConfigurationFile: String?
     /// The variables without effect, sorted.
     package var ignored: [String] { variables.unused.sorted() }
     private let variables: KafkaVariables
@@ -137,6 +139,7 @@ package struct KafkaEnvironment {
         let certificates = KafkaCertificates(variables: variables, listeners: listeners)
         for defaults in [logins.defaults, certificates.defaults] { input.defaults.merge(defaults) { _, new in new } }
         warnings += logins.warnings
+        kerberosConfigurationFile = variables.takePath(of: .kerberos)?.value
     }
 
     private mutating func addHTTP(_ configuration: BrokerConfiguration) {

@@ -65,18 +65,16 @@ struct KafkaLogins {
     }
 
     private mutating func readFile() {
-        let options = variables.take("KAFKA_OPTS")
-        let named = options.flatMap { JavaOptions.jaasFile(in: $0.value) }
+        let option = variables.takePath(of: .jaas)
+        let named = option?.value
         // Files for Bitnami's image name its JAAS file also where there is none.
         let own = named.flatMap { Self.bitnamiFiles.contains($0) ? nil : $0 }
         guard let path = own ?? Self.bitnamiFiles.first(where: variables.files.exists),
-            let text = variables.content(of: path, options?.origin ?? .bitnami)
+            let text = variables.content(of: path, option?.origin ?? .bitnami)
         else { return }
         do throws(SaslError) {
             let sections = try JAASEntry.sections(ofFile: text.value).filter { $0.key.hasSuffix("KafkaServer") }
-            guard sections.values.joined().allSatisfy({ $0.loginModule.hasPrefix(Self.kafkaModules) }) else {
-                throw SaslError("only Kafka's own login modules are served, and no other would be asked")
-            }
+            for entry in sections.values.joined() { try entry.requireServedModule() }
             file = (sections, text.origin)
         } catch {
             variables.refuse(text.origin, "\(path) cannot be used: \(error)")
@@ -85,8 +83,8 @@ struct KafkaLogins {
 
     private func mechanisms(of listener: Listener) -> [SaslMechanism] {
         let key = ListenerSettings(settings, listener: listener.name).name(of: BrokerSetting.saslEnabledMechanisms.name)
-        return (settings.written[key]?.text ?? defaults[key]?.value ?? "").split(separator: ",")
-            .compactMap { SaslMechanism(rawValue: String($0).trimmingSpace) }
+        let names = settings.written[key]?.text ?? defaults[key]?.value ?? SaslMechanism.gssapi.rawValue
+        return names.split(separator: ",").compactMap { SaslMechanism(rawValue: String($0).trimmingSpace) }
     }
 
     private mutating func configure(_ mechanism: SaslMechanism, on listener: Listener) {
@@ -105,7 +103,8 @@ struct KafkaLogins {
 
     private func entry(for mechanism: SaslMechanism, on listener: Listener) -> JAASEntry? {
         let kind = mechanism == .plain ? "Plain" : mechanism == .oauthBearer ? "OAuthBearer" : "Scram"
-        let module = "\(Self.kafkaModules)\(kind.lowercased()).\(kind)LoginModule"
+        let kafkaModule = "\(Self.kafkaModules)\(kind.lowercased()).\(kind)LoginModule"
+        let module = mechanism == .gssapi ? JAASEntry.kerberosModule : kafkaModule
         if let sections = file?.sections {
             return (sections["\(listener.name.lowercased()).KafkaServer"] ?? sections["KafkaServer"])?.first {
                 $0.loginModule == module
@@ -116,7 +115,8 @@ struct KafkaLogins {
             (users, options) = (users + [broker], ["username": broker.name, "password": broker.password])
         }
         for user in users where mechanism == .plain { options["user_\(user.name)"] = user.password }
-        return options.isEmpty || mechanism == .oauthBearer ? nil : JAASEntry(loginModule: module, options: options)
+        let takesPasswords = mechanism == .plain || mechanism.scram != nil
+        return takesPasswords && !options.isEmpty ? JAASEntry(loginModule: module, options: options) : nil
     }
 
     private mutating func storeUsers() {

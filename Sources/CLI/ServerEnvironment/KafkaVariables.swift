@@ -39,6 +39,17 @@ final class KafkaVariables {
         return nil
     }
 
+    /// The path that `KAFKA_OPTS` gives for a property. The variable counts as used only if it has that property.
+    func takePath(of property: JavaOptions.FileProperty) -> ConfigurationInput.Derived? {
+        let wasUnused = unused
+        guard let options = take("KAFKA_OPTS") else { return nil }
+        guard let path = JavaOptions.path(of: property, in: options.value) else {
+            unused = wasUnused
+            return nil
+        }
+        return .init(path, options.origin)
+    }
+
     /// The text of a file without the line breaks at its end; nil, and a problem, if it cannot be read.
     func content(of path: String, _ origin: ConfigurationOrigin) -> ConfigurationInput.Derived? {
         do {

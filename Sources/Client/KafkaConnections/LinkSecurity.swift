@@ -1,3 +1,4 @@
+import MartletKerberos
 import MartletSASL
 import MartletTLS
 import MartletTextFormats
@@ -8,20 +9,30 @@ public struct LinkSecurity: Sendable {
 
     /// Called for each new connection, so that certificates can be renewed.
     let tls: (@Sendable () -> TLSContext)?
-    package let login: LoginMethod?
+    let login: LinkLogin?
+
+    /// The login by a password or a token, which can serve at a schema registry too; nil for any other login.
+    package var credentials: LoginMethod? {
+        if case .credentials(let method)? = login { method } else { nil }
+    }
+
+    /// Nil unless the login is by Kerberos.
+    package var kerberos: KerberosLogin? {
+        if case .kerberos(let tickets)? = login { tickets.login } else { nil }
+    }
 
     /// The user whose password logs in; nil for any other login.
     public var passwordUser: String? {
-        switch login {
+        switch credentials {
         case .password(.plain(let user, _))?, .password(.scram(_, let user, _, isDelegationToken: false))?: user
         default: nil
         }
     }
 
-    package init(tls: (@Sendable () -> TLSContext)?, login: LoginMethod?) { (self.tls, self.login) = (tls, login) }
+    package init(tls: (@Sendable () -> TLSContext)?, login: LinkLogin?) { (self.tls, self.login) = (tls, login) }
 
     /// The same encryption with another login.
-    package func loggingIn(by login: LoginMethod) -> LinkSecurity { LinkSecurity(tls: tls, login: login) }
+    package func loggingIn(by login: LoginMethod) -> LinkSecurity { LinkSecurity(tls: tls, login: .credentials(login)) }
 
     /// Parses `security.protocol`, `ssl.*` and `sasl.*` in the names of Java's client or of librdkafka. Reads files.
     ///
@@ -37,7 +48,9 @@ public struct LinkSecurity: Sendable {
         guard let chosen = SecurityProtocol(rawValue: name) else {
             throw TLSError("security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
         }
-        login = chosen.usesSASL ? try LoginMethod(mechanism, setBy: "sasl.mechanism", { properties[$0] }) : nil
+        login =
+            chosen.usesSASL
+            ? try LinkLogin(mechanism: mechanism, setBy: "sasl.mechanism", setting: { properties[$0] }) : nil
         if chosen.usesTLS {
             let context = try TLSContext(client: TLSSettings { properties[$0] })
             tls = { context }

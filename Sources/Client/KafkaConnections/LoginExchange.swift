@@ -18,17 +18,13 @@ struct LoginExchange: Sendable {
     /// Responses to earlier requests may still arrive during a re-authentication. Their ids count from 0.
     private static let correlationId: Int32 = -1
 
-    private let mechanism: SaslMechanism
-    private var client: SaslClient
+    private var client: any SaslClientExchange
     private var isMechanismAgreed = false
 
-    private init(mechanism: SaslMechanism, client: SaslClient) { (self.mechanism, self.client) = (mechanism, client) }
+    private init(client: any SaslClientExchange) { self.client = client }
 
-    static func begin(_ credentials: SaslCredentials, nonce: [UInt8]) -> Step {
-        var request = SaslHandshakeRequest()
-        request.mechanism = credentials.mechanism.rawValue
-        return LoginExchange(mechanism: credentials.mechanism, client: SaslClient(credentials, nonce: nonce)).send(
-            request)
+    static func begin(_ client: any SaslClientExchange) -> Step {
+        LoginExchange(client: client).send(SaslHandshakeRequest(mechanism: client.mechanism.rawValue))
     }
 
     /// The body of a frame; nil if it is not a response to a login request.
@@ -48,7 +44,7 @@ struct LoginExchange: Sendable {
                     : next.handle(SaslHandshakeResponse(from: &cursor, version: Self.version))
             }
         } catch {
-            return .refused("the login by \(mechanism.rawValue) failed: \(error)")
+            return .refused("the login by \(client.mechanism.rawValue) failed: \(error)")
         }
     }
 
@@ -56,7 +52,8 @@ struct LoginExchange: Sendable {
         switch response.errorCode {
         case .none:
             isMechanismAgreed = true
-            return authenticate(client.firstMessage)
+            let message = try client.start()
+            return authenticate(message)
         case .unsupportedSaslMechanism:
             throw SaslError("the listener offers \(response.mechanisms.joined(separator: ", "))")
         case let error: throw SaslError("the listener takes no login (\(error))")
@@ -65,7 +62,8 @@ struct LoginExchange: Sendable {
 
     private mutating func handle(_ response: SaslAuthenticateResponse) throws(SaslError) -> Step {
         guard response.errorCode == .none else {
-            throw SaslError(response.errorMessage ?? "\(response.errorCode)")
+            let reason = response.errorMessage ?? "\(response.errorCode)"
+            throw SaslError(client.adviceAfterRefusal.map { "\(reason) (\($0))" } ?? reason)
         }
         guard let message = try client.receive(response.authBytes) else {
             return .done(lifetimeMs: response.sessionLifetimeMs)

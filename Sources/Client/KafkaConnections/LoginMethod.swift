@@ -4,7 +4,7 @@ import MartletPlainText
 import MartletSASL
 import MartletTextFormats
 
-/// Where the credentials of a login come from.
+/// Where the password or the token of a login comes from.
 package enum LoginMethod: Sendable {
     case password(SaslCredentials)
     /// Is read for each login, so that another program can renew the token.
@@ -15,18 +15,9 @@ package enum LoginMethod: Sendable {
     case tokenCallback(@Sendable (_ reply: @escaping @Sendable (Result<BearerToken, LinkFailure>) -> Void) -> Void)
 
     /// - Parameters:
-    ///   - key: the setting that names the mechanism.
+    ///   - entry: the value of `sasl.jaas.config`.
     ///   - setting: returns the value of a setting; nil if it is not set.
-    package init(_ mechanism: String?, setBy key: String, _ setting: (String) -> String?) throws(SaslError) {
-        guard let mechanism = mechanism.flatMap(SaslMechanism.init) else {
-            throw SaslError("\(key) must be one of \(SaslMechanism.allCases.map(\.rawValue).joined(separator: ", "))")
-        }
-        let entry: JAASEntry?
-        do throws(SaslError) {
-            entry = try setting("sasl.jaas.config").map(JAASEntry.init)
-        } catch {
-            throw SaslError("sasl.jaas.config: \(error)")
-        }
+    init(mechanism: SaslMechanism, entry: JAASEntry?, setting: (String) -> String?) throws(SaslError) {
         if mechanism == .oauthBearer {
             self = try LoginMethod.token(entry?.options ?? [:], setting)
         } else if let entry, let credentials = try? SaslCredentials(mechanism, entry) {

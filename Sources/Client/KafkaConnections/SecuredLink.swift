@@ -1,21 +1,32 @@
 import MartletBytes
 import MartletCryptography
+import MartletKerberos
 import MartletNetworking
+import MartletSASL
 import MartletTLS
 
 /// Gives the connections of one event loop their `LinkSecurity`.
 package final class LinkSecurer {
+    fileprivate enum Login {
+        case credentials(CredentialSource)
+        case kerberos(TicketSource)
+    }
+
     fileprivate let eventLoop: any EventLoopProtocol
     fileprivate let pool: any JobPool
-    fileprivate let credentials: CredentialSource?
+    fileprivate let login: Login?
     /// How many connections a broker has closed after nothing but ApiVersions; nil once one has got further.
     fileprivate var rebuffs: Int? = 0
     private let tls: (@Sendable () -> TLSContext)?
 
-    /// - Parameter pool: salts passwords and reads tokens.
+    /// - Parameter pool: salts passwords, reads tokens, and makes the messages of Kerberos.
     package init(_ security: LinkSecurity, on eventLoop: any EventLoopProtocol, pool: any JobPool) {
         (self.eventLoop, self.pool, tls) = (eventLoop, pool, security.tls)
-        credentials = security.login.map { CredentialSource($0, on: eventLoop, pool: pool) }
+        switch security.login {
+        case .credentials(let method)?: login = .credentials(CredentialSource(method, on: eventLoop, pool: pool))
+        case .kerberos(let store)?: login = .kerberos(TicketSource(store, on: eventLoop))
+        case nil: login = nil
+        }
     }
 
     /// Makes the secure layer of a connection whose receiver is to be a `SecuredLink`. It is nil for plaintext.
@@ -37,6 +48,7 @@ package final class SecuredLink: ClientLink, FrameReceiver {
     }
 
     private let securer: LinkSecurer
+    private let host: String
     private let tls: TLSTransport?
     private var connection: (any FrameConnection)?
     private weak var handler: (any ClientLinkHandler)?
@@ -44,10 +56,14 @@ package final class SecuredLink: ClientLink, FrameReceiver {
     private var held: [Slice] = []
     private var framesReceived = 0
 
-    package init(_ connection: any FrameConnection, _ securer: LinkSecurer, handler: any ClientLinkHandler) {
+    /// - Parameter host: the broker's host as it is advertised, which Kerberos needs for its ticket.
+    package init(
+        _ connection: any FrameConnection, _ securer: LinkSecurer, host: String, handler: any ClientLinkHandler
+    ) {
+        self.host = host
         (self.connection, self.securer, self.handler) = (connection, securer, handler)
         tls = connection.secureTransport as? TLSTransport
-        state = .passing(until: securer.credentials == nil ? .distantFuture : securer.eventLoop.now)
+        state = .passing(until: securer.login == nil ? .distantFuture : securer.eventLoop.now)
         securer.eventLoop.perform { self.handler?.linkOpened() }
     }
 
@@ -96,18 +112,37 @@ package final class SecuredLink: ClientLink, FrameReceiver {
     }
 
     private func logIn() {
-        securer.credentials?.get { [self] outcome in
-            switch outcome {
-            case .success(let credentials): handle(LoginExchange.begin(credentials, nonce: .secureRandom(count: 18)))
-            case .failure(let failure): fail(failure)
+        switch securer.login {
+        case .credentials(let source)?:
+            source.get { [self] outcome in
+                beginExchange(outcome.map { SaslClient($0, nonce: .secureRandom(count: 18)) })
             }
+        case .kerberos(let source)?:
+            source.get(for: host) { [self] outcome in beginExchange(outcome.map { GSSAPIClient($0) }) }
+        case nil: break
+        }
+    }
+
+    private func beginExchange(_ outcome: Result<any SaslClientExchange, LinkFailure>) {
+        switch outcome {
+        case .success(let client): handle(LoginExchange.begin(client))
+        case .failure(let failure): fail(failure)
+        }
+    }
+
+    /// Makes the next login get a new token or ticket.
+    private func forgetCredentials() {
+        switch securer.login {
+        case .credentials(let source)?: source.forget()
+        case .kerberos(let source)?: source.forget(for: host)
+        case nil: break
         }
     }
 
     private func handle(_ step: LoginExchange.Step) {
         switch (step, connection) {
         case (.refused(let reason), _):
-            securer.credentials?.forget()
+            forgetCredentials()
             fail(.refused(reason))
         case (_, nil): fail(.passing("it was closed during the login"))
         case (.send(let frame, let exchange), let connection?):
@@ -133,7 +168,7 @@ package final class SecuredLink: ClientLink, FrameReceiver {
         case (.closedByPeer, 0), (.failed, 0):
             guard let tls else { return .passing("\(reason.text) (does the listener want TLS?)") }
             return .passing(reason.text + (tls.isEstablished ? "" : " (is it a listener without TLS?)"))
-        case (.closedByPeer, 1) where securer.credentials == nil, (.failed, 1) where securer.credentials == nil:
+        case (.closedByPeer, 1) where securer.login == nil, (.failed, 1) where securer.login == nil:
             securer.rebuffs? += 1
             guard securer.rebuffs ?? 0 >= 3 else { return .passing(reason.text) }
             return .refused(

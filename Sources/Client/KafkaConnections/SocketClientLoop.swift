@@ -148,7 +148,7 @@ private final class SocketLink: ClientLink {
                 return nil
             case .success(let connection):
                 guard let handler = self.handler else { return nil }
-                self.connection = SecuredLink(connection, self.securer, handler: handler)
+                self.connection = SecuredLink(connection, self.securer, host: self.endpoint.host, handler: handler)
                 return self.connection
             }
         }

@@ -20,7 +20,7 @@ package struct RegistryAccess: Sendable {
         guard url.hasPrefix("https://") else { return }
         let trusted = try TLSSettings { setting("schema.registry." + $0) ?? setting($0) }.authorities()
         if !trusted.isEmpty { authorities = trusted.map(\.pem).joined() }
-        if userInfo == nil, !url.contains("@") { inheritedLogin = security.login }
+        if userInfo == nil, !url.contains("@") { inheritedLogin = security.credentials }
     }
 
     /// - Parameter credentials: those of `inheritedLogin`.

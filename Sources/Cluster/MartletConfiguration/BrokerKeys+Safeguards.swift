@@ -15,7 +15,7 @@ extension BrokerKeys {
         refused("alter.config.policy.class.name", insteadOfPolicyClasses),
         refused("client.quota.callback.class", "the class does not limit any client; quotas set by 'martlet quota' do"),
         warned("ssl.provider", "all algorithms are OpenSSL's"),
-        warned("sasl.kerberos.", "there is no GSSAPI"),
+        warned("sasl.kerberos.kinit.cmd", "tickets are renewed without a command"),
         warned("security.providers", "all algorithms are OpenSSL's"),
         warned(
             "remote.log.storage.system.enable",

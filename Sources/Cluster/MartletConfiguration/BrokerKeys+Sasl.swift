@@ -14,7 +14,7 @@ extension BrokerSetting<Int64> {
     public static let saslServerMaxReceiveSize = Self(
         int(
             "sasl.server.max.receive.size", 524_288,
-            about: "Largest message in bytes that a client may send before its SASL login; 32768 unless it is set."))
+            about: "Largest message in bytes before a SASL login; unless it is set, 32768, or 98304 with GSSAPI."))
 
     public static let saslOauthbearerJwksEndpointRefreshMs = Self(
         long(
@@ -57,6 +57,11 @@ extension BrokerSetting<[String]> {
         list(
             "sasl.enabled.mechanisms", "GSSAPI", update: .perBroker,
             about: "SASL mechanisms with which clients may authenticate, comma separated."))
+
+    public static let saslKerberosPrincipalToLocalRules = Self(
+        list(
+            "sasl.kerberos.principal.to.local.rules", "DEFAULT", update: .perBroker,
+            about: "Rules that turn Kerberos names into user names; the first that matches applies."))
 
     public static let saslOauthbearerExpectedAudience = Self(
         list(
@@ -143,10 +148,21 @@ extension BrokerKeys {
         .saslOauthbearerJwksEndpointRetryBackoffMaxMs, .saslOauthbearerClockSkewSeconds, .saslOauthbearerSubClaimName,
         .delegationTokenSecretKey, .delegationTokenMaxLifetimeMs, .delegationTokenExpiryTimeMs,
         .delegationTokenExpiryCheckIntervalMs, .saslInitialCredentials, .saslPlainWithoutTls,
-        .saslOauthbearerGroupsClaim, .saslOauthbearerJwksCaFile, .saslMechanismInterBrokerProtocol)
+        .saslOauthbearerGroupsClaim, .saslOauthbearerJwksCaFile, .saslMechanismInterBrokerProtocol,
+        .saslKerberosPrincipalToLocalRules)
 
-    /// The keys that `LoginMethod` looks up by name, because it reads the properties of clients too.
+    /// The keys that `LoginMethod` and `KerberosLogin` look up by name, because they read the properties of clients too.
     private static let sharedSasl: [ConfigurationKey] = [
+        string("sasl.kerberos.service.name", nil, update: .perBroker, about: "Kerberos service name of the brokers."),
+        long(
+            "sasl.kerberos.min.time.before.relogin", 60_000, update: .perBroker,
+            about: "Shortest time in ms between two attempts to renew a Kerberos ticket."),
+        double(
+            "sasl.kerberos.ticket.renew.jitter", "0.05", update: .perBroker,
+            about: "Largest random fraction that is added to the time until a Kerberos ticket is renewed."),
+        double(
+            "sasl.kerberos.ticket.renew.window.factor", "0.8", update: .perBroker,
+            about: "Fraction of a Kerberos ticket's lifetime after which the ticket is renewed, from 0 to 1."),
         string("sasl.oauthbearer.scope", nil, about: "Scope that the broker requests when it gets an OAuth token."),
         string("sasl.oauthbearer.token.endpoint.url", nil, about: "URL at which the OAuth provider issues tokens."),
         string(

@@ -42,22 +42,9 @@ extension BrokerKeys {
         long(
             "sasl.login.retry.backoff.max.ms", 10_000,
             about: "Longest time in ms before a failed login to the OAuth provider is retried."),
-        string("sasl.kerberos.service.name", nil, update: .perBroker, about: "Kerberos service name of the brokers."),
         string(
             "sasl.kerberos.kinit.cmd", "/usr/bin/kinit", update: .perBroker,
             about: "Path of the command kinit, which gets Kerberos tickets."),
-        long(
-            "sasl.kerberos.min.time.before.relogin", 60_000, update: .perBroker,
-            about: "Shortest time in ms between two attempts to renew a Kerberos ticket."),
-        list(
-            "sasl.kerberos.principal.to.local.rules", "DEFAULT", update: .perBroker,
-            about: "Rules that turn Kerberos names into user names; the first that matches applies."),
-        double(
-            "sasl.kerberos.ticket.renew.jitter", "0.05", update: .perBroker,
-            about: "Largest random fraction that is added to the time until a Kerberos ticket is renewed."),
-        double(
-            "sasl.kerberos.ticket.renew.window.factor", "0.8", update: .perBroker,
-            about: "Fraction of a Kerberos ticket's lifetime after which the ticket is renewed, from 0 to 1."),
         string(
             "sasl.oauthbearer.scope.claim.name", "scope",
             about: "Name of the claim in an OAuth token that holds the scope."),

@@ -1,8 +1,10 @@
 import MartletSASL
 
 extension ListenerReader {
-    /// Unless `sasl.server.max.receive.size` is set. Kafka's default is made for Kerberos.
+    /// The limits unless `sasl.server.max.receive.size` is set. A ticket of Active Directory lists its user's groups, and may
+    /// have 64 KiB.
     private static let maximumLoginFrameBytes = 32 << 10
+    private static let maximumKerberosFrameBytes = 96 << 10
 
     mutating func sasl(of listeners: [Listener]) -> SaslSettings {
         refuseSaslWithoutListener(listeners)
@@ -82,8 +84,9 @@ extension ListenerReader {
             if lifetime > 0 {
                 lifetimes[mechanism] = lifetime
             }
-            let options = loginOptions(own)
-            if mechanism == .plain { realm.passwordDigests = passwordDigests(options, own) }
+            let entry = loginEntry(own)
+            if mechanism == .plain { realm.passwordDigests = passwordDigests(entry?.options ?? [:], own) }
+            if mechanism == .gssapi { realm.kerberos = kerberos(entry: entry, own) }
             if mechanism == .oauthBearer {
                 realm.provider = provider(own)
                 requireExpectedClaims(realm.provider?.rules, own)
@@ -95,23 +98,31 @@ extension ListenerReader {
                 "is needed for OAUTHBEARER on \(listener.name): tokens without a signature are never accepted")
         }
         let limit = own.explicit(.saslServerMaxReceiveSize).map { Int($0.value.integer) }
+        let defaultLimit = mechanisms.contains(.gssapi) ? Self.maximumKerberosFrameBytes : Self.maximumLoginFrameBytes
         return SaslSettings.Listener(
-            mechanisms: mechanisms, realm: realm, loginLifetimeMs: lifetimes,
-            maximumFrameBytes: limit ?? Self.maximumLoginFrameBytes)
+            mechanisms: mechanisms, realm: realm, loginLifetimeMs: lifetimes, maximumFrameBytes: limit ?? defaultLimit)
     }
 
     private mutating func mechanisms(of listener: Listener, _ own: ListenerSettings) -> [SaslMechanism] {
         let key = own.name(of: BrokerSetting.saslEnabledMechanisms.name)
         let names = own[.saslEnabledMechanisms]
-        let mechanisms = names.compactMap(SaslMechanism.init)
-        let others = names.filter { SaslMechanism(rawValue: $0) == nil }.joined(separator: ", ")
+        var mechanisms = names.compactMap(SaslMechanism.init)
+        var omissions = names.filter { SaslMechanism(rawValue: $0) == nil }.map { "\($0) is unknown" }
+        // GSSAPI is Kafka's default, so it is in many lists of brokers that have never had a keytab.
+        let kerberosSettings = ListenerSettings(
+            settings, listener: listener.name, mechanism: SaslMechanism.gssapi.rawValue)
+        if mechanisms.contains(.gssapi), loginEntry(kerberosSettings)?.loginModule != JAASEntry.kerberosModule {
+            mechanisms.removeAll { $0 == .gssapi }
+            let entryKey = "listener.name.\(listener.name.lowercased()).gssapi.sasl.jaas.config"
+            omissions.append("GSSAPI needs Krb5LoginModule in \(entryKey)")
+        }
+        let reason = omissions.isEmpty ? "" : " (\(omissions.joined(separator: "; ")))"
         if mechanisms.isEmpty {
-            let reason = others.isEmpty ? "" : " (\(others) is not)"
             fail(
                 key,
                 "gives \(listener.name) no mechanism that is served\(reason); write \(key)=SCRAM-SHA-512,SCRAM-SHA-256")
-        } else if !others.isEmpty {
-            warnOfUnused(key, "has \(others), which \(listener.name) does not serve")
+        } else if !omissions.isEmpty {
+            warnOfUnused(key, "has mechanisms that \(listener.name) does not serve\(reason)")
         }
         if mechanisms.contains(.plain), listener.securityProtocol != .saslTLS,
             !own[.saslPlainWithoutTls]
@@ -124,17 +135,30 @@ extension ListenerReader {
         return mechanisms
     }
 
-    private mutating func loginOptions(_ own: ListenerSettings) -> [String: String] {
-        guard let text = own.explicit(.saslJaasConfig)?.text, !text.isEmpty else { return [:] }
+    private mutating func loginEntry(_ own: ListenerSettings) -> JAASEntry? {
+        guard let text = own.explicit(.saslJaasConfig)?.text, !text.isEmpty else { return nil }
         do throws(SaslError) {
             let entry = try JAASEntry(text)
-            guard entry.loginModule.hasPrefix("org.apache.kafka.common.security.") else {
-                throw SaslError("only Kafka's own login modules are served, and no other would be asked")
-            }
-            return entry.options
+            try entry.requireServedModule()
+            return entry
         } catch {
             fail(own.name(of: BrokerSetting.saslJaasConfig.name), "cannot be used: \(error)")
-            return [:]
+            return nil
+        }
+    }
+
+    private mutating func kerberos(entry: JAASEntry?, _ own: ListenerSettings) -> SaslSettings.Kerberos? {
+        do throws(SaslError) {
+            let login = try KerberosLogin(entry: entry, setting: own.text)
+            guard case .keytab(let keytab)? = login.secret, let principal = login.principal else {
+                throw SaslError("a broker needs useKeyTab=true, since only its own key can read a client's ticket")
+            }
+            return SaslSettings.Kerberos(
+                principal: principal, keytab: keytab, principalToLocalRules: own[.saslKerberosPrincipalToLocalRules],
+                login: login)
+        } catch {
+            fail(own.name(of: BrokerSetting.saslJaasConfig.name), "cannot be used: \(error)")
+            return nil
         }
     }
 

@@ -16,11 +16,24 @@ public struct SaslSettings: Sendable {
         public var path: String? { url.hasPrefix("file:/") ? "/" + url.dropFirst(5).drop { $0 == "/" } : nil }
     }
 
+    /// A listener's identity in Kerberos, and how it names the users of its clients.
+    public struct Kerberos: Hashable, Sendable {
+        public let principal: String
+        /// Nil for the default keytab.
+        public let keytab: String?
+        /// `sasl.kerberos.principal.to.local.rules`, not yet parsed.
+        public let principalToLocalRules: [String]
+        /// How the broker gets tickets as this principal.
+        public let login: KerberosLogin
+    }
+
     /// The credentials that a listener accepts, besides the users and tokens in the metadata.
     public struct Realm: Sendable {
         /// The entries `user_NAME` of `sasl.jaas.config`, by the bytes of the name.
         public internal(set) var passwordDigests: [[UInt8]: [UInt8]] = [:]
         public internal(set) var provider: (keys: KeySource, rules: BearerRules)?
+        /// Nil unless the listener has GSSAPI.
+        public internal(set) var kerberos: Kerberos?
 
         /// Digests are all of one length, so comparing them tells nothing about a password.
         public static func digest(_ password: String) -> [UInt8] {

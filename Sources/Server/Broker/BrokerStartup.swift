@@ -24,11 +24,12 @@ struct BrokerStartup {
     private let interruption: StartInterruption
     private let failed: @Sendable (StartupError) -> Void
     private let https: HTTPSecurity
+    private let kerberos: [SaslSettings.Kerberos: KerberosAuthority]
     private let descriptorLimit = ProcessSetup.raiseDescriptorLimit()
     private var descriptors: DescriptorShares { DescriptorShares(limit: descriptorLimit, configuration: configuration) }
     private let log = Logger(label: "broker")
 
-    /// Reads the certificates and the files for etcd. Nothing is started yet.
+    /// Reads the certificates, the keytabs and the files for etcd. Nothing is started yet.
     ///
     /// - Parameters:
     ///   - etcd: makes the client for a cluster's etcd; nil for one that uses etcd's HTTP gateway.
@@ -48,6 +49,7 @@ struct BrokerStartup {
         self.fileSystem = fileSystem
         self.build = build
         https = try HTTPSecurity(configuration)
+        kerberos = try KerberosAuthority.all(for: configuration.sasl)
         if let store = configuration.metadataStore {
             cluster = try ClusterSettings(store, makeClient: etcd, fileSystem: fileSystem)
         } else {
@@ -163,7 +165,7 @@ struct BrokerStartup {
             searches: try BlockingPool(name: "search", threads: 1),
             logins: try BlockingPool(name: "login", threads: 1 + ProcessSetup.processorCount / 8, queueCapacity: 512),
             batchWorkers: try BlockingPool(name: "batches", threads: BatchWorkers.threadsPerShard * shardCount),
-            assignors: try BlockingPool(name: "assignor", threads: 2))
+            assignors: try BlockingPool(name: "assignor", threads: 2), kerberos: kerberos)
     }
 
     /// Marks the broker as running, and logs its start.

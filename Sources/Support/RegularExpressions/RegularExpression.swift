@@ -34,6 +34,16 @@ public final class RegularExpression: @unchecked Sendable {
         return ranges.map { String(decoding: text.utf8.dropFirst($0.start).prefix($0.length), as: UTF8.self) }
     }
 
+    /// Finds the first match that begins at or after an offset.
+    ///
+    /// - Parameter start: in bytes of UTF-8, at most the length of the text.
+    /// - Returns: the bytes of the match, then those of each group; an empty range for a group that took no part.
+    public func firstMatch(in text: String, from start: Int) -> [Range<Int>]? {
+        var ranges = Array(repeating: martlet_re2_range(), count: Int(martlet_re2_group_count(compiled)))
+        guard martlet_re2_find(compiled, text, text.utf8.count, start, &ranges) else { return nil }
+        return ranges.map { $0.start..<$0.start + $0.length }
+    }
+
     /// Whether the expression matches any part of a text in UTF-8.
     public func occurs(in text: UnsafeBufferPointer<UInt8>) -> Bool {
         text.withMemoryRebound(to: CChar.self) { martlet_re2_occurs(compiled, $0.baseAddress, $0.count) }

@@ -65,12 +65,21 @@ int martlet_re2_group_count(const martlet_re2 *expression) {
     return expression->expression.NumberOfCapturingGroups() + 1;
 }
 
-bool martlet_re2_groups(const martlet_re2 *expression, const char *text, size_t length, martlet_re2_range *ranges) {
+static bool match(
+    const martlet_re2 *expression, re2::StringPiece text, size_t start, RE2::Anchor anchor, martlet_re2_range *ranges) {
     std::vector<re2::StringPiece> groups(martlet_re2_group_count(expression));
-    const re2::StringPiece whole(text, length);
-    if (!expression->expression.Match(whole, 0, length, RE2::ANCHOR_BOTH, groups.data(), groups.size())) return false;
-    for (const auto &group : groups) *ranges++ = {group.empty() ? 0 : size_t(group.data() - text), group.size()};
+    if (!expression->expression.Match(text, start, text.size(), anchor, groups.data(), groups.size())) return false;
+    for (const auto &group : groups) *ranges++ = {group.data() ? size_t(group.data() - text.data()) : 0, group.size()};
     return true;
+}
+
+bool martlet_re2_groups(const martlet_re2 *expression, const char *text, size_t length, martlet_re2_range *ranges) {
+    return match(expression, re2::StringPiece(text, length), 0, RE2::ANCHOR_BOTH, ranges);
+}
+
+bool martlet_re2_find(
+    const martlet_re2 *expression, const char *text, size_t length, size_t start, martlet_re2_range *ranges) {
+    return match(expression, re2::StringPiece(text, length), start, RE2::UNANCHORED, ranges);
 }
 
 void martlet_re2_free(martlet_re2 *expression) { delete expression; }

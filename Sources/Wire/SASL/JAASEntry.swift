@@ -1,5 +1,8 @@
 /// The value of `sasl.jaas.config`: `MODULE FLAG NAME="VALUE" …;`. The module is only a name; nothing is loaded.
 public struct JAASEntry: Equatable, Sendable {
+    /// Java's module for Kerberos.
+    public static let kerberosModule = "com.sun.security.auth.module.Krb5LoginModule"
+
     public let loginModule: String
     public private(set) var options: [String: String] = [:]
 
@@ -30,6 +33,16 @@ public struct JAASEntry: Equatable, Sendable {
         }
         guard reader.rest.isEmpty else { throw SaslError("a section must begin with its name") }
         return sections
+    }
+
+    /// Checks an entry of a broker. Any other module might decide who may log in, and no Java class is loaded.
+    ///
+    /// - Throws: unless the module is one of Kafka's own, or Java's for Kerberos.
+    public func requireServedModule() throws(SaslError) {
+        guard loginModule.hasPrefix("org.apache.kafka.common.security.") || loginModule == Self.kerberosModule else {
+            throw SaslError(
+                "only Kafka's own login modules and Krb5LoginModule are served, and no other would be asked")
+        }
     }
 
     /// The entry as a value of `sasl.jaas.config`, in which nothing looks like a placeholder.

@@ -31,4 +31,6 @@ public protocol SaslAuthority {
     func identity(for claim: ScramClaim) throws(SaslError) -> SaslIdentity
     func identity(user: String, password: String) throws(SaslError) -> SaslIdentity
     func identity(bearerToken: String) throws(SaslError) -> SaslIdentity
+    /// Checks the first token of GSSAPI, which has the client's ticket.
+    func accept(kerberosToken: [UInt8]) throws(SaslError) -> AcceptedTicket
 }

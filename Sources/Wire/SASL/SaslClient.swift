@@ -10,9 +10,11 @@ public enum SaslCredentials: Equatable, Sendable, CustomStringConvertible {
 
     /// Takes the options `username`, `password` and `tokenauth` of an entry, for PLAIN or SCRAM.
     ///
-    /// - Throws: for OAUTHBEARER, and if the user name or the password is missing.
+    /// - Throws: for any other mechanism, and if the user name or the password is missing.
     public init(_ mechanism: SaslMechanism, _ entry: JAASEntry) throws(SaslError) {
-        guard mechanism != .oauthBearer else { throw SaslError("OAUTHBEARER needs a token") }
+        guard mechanism == .plain || mechanism.scram != nil else {
+            throw SaslError("\(mechanism.rawValue) takes no password")
+        }
         guard let user = entry.options["username"], let password = entry.options["password"] else {
             throw SaslError("the options username and password are needed")
         }
@@ -34,8 +36,19 @@ public enum SaslCredentials: Equatable, Sendable, CustomStringConvertible {
     public var description: String { mechanism.rawValue }
 }
 
-/// The client's end of one exchange: send `firstMessage`, then whatever `receive` returns, until that is nil.
-public struct SaslClient: Sendable {
+/// The client's end of one exchange: send what `start` returns, then whatever `receive` returns, until that is nil. Both may
+/// take milliseconds.
+public protocol SaslClientExchange: Sendable {
+    var mechanism: SaslMechanism { get }
+    /// What else to tell the user if the server refuses the login.
+    var adviceAfterRefusal: String? { get }
+
+    mutating func start() throws(SaslError) -> [UInt8]
+    mutating func receive(_ serverMessage: [UInt8]) throws(SaslError) -> [UInt8]?
+}
+
+/// The client's end of an exchange with a password or a token.
+public struct SaslClient: SaslClientExchange {
     private static let header = "n,,"
 
     private let credentials: SaslCredentials
@@ -48,6 +61,11 @@ public struct SaslClient: Sendable {
         self.credentials = credentials
         self.nonce = Base64.encode(nonce)
     }
+
+    public var mechanism: SaslMechanism { credentials.mechanism }
+    public var adviceAfterRefusal: String? { nil }
+
+    public func start() -> [UInt8] { firstMessage }
 
     public var firstMessage: [UInt8] {
         switch credentials {

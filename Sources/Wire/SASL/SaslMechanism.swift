@@ -6,6 +6,7 @@ public enum SaslMechanism: String, CaseIterable, Sendable {
     case scramSHA256 = "SCRAM-SHA-256"
     case scramSHA512 = "SCRAM-SHA-512"
     case oauthBearer = "OAUTHBEARER"
+    case gssapi = "GSSAPI"
 
     /// Nil for the mechanisms that are not SCRAM.
     public var scram: ScramMechanism? { ScramMechanism.allCases.first { $0.sasl == self } }
@@ -26,6 +27,13 @@ public enum ScramMechanism: Int8, CaseIterable, Sendable {
 /// Why a login failed, or a setting for logins cannot be read. Never holds a secret.
 public struct SaslError: Error, Equatable, CustomStringConvertible {
     public let description: String
+    /// Whether the same credentials may be accepted in a moment.
+    public let isTemporary: Bool
 
-    public init(_ description: String) { self.description = description }
+    public init(_ description: String) { self.init(description, isTemporary: false) }
+
+    public init(_ description: String, isTemporary: Bool) {
+        self.description = description
+        self.isTemporary = isTemporary
+    }
 }

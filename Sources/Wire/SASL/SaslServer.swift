@@ -26,6 +26,7 @@ public struct SaslServer: Sendable {
     private enum State {
         case new
         case challenged(ScramChallenge)
+        case ticketAccepted(GSSAPIServer)
         case ended
     }
 
@@ -41,11 +42,12 @@ public struct SaslServer: Sendable {
         self.nonce = Array(Base64.encode(nonce).utf8)
     }
 
-    /// Whether the next `receive` derives a key or checks a signature, which may take milliseconds.
+    /// Whether the next `receive` derives a key, or checks a signature or a ticket, which may take milliseconds.
     public var isNextStepCostly: Bool {
         switch state {
         case .new: mechanism.scram == nil
         case .challenged(let challenge): challenge.claim.isDelegationToken
+        case .ticketAccepted(let server): server.isNextStepCostly
         case .ended: false
         }
     }
@@ -55,7 +57,7 @@ public struct SaslServer: Sendable {
         switch mechanism {
         case .plain: "Authentication failed: Invalid username or password"
         case .oauthBearer: Self.invalidToken
-        case .scramSHA256, .scramSHA512:
+        case .scramSHA256, .scramSHA512, .gssapi:
             "Authentication failed during authentication due to invalid credentials with SASL mechanism "
                 + mechanism.rawValue
         }
@@ -66,20 +68,29 @@ public struct SaslServer: Sendable {
         let before = state
         state = .ended
         do throws(SaslError) {
-            guard mechanism == .oauthBearer || message.count <= Self.maximumPasswordMessageBytes else {
-                throw .malformed
-            }
+            let hasPassword = mechanism == .plain || mechanism.scram != nil
+            if hasPassword, message.count > Self.maximumPasswordMessageBytes { throw .malformed }
             switch before {
             case .new:
                 if let scram = mechanism.scram { return try challenge(OpeningMessage(message), scram, authority) }
                 if mechanism == .plain { return try checkPassword(message, authority) }
+                if mechanism == .gssapi { return challenge(by: try GSSAPIServer(token: message, authority: authority)) }
                 return try checkBearer(OpeningMessage(message), authority)
             case .challenged(let challenge): return try checkProof(message, challenge, authority)
+            case .ticketAccepted(var server):
+                let isLoggedIn = try server.receive(message)
+                return isLoggedIn ? .accepted(server.identity, lastMessage: []) : challenge(by: server)
             case .ended: throw .ended
             }
         } catch {
             return .refused(error)
         }
+    }
+
+    private mutating func challenge(by server: GSSAPIServer) -> Step {
+        claimedUser = server.identity.user
+        state = .ticketAccepted(server)
+        return .challenge(server.challenge)
     }
 
     private mutating func checkPassword(_ message: [UInt8], _ authority: some SaslAuthority) throws(SaslError) -> Step {

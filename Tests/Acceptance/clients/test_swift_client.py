@@ -23,7 +23,7 @@ from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerialize
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import SerializationContext, StringDeserializer, StringSerializer
 
-from testkit import brokers, clusters, sasl
+from testkit import brokers, clusters, kerberos, sasl
 from testkit.paths import JAVA_SOURCES, ROOT
 from testkit.programs import Program, wait_while_running
 from testkit.reserved_ports import reserve_port
@@ -306,6 +306,22 @@ def test_a_group_is_shared_with_java(kind, java, tmp_path):
                         output(*EXERCISER, file, "write", topic)
                         wait_while_running(members, lambda: len(set(records())) == 100 * len(members))
                     assert len(records()) == 200 and members[1].wait_for("^record")
+
+
+def test_kerberos(tmp_path):
+    with kerberos.KDC(tmp_path / "realm") as kdc:
+        settings = kerberos.broker_settings(kdc.add(kerberos.SERVICE), reserve_port())
+        keytab = kdc.add("ann")
+        variables = os.environ | {"KRB5CCNAME": str(kdc.kinit("ann", keytab))}
+        with brokers.Martlet(tmp_path, settings, host="localhost") as broker:
+
+            def write(login):
+                command = [*EXERCISER, properties(broker, {"login": login}), "write", "t"]
+                return subprocess.run(command, text=True, capture_output=True, env=variables)
+
+            assert write(f"keytab ann {keytab}").returncode == 0
+            assert write("ticket").returncode == 0
+            assert "failed with authentication" in write(f"keytab bob {keytab}").stdout
 
 
 def test_each_login(tmp_path):

@@ -225,7 +225,7 @@ def test_the_package_names_what_it_needs_and_what_people_may_change(package):
     fields = {
         name: run("dpkg-deb", "-f", package, name).stdout.strip() for name in ["Package", "Depends", "Recommends"]
     }
-    assert fields["Package"] == "martlet" and fields["Recommends"] == "libmicrohttpd12, libcurl4"
+    assert fields["Package"] == "martlet" and fields["Recommends"] == "libmicrohttpd12, libcurl4, libgssapi-krb5-2"
     assert {each.split()[0] for each in fields["Depends"].split(", ")} == {
         "adduser",
         "libc6",

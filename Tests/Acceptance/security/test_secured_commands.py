@@ -137,7 +137,7 @@ def test_mixed_up_protocols_and_wrong_settings_are_told(broker):
         (good | {"security.protocol": "PLAINTEXT"}, "TLS"),
         (good | {"bootstrap.servers": broker.address_of("PLAINTEXT")}, "without TLS"),
         ({"ssl.ca.location": "ca.pem"}, "security.protocol must be"),
-        (good | {"sasl.mechanism": "GSSAPI"}, "sasl.mechanism must be one of"),
+        (good | {"sasl.mechanism": "DIGEST-MD5"}, "sasl.mechanism must be one of"),
         (good | {"sasl.jaas.config": 'Module required password="s3cret"'}, "a semicolon"),
     ]:
         errors = broker.run("topic", "list", "--timeout", "2", client=client).stderr

@@ -9,7 +9,7 @@ public class Logins {
     public static void main(String[] files) throws Exception {
         Properties[] all = new Properties[files.length];
         for (int index = 0; index < files.length; index++) all[index] = Utils.loadProps(files[index]);
-        System.setProperty("org.apache.kafka.sasl.oauthbearer.allowed.urls", all[0].getProperty("sasl.oauthbearer.token.endpoint.url"));
+        System.setProperty("org.apache.kafka.sasl.oauthbearer.allowed.urls", all[0].getProperty("sasl.oauthbearer.token.endpoint.url", ""));
         for (Properties settings : all) {
             try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
                 var logins = producer.metrics().values().stream()

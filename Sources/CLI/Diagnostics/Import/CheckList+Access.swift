@@ -92,19 +92,15 @@ extension CheckList {
                 why: "Kafka never gives out passwords.",
                 fix: "set the old one again, or a new one:" + commands(adding: users))
         }
-        if !others.isEmpty {
+        let othersKeepTheirLogin = source.usesKerberos && target.usesKerberos && !source.usesPlain
+        if !others.isEmpty, !othersKeepTheirLogin {
             diagnosis.find(
                 .warning, "user.unknown",
                 "the source has permissions for \(counted(others.count, "user")) without a password here",
-                why: "They may log in there by PLAIN or Kerberos. With a certificate or OAuth they need no password.",
+                why: "They may log in there by PLAIN. With a certificate, OAuth or Kerberos they need no password.",
                 fix: "give a password to those who need one:" + commands(adding: others))
         }
-        if usesKerberos {
-            diagnosis.find(
-                .warning, "login.gssapi", "the source takes logins by Kerberos (GSSAPI)",
-                why: "Martlet does not serve them.",
-                fix: "change those clients to SCRAM, OAUTHBEARER or certificates before the switch")
-        }
+        if source.usesKerberos { checkKerberos() }
         if !facts.tokens.isEmpty {
             diagnosis.find(
                 .warning, "login.tokens", "\(counted(facts.tokens.count, "delegation token")) will not work here",
@@ -118,14 +114,41 @@ extension CheckList {
         lines(users.sorted().map { hint("martlet user add \($0.shellWord)") })
     }
 
-    /// GSSAPI is Kafka's default, which counts only where a listener has SASL and no mechanisms of its own.
-    private var usesKerberos: Bool {
-        let (key, source) = ("sasl.enabled.mechanisms", facts.source)
-        let chosen = source.settings.values.filter { $0.name.hasSuffix(key) && $0.source != .builtIn }
-        guard chosen.isEmpty else { return chosen.contains { $0.value?.contains("GSSAPI") == true } }
-        let protocols = source.settings["listener.security.protocol.map"].flatMap {
-            $0.source == .builtIn ? nil : $0.value
+    private mutating func checkKerberos() {
+        let (source, target) = (facts.source, facts.target)
+        guard target.usesKerberos else {
+            return diagnosis.find(
+                .warning, "login.gssapi", "the source takes logins by Kerberos (GSSAPI), and this cluster does not",
+                why: "Those clients would be refused here.",
+                fix:
+                    "give these brokers a listener with GSSAPI, a keytab and the source's sasl.kerberos.* (docs/KERBEROS.md)"
+            )
         }
-        return [source["listeners"], protocols].contains { $0?.contains("SASL_") == true }
+        let keys = ["sasl.kerberos.service.name", BrokerSetting.saslKerberosPrincipalToLocalRules.name]
+        for key in keys {
+            guard let value = source[key], value != target[key] else { continue }
+            diagnosis.find(
+                .warning, "login.gssapi.settings", "\(key) differs from the source's",
+                why: "Clients may ask for another service's ticket, or become other users than their ACLs name.",
+                fix: "put this into the brokers' settings file, and restart them:" + lines(["\(key)=\(value)"]))
+        }
+    }
+}
+
+extension ImportFacts.Cluster {
+    /// GSSAPI is Kafka's default, which counts only where a listener has SASL and no mechanisms of its own.
+    fileprivate var usesKerberos: Bool {
+        guard chosenMechanisms.isEmpty else { return chosenMechanisms.contains { $0.contains("GSSAPI") } }
+        let protocols = settings["listener.security.protocol.map"].flatMap { $0.source == .builtIn ? nil : $0.value }
+        return [self["listeners"], protocols].contains { $0?.contains("SASL_") == true }
+    }
+
+    fileprivate var usesPlain: Bool { chosenMechanisms.contains { $0.contains("PLAIN") } }
+
+    /// The values of `sasl.enabled.mechanisms` that are set, for all listeners or for one.
+    private var chosenMechanisms: [String] {
+        settings.values.filter { $0.name.hasSuffix("sasl.enabled.mechanisms") && $0.source != .builtIn }.map {
+            $0.value ?? ""
+        }
     }
 }

@@ -1,3 +1,4 @@
+import Glibc
 import MartletArgumentParsing
 import MartletCommandSession
 import MartletKafkaToolSyntax
@@ -34,6 +35,8 @@ struct ToolConnection {
         if values["security.protocol"]?.uppercased().hasPrefix("SASL") == true, values["sasl.jaas.config"] == nil {
             values["sasl.jaas.config"] = try Self.loginOfJAASFile()
         }
+        // MIT's library reads this variable. No other thread runs yet that could read the environment meanwhile.
+        if let path = JavaOptions.path(of: .kerberos, in: Self.javaOptions) { setenv("KRB5_CONFIG", path, 1) }
         let settings = try ClientSettings(values: values)
         // The option replaces this property.
         _ = properties.take("bootstrap.servers")
@@ -79,10 +82,11 @@ struct ToolConnection {
         return addresses.joined(separator: ",")
     }
 
+    private static var javaOptions: String { environment()["KAFKA_OPTS"] ?? "" }
+
     /// The entry `KafkaClient` of the JAAS file that `KAFKA_OPTS` names; nil if there is no such file or entry.
     private static func loginOfJAASFile() throws -> String? {
-        guard let javaOptions = environment()["KAFKA_OPTS"], let path = JavaOptions.jaasFile(in: javaOptions)
-        else { return nil }
+        guard let path = JavaOptions.path(of: .jaas, in: javaOptions) else { return nil }
         return try JAASEntry.sections(ofFile: readText(path))["KafkaClient"]?.first?.text
     }
 }

@@ -33,6 +33,8 @@ extension BrokerOptions {
                 "ignoring variables that have no effect here",
                 metadata: ["variables": "\(kafka.ignored.joined(separator: ","))"])
         }
+        // No thread of the broker runs yet, so none reads the environment meanwhile.
+        if let path = kafka.kerberosConfigurationFile { setenv("KRB5_CONFIG", path, 1) }
         for warning in kafka.warnings { log?.warning(warning) }
         return kafka.input
     }

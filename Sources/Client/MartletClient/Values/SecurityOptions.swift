@@ -54,6 +54,23 @@ public struct SASLOptions: Sendable {
     /// SCRAM-SHA-512.
     public static func scramSHA512(user: String, password: String) -> Self { login("SCRAM-SHA-512", user, password) }
 
+    /// Kerberos (GSSAPI) with a principal's keytab. It needs the library `libgssapi_krb5`, and reads `krb5.conf`.
+    ///
+    /// - Parameter serviceName: the first component of the brokers' principals: `sasl.kerberos.service.name`.
+    public static func kerberos(principal: String, keytab: String, serviceName: String = "kafka") -> Self {
+        Self(properties: [
+            "sasl.mechanism": "GSSAPI", "sasl.kerberos.service.name": serviceName,
+            "sasl.kerberos.principal": principal, "sasl.kerberos.keytab": keytab,
+        ])
+    }
+
+    /// Kerberos (GSSAPI) with the ticket that `kinit` has left in the default ticket cache. A renewable ticket is renewed.
+    ///
+    /// - Parameter serviceName: the first component of the brokers' principals: `sasl.kerberos.service.name`.
+    public static func kerberosTicketCache(serviceName: String = "kafka") -> Self {
+        Self(properties: ["sasl.mechanism": "GSSAPI", "sasl.kerberos.service.name": serviceName])
+    }
+
     /// OAUTHBEARER with the token in a file, which is read for each login.
     public static func oauthBearer(tokenFile: String) -> Self {
         Self(properties: [

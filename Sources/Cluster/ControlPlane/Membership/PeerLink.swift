@@ -99,7 +99,7 @@ final class PeerLink {
             attempt = nil
             switch result {
             case .success(let connection):
-                let link = SecuredLink(connection, securer, handler: self)
+                let link = SecuredLink(connection, securer, host: peer.address.host, handler: self)
                 self.connection = link
                 handle(.opened)
                 return FrameForwarder(to: link)

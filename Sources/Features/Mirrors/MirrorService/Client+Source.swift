@@ -3,12 +3,18 @@ import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletMirroring
 import MartletRuntime
+import MartletSASL
 
 extension MirrorSettings {
     /// The source's addresses and security. Throws if the settings do not determine them.
     func links() throws(InvalidMirror) -> (addresses: [BrokerAddress], security: LinkSecurity) {
         do {
             let security = try LinkSecurity(clientProperties: security)
+            // Otherwise a principal that may create a mirror could log in anywhere with the broker's own keytab.
+            if let kerberos = security.kerberos, !kerberos.isSelfContained {
+                throw SaslError(
+                    "GSSAPI needs sasl.kerberos.keys: brokers read no keytab and no ticket cache for a mirror")
+            }
             return (try BootstrapList(source, security: security).addresses, security)
         } catch let error as BootstrapList.Invalid {
             throw InvalidMirror("the source \(error)")

@@ -164,7 +164,7 @@ final class SchemasRESTSource: SchemaSource {
         }
         // Without TLS, the header Authorization would show the brokers' password to anybody on the network.
         guard url.hasPrefix("https://") else { return nil }
-        return try? settings.links().security.login
+        return try? settings.links().security.credentials
     }
 
     func close() {

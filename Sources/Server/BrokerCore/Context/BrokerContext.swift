@@ -31,8 +31,10 @@ package final class BrokerContext: Sendable {
     package let resolvers: BlockingPool
     /// A thread for searches whose cost a client chooses, so that nothing else waits for them.
     package let searches: BlockingPool
-    /// Threads that check passwords and signatures.
+    /// Threads that check passwords, signatures and tickets.
     let logins: BlockingPool
+    /// For the listeners with GSSAPI, by their settings.
+    let kerberos: [SaslSettings.Kerberos: KerberosAuthority]
     /// Threads that validate, decompress and recompress costly batches.
     let batchWorkers: BlockingPool
     /// Threads that compute the assignments of large consumer groups, which may take seconds.
@@ -43,7 +45,7 @@ package final class BrokerContext: Sendable {
         makeEtcdClient: EtcdClientMaker?, makeObjectStore: ObjectStoreMaker?, status: BrokerStatus,
         connectionLimit: Int, partitions: PartitionEnvironment,
         resolvers: BlockingPool, searches: BlockingPool, logins: BlockingPool, batchWorkers: BlockingPool,
-        assignors: BlockingPool
+        assignors: BlockingPool, kerberos: [SaslSettings.Kerberos: KerberosAuthority]
     ) {
         self.makeEtcdClient = makeEtcdClient
         self.makeObjectStore = makeObjectStore
@@ -59,6 +61,7 @@ package final class BrokerContext: Sendable {
         self.logins = logins
         self.batchWorkers = batchWorkers
         self.assignors = assignors
+        self.kerberos = kerberos
     }
 
     package var nodeID: NodeID { NodeID(configuration.nodeId) }

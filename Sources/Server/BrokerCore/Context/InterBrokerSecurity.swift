@@ -19,7 +19,14 @@ package struct InterBrokerSecurity: Sendable {
         let mechanism = configuration.settings[.saslMechanismInterBrokerProtocol]
         let settings = ListenerSettings(configuration.settings, listener: listener.name, mechanism: mechanism)
         do {
-            let login = listener.securityProtocol.usesSASL ? try LoginMethod(mechanism, setBy: key, settings.text) : nil
+            var login: LinkLogin?
+            if let sasl = configuration.sasl.listeners[listener.name] {
+                // Without settings for Kerberos, the default mechanism would use any ticket cache of this machine.
+                if mechanism == SaslMechanism.gssapi.rawValue, sasl.realm.kerberos == nil {
+                    throw SaslError("\(key) must be one of \(sasl.mechanisms.map(\.rawValue).joined(separator: ", "))")
+                }
+                login = try LinkLogin(mechanism: mechanism, setBy: key, setting: settings.text)
+            }
             if listener.securityProtocol.usesTLS {
                 tls = try Renewable(TLSSettings(settings.text)) { try TLSContext(client: $0) }
             }

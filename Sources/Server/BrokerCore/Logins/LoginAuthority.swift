@@ -13,6 +13,8 @@ struct LoginAuthority: SaslAuthority, Sendable {
     /// `delegation.token.secret.key`.
     let tokenKey: [UInt8]?
     let signingKeys: JSONWebKeySet
+    /// Nil unless the listener has GSSAPI.
+    let kerberos: KerberosAuthority?
     let nowMs: Int64
 
     func salting(for claim: ScramClaim) -> ScramSalting {
@@ -59,6 +61,11 @@ struct LoginAuthority: SaslAuthority, Sendable {
     func identity(bearerToken: String) throws(SaslError) -> SaslIdentity {
         guard let provider = realm.provider else { throw SaslError("no OAuth provider is configured") }
         return try provider.rules.identity(token: bearerToken, keys: signingKeys, nowMs: nowMs)
+    }
+
+    func accept(kerberosToken: [UInt8]) throws(SaslError) -> AcceptedTicket {
+        guard let kerberos else { throw SaslError("Kerberos is not configured") }
+        return try kerberos.accept(kerberosToken)
     }
 }
 

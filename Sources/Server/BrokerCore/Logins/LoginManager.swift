@@ -5,7 +5,7 @@ import MartletMetadata
 import MartletRuntime
 import MartletSASL
 
-/// Checks passwords and tokens for one shard. What takes long runs on a pool, a bounded number at a time.
+/// Checks passwords, tokens and tickets for one shard. What takes long runs on a pool, a bounded number at a time.
 package final class LoginManager {
     /// How many checks of one address may wait, so that one machine cannot fill the queue of the pool.
     private static let maximumWaitingPerAddress = 64
@@ -128,6 +128,6 @@ package final class LoginManager {
     private func authority(_ realm: SaslSettings.Realm, keys: JSONWebKeySet) -> LoginAuthority {
         LoginAuthority(
             accounts: view.image.accounts, realm: realm, tokenKey: settings.delegationTokens.secretKey,
-            signingKeys: keys, nowMs: loop.wallClockMs)
+            signingKeys: keys, kerberos: realm.kerberos.flatMap { view.context.kerberos[$0] }, nowMs: loop.wallClockMs)
     }
 }

@@ -109,7 +109,7 @@ final class SaslAuthenticator: RequestServer {
             awaitLogin(session)
         }
         var response = SaslHandshakeResponse(mechanisms: settings.mechanisms.map(\.rawValue))
-        let isKnownName = SaslMechanism(rawValue: name) != nil || name == "GSSAPI"
+        let isKnownName = SaslMechanism(rawValue: name) != nil
         attempt.mechanism = isKnownName ? name : "unknown"
         if let mechanism = settings.mechanisms.first(where: { $0.rawValue == name }) {
             state = .exchanging(SaslServer(mechanism, nonce: .secureRandom(count: 24)), isBare: reply.version == 0)
@@ -151,6 +151,9 @@ final class SaslAuthenticator: RequestServer {
             if case .refusing(let error, _) = step { audit(error.description, session: session) }
             state = .exchanging(exchange, isBare: reply == nil)
             send(message, reply: reply, session: session)
+        case .refused(let error) where error.isTemporary:
+            // Without an error code the client tries again, as it does at Kafka.
+            refuse(error.description, session: session)
         case .refused(let error):
             refuse(error.description, telling: exchange.refusalText, reply: reply, session: session)
         case .accepted(let identity, let message):

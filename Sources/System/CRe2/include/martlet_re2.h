@@ -55,6 +55,10 @@ int martlet_re2_group_count(const martlet_re2 *expression);
 /* Whether it matches the whole text. If so, writes the range of each group, an empty one if it took no part. */
 bool martlet_re2_groups(const martlet_re2 *expression, const char *text, size_t length, martlet_re2_range *ranges);
 
+/* Whether it matches at or after the byte `start`, which is at most `length`. If so, writes the ranges of the first match. */
+bool martlet_re2_find(
+    const martlet_re2 *expression, const char *text, size_t length, size_t start, martlet_re2_range *ranges);
+
 void martlet_re2_free(martlet_re2 *expression);
 
 #ifdef __cplusplus

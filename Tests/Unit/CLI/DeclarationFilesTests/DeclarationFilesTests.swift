@@ -62,7 +62,7 @@ struct DeclarationFilesTests {
         ("acls:\n- {principal: 'Robot:a', role: reader, topics: t}\n", 2, "principal must be"),
         ("acls:\n- principal: a\n  role: writer\n  groups: [g]\n", 4, "means nothing for a group"),
         ("acls:\n- {principal: a, role: reader, topics: ['a*b']}\n", 2, "is no pattern"),
-        ("acls:\n- {principal: a, role: reader, topics: t, host: 10.0.0.0/8}\n", 2, "one IP address"),
+        ("acls:\n- {principal: a, role: reader, topics: t, host: 10.0.0.0/33}\n", 2, "or a subnet"),
         ("acls:\n- {principal: a, role: reader, cluster: yes}\n", 2, "true or false"),
         ("acls:\n- {principal: a, role: reader, topics: t}\n- {principal: a, role: read, topics: t}\n", 3, "already"),
         (

@@ -84,7 +84,7 @@ import Testing
 
     @Test(arguments: [
         ("ssl.provider=Other", "all algorithms are OpenSSL's"),
-        ("sasl.kerberos.service.name=kafka", "there is no GSSAPI"),
+        ("sasl.kerberos.kinit.cmd=/opt/kinit", "tickets are renewed without a command"),
         ("security.providers=com.example.Provider", "all algorithms are OpenSSL's"),
         (
             "remote.log.storage.system.enable=true",

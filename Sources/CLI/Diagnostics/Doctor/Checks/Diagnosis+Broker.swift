@@ -23,6 +23,7 @@ extension Diagnosis {
                 ListenerFacts.read(configuration), holders: directories.compactMap(\.holder),
                 hasOptions: hasOptions)
             examine(SecurityFacts.read(configuration), now: machine.clock.now / 1_000)
+            for facts in KerberosFacts.read(configuration) { examine(kerberos: facts) }
         }
     }
 

@@ -21,7 +21,8 @@ final class PasswordComparison {
         self.declared = declared
         self.session = session
         self.security = security
-        mechanisms = security.login == nil ? [] : ScramMechanism.allCases
+        let usesSASL = security.credentials != nil || security.kerberos != nil
+        mechanisms = usesSASL ? ScramMechanism.allCases : []
     }
 
     /// Compares the passwords of those users who have both a stored and a declared one. It fails if a connection does.
@@ -63,7 +64,7 @@ final class PasswordComparison {
 
     /// Whether the session itself has logged in as this user with another password, which holds for PLAIN too.
     private func contradictsOwnLogin(user: Name, password: String) -> Bool {
-        guard security.passwordUser == user.text, case .password(let credentials)? = security.login else {
+        guard security.passwordUser == user.text, case .password(let credentials)? = security.credentials else {
             return false
         }
         switch credentials {

@@ -59,7 +59,7 @@ final class UserClientLoop: ClientLoop {
             options.maximumFrameSize = maximumFrameSize
             try worker.loop.adopt(near, options: options) { connection in
                 let securer = LinkSecurer(.plaintext, on: worker.loop, pool: worker.context.resolvers)
-                let base = SecuredLink(connection, securer, handler: link)
+                let base = SecuredLink(connection, securer, host: "localhost", handler: link)
                 link.base = base
                 return FrameForwarder(to: base)
             }
