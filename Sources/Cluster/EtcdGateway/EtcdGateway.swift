@@ -81,7 +81,7 @@ public final class EtcdGateway: EtcdClient {
                     return completion(result.mapError(\.etcdError))
                 }
                 // The request was not carried out. It is sent once more, with a new token.
-                if token == used { token = nil }
+                forget(used)
                 withToken { [self] error in
                     if let error { return completion(.failure(error.etcdError)) }
                     attempt(request, read) { completion($0.mapError(\.etcdError)) }
@@ -95,6 +95,7 @@ public final class EtcdGateway: EtcdClient {
         _ completion: @escaping (Result<Response, GatewayError>) -> Void
     ) {
         let usedEndpoint = endpoint
+        let usedToken = token
         client.send(self.request(request, timeout: settings.timeout)) { [self] result in
             do throws(GatewayError) {
                 let httpResponse: HTTPClientResponse
@@ -105,7 +106,10 @@ public final class EtcdGateway: EtcdClient {
                 }
                 completion(.success(try read(try GatewayResponse.json(httpResponse))))
             } catch {
-                if case .other(.noResponse) = error { leave(usedEndpoint) }
+                if case .other(.noResponse) = error {
+                    leave(usedEndpoint)
+                    forget(usedToken)
+                }
                 completion(.failure(error))
             }
         }
@@ -129,6 +133,17 @@ public final class EtcdGateway: EtcdClient {
     }
 
     // MARK: Users
+
+    /// Makes the next request log in again, unless an earlier failure has done that already.
+    ///
+    /// That is also needed after a request without a response:
+    ///
+    /// 1. etcd gives a token, which ends with an index of its Raft log.
+    /// 2. etcd loses its data, and is set up again with a shorter log.
+    /// 3. It does not refuse the old token. It makes each request with it wait until the log has reached that index.
+    private func forget(_ failed: String?) {
+        if token == failed { token = nil }
+    }
 
     /// Runs `completion` when there is a token, or when none is needed.
     private func withToken(_ completion: @escaping (GatewayError?) -> Void) {

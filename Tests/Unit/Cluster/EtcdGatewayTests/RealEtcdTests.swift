@@ -140,12 +140,45 @@ import Testing
         }
     }
 
-    @Test(arguments: EtcdServer.programs) func aUserHasAPassword(program: String) throws {
-        let server = try EtcdServer(program)
+    private func requireLogin(at server: EtcdServer) throws {
         try server.post("auth/user/add", #"{"name":"root","password":"a \"b\""}"#)
         try server.post("auth/role/add", #"{"name":"root"}"#)
         try server.post("auth/user/grant", #"{"user":"root","role":"root"}"#)
         try server.post("auth/enable", "{}")
+    }
+
+    @Test(arguments: EtcdServer.programs) func aTokenDoesNotOutliveTheData(program: String) throws {
+        let server = try EtcdServer(program)
+        // These writes make the first log longer than the second will be.
+        for _ in 0..<20 { try server.post("kv/put", #"{"key":"YQ=="}"#) }
+        try requireLogin(at: server)
+        var settings = EtcdGateway.Settings(address: try EtcdAddress("etcd://127.0.0.1:\(server.port)/test"))
+        settings.user = EtcdUser(name: "root", password: "a \"b\"")
+        try runOnShard { [settings] _, client, done in
+            let gateway = EtcdGateway(client, settings: settings)
+            func read(attempts: Int, then next: @escaping () -> Void) {
+                gateway.run(EtcdTransaction([.read(EtcdKeys("a"))])) { result in
+                    guard case .failure(let error) = result else { return next() }
+                    guard attempts == 1 else { return read(attempts: attempts - 1, then: next) }
+                    Issue.record("\(error)")
+                    done()
+                }
+            }
+            read(attempts: 8) {
+                server.stop()
+                do {
+                    try FileManager.default.removeItem(atPath: server.folder)
+                    try server.start()
+                    try requireLogin(at: server)
+                } catch { Issue.record("\(error)") }
+                read(attempts: 8, then: done)
+            }
+        }
+    }
+
+    @Test(arguments: EtcdServer.programs) func aUserHasAPassword(program: String) throws {
+        let server = try EtcdServer(program)
+        try requireLogin(at: server)
         let address = try address(server)
         try runOnShard { eventLoop, client, done in
             var broker: GatewayBroker?
