@@ -333,7 +333,7 @@ def test_permissions(stage):
     assert errors_with(describing(), read_group, describe_topics) == set()
     assert errors_with(Request("DeleteGroups", 3, groupsNames=["counter"]), read_group) == {GROUP_DENIED}
 
-    topics = [{"topicId": stage.known["topicId", "lines"], "partitions": [{}]}]
+    topics = [{"topicId": topic_id(member.peer, "lines"), "partitions": [{}]}]
     committing = Request("TxnOffsetCommit", 6, transactionalId="shop", groupId="counter", topics=topics)
     assert errors_with(committing, rule("transaction", "write"), read_group, describe_topics) == {TOPIC_DENIED}
 
