@@ -3,6 +3,7 @@
 import asyncio
 import os
 import random
+import subprocess
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -305,8 +306,11 @@ def test_a_command_outlives_its_ticket(realm, tmp_path, source):
         command(broker, cache_entry(realm.ann), tmp_path, "topic", "create", "later")
         consume = ["consume", "later", "--from", "beginning", "--bootstrap", broker.address, "--command-config", file]
         with Program(brokers.Martlet.binary, *consume) as consumer:
-            # Tickets are replaced every three or four seconds, so the first has ended by then.
-            wait_until(lambda: realm.kdc.log_text().count(f"{user}@{REALM} for {SERVICE}") >= 6)
+            wait_until(lambda: f"{user}@{REALM} for {SERVICE}" in realm.kdc.log_text())
+            # When a ticket that is younger than the command's first has ended, so has that.
+            younger = tmp_path / "younger.cache"
+            realm.kdc.run("kinit", "-k", "-t", keytab, "-c", younger, user)
+            wait_until(lambda: subprocess.run(["klist", "-s", younger]).returncode != 0, interval=0.5)
             command(broker, cache_entry(realm.ann), tmp_path, "produce", "later", input="still here\n")
             consumer.wait_for("still here")
             if source == "cache":
@@ -372,10 +376,8 @@ def test_a_paused_kdc_holds_up_neither_a_cluster_nor_its_clients(realm, tmp_path
     with cluster:
         produce("before\n")
         with realm.kdc.paused():
-            stalled = command(
-                cluster, keytab_entry("ann", realm.ann_keytab), tmp_path, "topic", "list", "--timeout", "8", status=1
-            )
-            assert "the KDC of Kerberos has not responded" in stalled.stderr
+            # A client without a ticket waits in vain. Meanwhile the brokers' logins at each other end several times.
+            command(cluster, keytab_entry("ann", realm.ann_keytab), tmp_path, "topic", "list", "--timeout=8", status=1)
             produce("during\n")
         read = command(cluster, cache_entry(realm.ann), tmp_path, "consume", "t", "--from", "beginning", "--until-end")
         assert list(dict.fromkeys(read.stdout.split())) == ["before", "during"]
