@@ -1,3 +1,4 @@
+import Glibc
 import MartletArgumentParsing
 import MartletConfiguration
 import MartletKafkaConnections
@@ -62,4 +63,11 @@ package struct ClientSettings {
     }
 
     package subscript(key: String) -> String? { values[key] }
+}
+
+/// Makes MIT's library read this file in place of `/etc/krb5.conf`.
+///
+/// It sets an environment variable, so it must be called before another thread runs that could read the environment.
+package func useKerberosConfiguration(at path: String) {
+    setenv("KRB5_CONFIG", path, 1)
 }

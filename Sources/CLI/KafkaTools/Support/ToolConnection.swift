@@ -1,4 +1,3 @@
-import Glibc
 import MartletArgumentParsing
 import MartletCommandSession
 import MartletKafkaToolSyntax
@@ -35,8 +34,7 @@ struct ToolConnection {
         if values["security.protocol"]?.uppercased().hasPrefix("SASL") == true, values["sasl.jaas.config"] == nil {
             values["sasl.jaas.config"] = try Self.loginOfJAASFile()
         }
-        // MIT's library reads this variable. No other thread runs yet that could read the environment meanwhile.
-        if let path = JavaOptions.path(of: .kerberos, in: Self.javaOptions) { setenv("KRB5_CONFIG", path, 1) }
+        if let path = JavaOptions.path(of: .kerberos, in: Self.javaOptions) { useKerberosConfiguration(at: path) }
         let settings = try ClientSettings(values: values)
         // The option replaces this property.
         _ = properties.take("bootstrap.servers")

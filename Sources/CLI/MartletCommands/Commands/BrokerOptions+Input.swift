@@ -1,5 +1,6 @@
 import Glibc
 import MartletArgumentParsing
+import MartletCommandSession
 import MartletConfiguration
 import MartletFiles
 import MartletLogging
@@ -33,8 +34,7 @@ extension BrokerOptions {
                 "ignoring variables that have no effect here",
                 metadata: ["variables": "\(kafka.ignored.joined(separator: ","))"])
         }
-        // No thread of the broker runs yet, so none reads the environment meanwhile.
-        if let path = kafka.kerberosConfigurationFile { setenv("KRB5_CONFIG", path, 1) }
+        if let path = kafka.kerberosConfigurationFile { useKerberosConfiguration(at: path) }
         for warning in kafka.warnings { log?.warning(warning) }
         return kafka.input
     }
