@@ -15,6 +15,7 @@ from testkit.pages import shell_blocks
 from testkit.reserved_ports import reserve_port
 from testkit.sasl import jaas
 from testkit.secured import Secured
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
@@ -74,6 +75,16 @@ def test_the_producer_ends_at_a_line_that_the_broker_refuses(tools, broker):
     done = tools.run(producer, input=f"first\n{'x' * 2000}\nthird\n", status=1)
     assert "line 2 is the first that was not written" in done.stderr
     assert martlet("consume", "t", "--until-end", broker=broker).stdout == "first\n"
+
+
+@pytest.mark.parametrize("count", [3, 3000])
+def test_the_last_lines_are_sent_without_acknowledgements_too(tools, broker, count):
+    lines = "".join(f"{number}\n" for number in range(count))
+    tools.run(
+        f"kafka-console-producer --bootstrap-server {broker.address} --topic t --request-required-acks 0", input=lines
+    )
+    martlet("produce", "t", "--acks", "0", broker=broker, input=lines, status=0)
+    wait_until(lambda: martlet("consume", "t", "--until-end", broker=broker).stdout == 2 * lines)
 
 
 def test_without_a_broker(tools):

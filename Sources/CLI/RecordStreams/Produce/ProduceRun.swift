@@ -253,7 +253,7 @@ package final class ProduceRun {
 
     /// Ends the transaction, if there is one, and then the command, unless there is more to read.
     private func conclude() {
-        guard let transactions else { return end() }
+        guard let transactions else { return endWhenSent() }
         guard !transactions.isEnding, !hasEnded else { return }
         if isInterrupted || hasInputFailed || lines.firstLost != nil {
             reportLoss()
@@ -264,6 +264,25 @@ package final class ProduceRun {
             // An interrupt during the last commit came too late to change anything.
             if isLast { self.isInterrupted = false }
             if self.hasInputEnded || transactions.failure != nil { self.end() } else { self.sendLines() }
+        }
+    }
+
+    /// Ends the command once its records have left this process. With acks=0 they could otherwise be lost:
+    ///
+    /// 1. The producer reports a record as written when its request is queued at the connection.
+    /// 2. The command ends in the same tick, and closing the client drops what is queued.
+    ///
+    /// A leader handles the requests of a connection in order, so its response to a later request shows that it has them.
+    private func endWhenSent() {
+        guard producer.configuration.acks == .none, !isGivenUp, !places.isEmpty else { return end() }
+        session.onInterrupt = {
+            self.isInterrupted = true
+            self.end()
+        }
+        let partitions = places.keys.map { TopicPartition(topic: parser.topic, partition: $0) }
+        session.client.offsets(of: partitions, at: .latest, isolationLevel: .readUncommitted) { result in
+            if case .failure(let error) = result { self.session.terminal.warn("the last lines may be lost: \(error)") }
+            self.end()
         }
     }
 
