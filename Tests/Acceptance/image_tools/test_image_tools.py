@@ -111,6 +111,17 @@ def test_a_signal_commits_what_was_printed(tools, broker, number, status):
     assert offset(broker) == printed < 4000
 
 
+def test_a_group_goes_on_in_the_partitions_of_which_it_has_printed_nothing(tools, broker):
+    martlet("topic", "create", "wide", "--partitions", "3", broker=broker, status=0)
+    for partition in range(3):
+        martlet("produce", "wide", "--partition", str(partition), broker=broker, input=f"{partition}\n", status=0)
+    first = tools.run(consumer(broker, "--topic wide --group g --max-messages 1"))
+    rest = tools.run(
+        f"kafka-console-consumer --bootstrap-server {broker.address} --topic wide --group g --max-messages 2"
+    )
+    assert sorted((first.stdout + rest.stdout).split()) == ["0", "1", "2"]
+
+
 def test_a_closed_pipe_commits_nothing_that_was_not_printed(tools, broker):
     produce(broker, 3)
     with tools.start(consumer(broker, "--topic t --group g")) as run:

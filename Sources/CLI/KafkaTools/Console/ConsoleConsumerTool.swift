@@ -123,6 +123,7 @@ extension GroupConsumerConfiguration {
     fileprivate init(group: String?, fromBeginning: Bool, taking properties: inout ToolProperties) throws(ToolError) {
         self.init(group: group ?? "console-consumer-\(Int.random(in: 0..<100_000))", topics: [])
         commitsOffsets = try properties.takeBool("enable.auto.commit") ?? (group != nil)
+        commitsEarliestStart = commitsOffsets
         let resets: [String: StartPosition?] = ["earliest": .earliest, "latest": .latest, "none": nil]
         start = try properties.take("auto.offset.reset", choices: resets) ?? (fromBeginning ? .earliest : .latest)
         guard !fromBeginning || start == .earliest else {
