@@ -110,6 +110,23 @@ def test_a_mirror_that_may_not_get_its_sources_partitions_is_not_promoted(make_b
 
 
 @pytest.mark.nightly
+def test_a_mirror_that_may_not_get_its_sources_retention_is_not_promoted(make_broker):
+    source = make_broker("source", settings=mirrors.SETTINGS).start()
+    target = make_broker("target", settings=mirrors.SETTINGS).start()
+    rule = "martlet.topic.policy.max.retention.ms"
+    call(target, "config", "set", "--broker", "default", f"{rule}=604800000")
+    call(source, "topic", "create", "orders")
+    mirrors.create(source, target, "orders")
+    call(source, "config", "set", "--topic", "orders", "retention.ms=-1")
+    wait_until(lambda: "must be at most" in run(target, "mirror", "status", "m").stdout)
+    with Terminal("mirror", "promote", "m", "--quiet", "0", "--bootstrap", target.address) as promotion:
+        promotion.read_until("the settings of topic orders are not mirrored")
+        call(target, "config", "unset", "--broker", "default", rule)
+        assert promotion.process.wait(60) == 0
+    assert "-1" in run(target, "config", "get", "--topic", "orders", "retention.ms").stdout
+
+
+@pytest.mark.nightly
 def test_a_dead_letter_waits_for_a_topic_that_the_rules_refuse(make_broker):
     broker = make_broker(settings=http_api.SETTINGS | {"auto.create.topics.enable": "false"}).start()
     queue = queues.Queue(broker)

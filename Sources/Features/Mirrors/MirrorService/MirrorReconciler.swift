@@ -298,7 +298,8 @@ final class MirrorReconciler {
                 return
             }
             round.status.remarks += remarks
-            if let problem = missingPartitions(of: round.survey) { round.status.problem = problem }
+            let problem = missingPartitions(of: round.survey) ?? refusedRetention(among: remarks)
+            if let problem { round.status.problem = problem }
             mirrorOffsets(round)
         }
     }
@@ -318,6 +319,14 @@ final class MirrorReconciler {
             return "\(topic.name) has \(source.partitionCount) partitions at the source, but \(count) here"
         }
         return nil
+    }
+
+    /// The remark about a mirrored topic that the rules for topics keep from following its source's retention; nil if
+    /// there is none. It is a problem, because the topic keeps its old retention and may delete what the source still has.
+    private func refusedRetention(among remarks: [String]) -> String? {
+        remarks.first { remark in
+            remark.hasPrefix("the settings of topic ") && BrokerKeys.topicPolicy.contains { remark.contains($0.name) }
+        }
     }
 
     /// Finishes the round of a dry run with what the controller would do.
