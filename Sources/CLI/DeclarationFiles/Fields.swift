@@ -2,7 +2,10 @@ import MartletArgumentParsing
 import MartletDeclarations
 import MartletYAML
 
-/// A mapping of which each key is known. A key with the value null counts as missing.
+/// A mapping of which each key is known.
+///
+/// Only a list or a mapping may be null. An empty `host:` or `permission:`, as a template with an unset variable leaves it,
+/// would otherwise get the default, which grants the most.
 struct Fields {
     /// The limit for a name, so that no broker refuses it halfway through a run.
     private static let maximumNameBytes = 1_024
@@ -20,7 +23,7 @@ struct Fields {
         self.subject = subject
         for entry in entries {
             guard keys.contains(entry.key) else { throw Fields.unknownKey(entry, of: subject, keys: keys) }
-            if entry.value.content != .null { values[entry.key] = entry.value }
+            values[entry.key] = entry.value
         }
     }
 
@@ -83,14 +86,14 @@ struct Fields {
     }
 
     func list(_ key: String) throws(YAMLError) -> [YAMLNode] {
-        guard let node = values[key] else { return [] }
+        guard let node = values[key], node.content != .null else { return [] }
         guard case .sequence(let elements) = node.content else { throw error(at: key, "\(key) must be a list") }
         return elements
     }
 
     /// A mapping with keys of any name.
     func mapping(_ key: String) throws(YAMLError) -> [YAMLNode.Entry] {
-        guard let node = values[key] else { return [] }
+        guard let node = values[key], node.content != .null else { return [] }
         guard case .mapping(let entries) = node.content else { throw error(at: key, "\(key) must be a mapping") }
         return entries
     }

@@ -40,6 +40,8 @@ package struct ClusterState: Sendable {
     package var authorizer = Authorizer(AclsImage())
     /// False at Apache Kafka, which has no ACLs for the subjects of a schema registry.
     package var hasSubjectAcls = true
+    /// False below the feature level from which brokers accept ACLs for subnets.
+    package var hasSubnetAcls = true
     /// The settings of each broker; empty if the caller may not read them.
     package var brokerSettings: [[String: String]] = []
     /// nil if the brokers derive it from a certificate, a token or a ticket.

@@ -243,6 +243,11 @@ def test_users_and_acls(access):
     assert not access.logs_in("billing")
 
 
+def test_a_dry_run_foresees_that_a_subnet_needs_a_feature_level(access):
+    text = "acls: [{principal: shop, role: reader, topics: [orders], host: 10.0.0.0/8}]\n"
+    assert "needs the feature metadata.version 4.4" in access.apply(text, "--dry-run", status=1).stderr
+
+
 def test_a_caller_with_few_permissions(access):
     (access.folder / "secrets/team").write_text(password_of("team"))
     access.apply_twice("""

@@ -17,6 +17,10 @@ struct AclPlanner {
             for rule in declaration.rules.subtracting(declared).sorted() {
                 let exists = cluster.authorizer.acls.contains(rule)
                 if declaration.presence == .present, !exists {
+                    if rule.isForSubnet, !cluster.hasSubnetAcls {
+                        let reason = "a rule for a subnet needs the feature metadata.version 4.4: \(rule.text)"
+                        plan.obstacles.append(Plan.Obstacle(line: declaration.line, reason: reason))
+                    }
                     plan.changes.append(Change(action: .addRule(rule), line: declaration.line))
                 } else if declaration.presence == .absent, exists {
                     plan.changes.append(Change(action: .removeRule(rule), line: declaration.line, risks: [.deletion]))

@@ -63,6 +63,8 @@ struct DeclarationFilesTests {
         ("acls:\n- principal: a\n  role: writer\n  groups: [g]\n", 4, "means nothing for a group"),
         ("acls:\n- {principal: a, role: reader, topics: ['a*b']}\n", 2, "is no pattern"),
         ("acls:\n- {principal: a, role: reader, topics: t, host: 10.0.0.0/33}\n", 2, "or a subnet"),
+        ("acls:\n- principal: a\n  role: admin\n  cluster: true\n  host:\n", 5, "host must be a text"),
+        ("acls:\n- principal: a\n  role: admin\n  cluster: true\n  permission:\n", 5, "allow or deny"),
         ("acls:\n- {principal: a, role: reader, cluster: yes}\n", 2, "true or false"),
         ("acls:\n- {principal: a, role: reader, topics: t}\n- {principal: a, role: read, topics: t}\n", 3, "already"),
         (

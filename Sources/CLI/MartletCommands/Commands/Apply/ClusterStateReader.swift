@@ -21,6 +21,8 @@ final class ClusterStateReader {
 
     /// Keeps a response below the brokers' limit of described settings.
     private static let topicsPerRequest = 500
+    /// Kafka's 4.4-IV1, from which the host of an ACL may be a subnet (KIP-1276).
+    private static let metadataVersionForSubnets: Int16 = 32
 
     private let declarations: Declarations
     private let client: Client
@@ -48,6 +50,7 @@ final class ClusterStateReader {
         }
         if !declarations.quotas.isEmpty { steps.append(readQuotas) }
         if !declarations.acls.isEmpty || !declarations.users.isEmpty { steps += [readRules, readClusterPermissions] }
+        if declarations.acls.contains(where: { $0.rules.contains(where: \.isForSubnet) }) { steps.append(readFeatures) }
         if !declarations.users.isEmpty { steps.append(readUsers) }
         client.changeEach(steps, completion: { completion($0.map { self.state }) }, { step, next in step(next) })
     }
@@ -162,6 +165,15 @@ final class ClusterStateReader {
             completion(.success(()))
         }
         client.admin.acls.describe(of: .subject, completion: described)
+    }
+
+    private func readFeatures(completion: @escaping AdminCompletion<Void>) {
+        let described = orFail(completion) { [self] (features: [ClusterFeature]) in
+            let level = features.first { $0.name == "metadata.version" }?.level ?? 0
+            state.hasSubnetAcls = level >= ClusterStateReader.metadataVersionForSubnets
+            completion(.success(()))
+        }
+        client.admin.cluster.describeFeatures(completion: described)
     }
 
     private func readClusterPermissions(completion: @escaping AdminCompletion<Void>) {
