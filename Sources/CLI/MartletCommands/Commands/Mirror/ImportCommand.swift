@@ -121,6 +121,7 @@ struct ImportCommand: ParsableCommand {
         let isKnown = status.rows.allSatisfy { $0.partition.lag != nil }
         let lag = isKnown ? ["\(counted(status.lag, "offset")) behind"] : []
         let notes = [status.problem].compactMap { $0 } + status.remarks + status.contextLines
+        let sourceLogin = source.fromConfig.map { " --from-config \($0.shellWord)" } ?? ""
         session.write(
             """
             \((state + lag).joined(separator: ", "))
@@ -128,7 +129,7 @@ struct ImportCommand: ParsableCommand {
             Next:
               1. Do what the list above says.
               2. See how far the mirror is:  \(session.hint("martlet mirror status"))
-              3. Compare all records, if you like:  \(session.hint("martlet mirror verify \(name)"))
+              3. Compare all records, if you like:  \(session.hint("martlet mirror verify \(name)\(sourceLogin)"))
               4. Stop the clients at the source, and switch:  \(session.hint("martlet mirror promote \(name)"))
               5. Start the clients with this cluster's address.
 
