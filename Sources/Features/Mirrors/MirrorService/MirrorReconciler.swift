@@ -1,6 +1,7 @@
 import MartletAdminCore
 import MartletBrokerCore
 import MartletBytes
+import MartletConfiguration
 import MartletController
 import MartletKafkaClientCore
 import MartletKafkaMessages

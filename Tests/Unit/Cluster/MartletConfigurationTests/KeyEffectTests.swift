@@ -45,7 +45,7 @@ struct KeyEffectTests {
     }
 }
 
-/// How the sources, except for the client library, mention settings.
+/// How the sources mention settings. Clients are left out, because some of their properties have the same names.
 private struct SettingMentions {
     /// The identifiers of the typed settings in the tables of keys.
     private(set) var declared: Set<String> = []
@@ -59,9 +59,9 @@ private struct SettingMentions {
         let use = try NSRegularExpression(pattern: #"(?:[\[( ]|BrokerSetting)\.(\w+)"#)
         let folder = packageFolder.appending(path: "Sources")
         let files = try #require(FileManager.default.enumerator(at: folder, includingPropertiesForKeys: nil))
-        let products: Set = ["MartletClient", "MartletStreams"]
+        let clients: Set = ["KafkaTools", "MartletClient", "MartletStreams"]
         for case let file as URL in files
-        where file.pathExtension == "swift" && products.isDisjoint(with: file.pathComponents) {
+        where file.pathExtension == "swift" && clients.isDisjoint(with: file.pathComponents) {
             let data = try Data(contentsOf: file)
             if ["BrokerKeys", "GroupKey", "TopicKey"].contains(where: file.lastPathComponent.hasPrefix) {
                 declared.formUnion(Self.captures(of: declaration, in: data))

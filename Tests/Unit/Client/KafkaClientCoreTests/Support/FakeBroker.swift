@@ -42,7 +42,7 @@ final class FakeBroker: ScriptedBroker {
     var links: [ScriptedLink] = []
     var logs: [TopicPartition: Log] = [:]
     /// The highest version of ApiVersions that it knows.
-    var apiVersionsLimit: Int16 = 4
+    var apiVersionsLimit = ApiVersionsRequest.versions.upperBound
     /// Chooses a fault for a request; nil is none.
     var fault: (ApiKey) -> Fault? = { _ in nil }
     /// Produce: the code for a batch with these values, and nothing is done; nil takes it.
