@@ -122,6 +122,16 @@ def test_a_group_goes_on_in_the_partitions_of_which_it_has_printed_nothing(tools
     assert sorted((first.stdout + rest.stdout).split()) == ["0", "1", "2"]
 
 
+def test_the_offsets_of_one_group_are_not_given_to_all(tools, broker, tmp_path):
+    produce(broker, 3)
+    tools.run(consumer(broker, "--topic t --group g --max-messages 1"))
+    (tmp_path / "offsets.csv").write_text("t,0,3\n")
+    reset = f"--reset-offsets --all-groups --from-file {tmp_path}/offsets.csv --execute"
+    done = tools.run(f"kafka-consumer-groups --bootstrap-server {broker.address} {reset}", status=1)
+    assert "a line is group,topic,partition,offset" in done.stderr
+    assert offset(broker) == 1
+
+
 def test_a_closed_pipe_commits_nothing_that_was_not_printed(tools, broker):
     produce(broker, 3)
     with tools.start(consumer(broker, "--topic t --group g")) as run:

@@ -40,8 +40,8 @@ struct GroupOffsetReset {
     private let target: Target
     private let executes: Bool
     private let exports: Bool
-    /// Whether exported lines begin with their group. They do unless exactly one group is named.
-    private let exportsGroups: Bool
+    /// Whether the lines of a file begin with their group. They do unless exactly one group is named.
+    private let linesNameGroups: Bool
 
     init(_ arguments: ToolArguments, topics: [PartitionSelection]) throws {
         try arguments.check("execute", excludes: ["dry-run"])
@@ -50,7 +50,7 @@ struct GroupOffsetReset {
         self.topics = topics
         executes = arguments.has("execute")
         exports = arguments.has("export")
-        exportsGroups = arguments.values("group").count != 1
+        linesNameGroups = arguments.values("group").count != 1
         if !executes, !arguments.has("dry-run") {
             Terminal.current().warn("No action will be performed as the --execute option is missing.")
         }
@@ -78,7 +78,7 @@ struct GroupOffsetReset {
         case .fixed(let fixed): offsets = fixed
         case .ago(let milliseconds): offsets = .time(max(0, session.eventLoop.wallClockMs - milliseconds))
         case .file(let text):
-            do { offsets = .listed(try OffsetFile.offsets(text, of: name)) } catch {
+            do { offsets = .listed(try OffsetFile.offsets(text, of: name, needsGroups: linesNameGroups)) } catch {
                 return session.refuse("--from-file, \(error)", nil)
             }
         }
@@ -116,7 +116,7 @@ struct GroupOffsetReset {
     }
 
     private func csv(of moves: [(group: String, move: OffsetMove)]) -> String {
-        moves.map { OffsetFile.text([$0.move], group: exportsGroups ? $0.group : nil) }.joined()
+        moves.map { OffsetFile.text([$0.move], group: linesNameGroups ? $0.group : nil) }.joined()
     }
 
     private static func target(_ arguments: ToolArguments) throws -> Target {

@@ -17,11 +17,18 @@ package enum OffsetFile {
     }
 
     /// Reads the offsets of one group; lines of other groups are skipped.
-    package static func offsets(_ text: String, of group: String) throws(Problem) -> [TopicPartition: Int64] {
+    ///
+    /// - Parameter needsGroups: whether each line has to name its group, because the file is read for several.
+    package static func offsets(
+        _ text: String, of group: String, needsGroups: Bool = false
+    ) throws(Problem) -> [TopicPartition: Int64] {
         var offsets: [TopicPartition: Int64] = [:]
         for (index, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
             guard line.contains(where: { !$0.isWhitespace }) else { continue }
             guard var fields = fields(line) else { throw Problem(line: index + 1, message: "a quote is not closed") }
+            if needsGroups, fields.count != 4 {
+                throw Problem(line: index + 1, message: "for several groups, a line is group,topic,partition,offset")
+            }
             if fields.count == 4 {
                 guard fields.removeFirst() == group else { continue }
             }
