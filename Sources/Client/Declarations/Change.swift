@@ -1,3 +1,4 @@
+import MartletAuthorization
 import MartletBytes
 import MartletMetadata
 
@@ -83,5 +84,25 @@ extension AclBinding {
     /// - Parameter caller: nil if it is not known. Its groups are never known.
     func mayApply(to caller: Principal?) -> Bool {
         caller == nil || principal == caller || principal == .everybody || principal.type == "Group"
+    }
+}
+
+extension Change.Action {
+    /// What the change does to the ACLs; nil if it is about something else.
+    var aclRecord: AclRecord? {
+        switch self {
+        case .addRule(let rule): AclRecord(rule)
+        case .removeRule(let rule): AclRecord(rule, isRemoval: true)
+        default: nil
+        }
+    }
+}
+
+extension Authorizer {
+    /// The authorizer that the brokers have after these changes.
+    func applying(_ changes: [Change]) -> Authorizer {
+        var after = self
+        for record in changes.compactMap(\.action.aclRecord) { after.acls.apply(record) }
+        return after
     }
 }

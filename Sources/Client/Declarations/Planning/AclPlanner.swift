@@ -29,6 +29,20 @@ struct AclPlanner {
             declared.formUnion(declaration.rules)
         }
         addUndeclaredRules(of: declarations, besides: declared, to: &plan)
+        plan.obstacles += obstaclesToPruning(in: plan.changes)
+    }
+
+    /// With `allow.everyone.if.no.acl.found`, pruning the last rule of a resource would open that resource to everybody.
+    private func obstaclesToPruning(in changes: [Change]) -> [Plan.Obstacle] {
+        let after = cluster.authorizer.applying(changes)
+        return changes.compactMap { change -> Plan.Obstacle? in
+            guard case .removeRule(let rule) = change.action, !change.risks.contains(.deletion) else { return nil }
+            let resource = Resource(rule.pattern.type, rule.pattern.name.text)
+            guard after.decide(Requester(.everybody, hosts: []), .read, resource) == .unguarded else { return nil }
+            let reason =
+                "only state: absent removes the last rule of the \(resource), which opens it to all: \(rule.text)"
+            return Plan.Obstacle(line: change.line, reason: reason)
+        }
     }
 
     private func addUndeclaredRules(

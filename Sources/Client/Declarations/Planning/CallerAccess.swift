@@ -55,17 +55,9 @@ struct CallerAccess {
     private func lostPermission(of caller: Principal, by changes: [Change], topics: [TopicDeclaration])
         -> Plan.Obstacle?
     {
-        var after = cluster.authorizer
-        var changed: [(rule: AclBinding, line: Int)] = []
-        for change in changes {
-            let record: AclRecord
-            switch change.action {
-            case .addRule(let rule): record = AclRecord(rule)
-            case .removeRule(let rule): record = AclRecord(rule, isRemoval: true)
-            default: continue
-            }
-            after.acls.apply(record)
-            changed.append((record.rule, change.line))
+        let after = cluster.authorizer.applying(changes)
+        let changed = changes.compactMap { change -> (rule: AclBinding, line: Int)? in
+            change.action.aclRecord.map { ($0.rule, change.line) }
         }
         // The address from which the brokers see the caller is not known, so each that matters is tried.
         let hosts = Set(changed.filter { $0.rule.mayApply(to: caller) }.map(\.rule.host)).union(["*"])

@@ -77,6 +77,16 @@ struct AccessPlanTests {
         #expect(plan(prunes: true).leftovers == kept.sorted().map(Plan.Leftover.rule))
     }
 
+    @Test mutating func pruningOpensNoResourceToEverybody() {
+        cluster.authorizer = Authorizer(AclsImage(), superUsers: "User:ops", allowsUnguarded: true)
+        store(rule("hr", .read), rule("hr", .read, on: .topic("salaries")))
+        declare(.present, rule("hr", .read))
+        #expect(plan().obstacles.isEmpty)
+        #expect(plan(prunes: true).obstacles.count == 1)
+        store(rule("payroll", .read, on: .topic("salaries")))
+        #expect(plan(prunes: true).obstacles.isEmpty)
+    }
+
     @Test(arguments: Presence.allCases) mutating func theCallersLoginStays(presence: Presence) {
         cluster.users["ops"] = .different
         declare(presence, user: "ops")
