@@ -81,8 +81,11 @@ public struct SettingsAdmin {
 
     /// Describes settings: those named, or all. Each resource is reported by itself, in the order given; all of them have
     /// to be sent to the same broker (a broker responds for itself, for topics and for groups).
+    ///
+    /// - Parameter destination: the broker to ask; nil for any that can respond.
     public func describe(
         of resources: [SettingsOwner], names: [String]? = nil, includesSynonyms: Bool = false,
+        at destination: Destination? = nil,
         completion: @escaping ([Result<[DescribedSetting], ClientError>]) -> Void
     ) {
         var request = DescribeConfigsRequest()
@@ -94,7 +97,7 @@ public struct SettingsAdmin {
             entry.configurationKeys = names
             return entry
         }
-        client.send(request, to: resources.first?.destination ?? .any) { result in
+        client.send(request, to: destination ?? resources.first?.destination ?? .any) { result in
             let byName = result.map { Dictionary(grouping: $0.results, by: \.resourceName) }
             completion(
                 resources.map { resource in

@@ -87,7 +87,8 @@ final class ClusterStateReader {
     private func readSettings(of topics: [TopicDeclaration], completion: @escaping AdminCompletion<Void>) {
         let names = topics.filter { $0.presence == .present && state.topics[$0.name] != nil }.map(\.name)
         guard !names.isEmpty else { return completion(.success(())) }
-        client.admin.settings.describe(of: names.map(SettingsOwner.topic)) { [self] results in
+        // The changes go to this broker too. Another may lag behind, and hide that a retention would get shorter.
+        client.admin.settings.describe(of: names.map(SettingsOwner.topic), at: .controller) { [self] results in
             for (name, result) in zip(names, results) {
                 switch result {
                 case .failure(let error): return completion(.failure(error))
