@@ -95,7 +95,8 @@ def test_the_figures_of_the_readme_are_those_of_the_page_about_performance(readm
 
 def test_the_index_names_every_page_and_all_links_lead_somewhere():
     def links(page):
-        return {page.parent / link for link in re.findall(r"\]\(([^):#]+)[)#]", page.read_text())}
+        prose = re.sub(r"(?ms)^```.*?^```", "", page.read_text())
+        return {page.parent / link for link in re.findall(r"\]\(([^):#]+)[)#]", prose)}
 
     docs = ROOT / "docs"
     assert {page.name for page in set(docs.glob("*.md")) - links(docs / "README.md")} == {"README.md", "TOUR.ko.md"}
