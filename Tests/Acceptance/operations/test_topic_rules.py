@@ -102,6 +102,7 @@ def test_a_mirror_that_may_not_get_its_sources_partitions_is_not_promoted(make_b
     call(source, "topic", "alter", "orders", "--partitions", "3")
     mirrors.write(source, "orders", b"tea", partition=2)
     wait_until(lambda: "must be at most 2" in run(target, "mirror", "status", "m").stdout)
+    assert "only the source has this partition" in run(target, "mirror", "verify", "m").stdout
     with Terminal("mirror", "promote", "m", "--quiet", "0", "--bootstrap", target.address) as promotion:
         promotion.read_until("orders has 3 partitions at the source, but 2 here")
         call(target, "config", "unset", "--broker", "default", "martlet.topic.policy.max.partitions")

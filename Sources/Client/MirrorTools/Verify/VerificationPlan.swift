@@ -146,6 +146,14 @@ package final class VerificationPlan {
         for mirrored in partitions {
             problems[mirrored.name] = mirrored.problem(originals[mirrored.source.topic], topics[mirrored.name.topic])
         }
+        // The rules for topics may have refused partitions that were added at the source.
+        for first in partitions where first.name.partition == 0 && problems[first.name] == nil {
+            guard let original = originals[first.source.topic], let topic = topics[first.name.topic] else { continue }
+            for index in stride(from: topic.partitionCount, to: original.partitionCount, by: 1) {
+                let missing = TopicPartition(topic: first.name.topic, partition: index)
+                problems[missing] = "only the source has this partition"
+            }
+        }
         let whole = partitions.filter { problems[$0.name] == nil }
         measure(whole.map(\.name), topics, by: session.client, failed: { [session] in session.fail(.target($0)) }) {
             [self] targets in
