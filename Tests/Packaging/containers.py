@@ -3,6 +3,7 @@
 The tests reach a container at its `address`, other containers by its host name.
 """
 
+import contextlib
 import json
 import os
 import subprocess
@@ -76,6 +77,7 @@ class Network:
     def __init__(self, image):
         self.image, self.name, self.containers, self.volumes = image, unique_name(), [], []
         podman("network", "create", self.name)
+        self.bridge = podman("network", "inspect", "--format={{.NetworkInterface}}", self.name)
 
     def start(self, *options, hostname="kafka", environment=None, command=(), image=None):
         """`options` are those of `podman run`."""
@@ -98,7 +100,19 @@ class Network:
             image or self.image,
             *command,
         )
+        self.pin_bridge_address()
         return container
+
+    def pin_bridge_address(self):
+        """Keeps the hardware address of the bridge, on which the network's name server listens, from changing.
+
+        netavark 1.4 sets none, so the bridge takes the lowest address of its ports. If that changes when a container
+        starts or stops, the others go on sending to the old address, and resolve no names until their ARP entry ends.
+        """
+        # The bridge is gone if the only container has ended already.
+        with contextlib.suppress(OSError):
+            address = Path("/sys/class/net", self.bridge, "address").read_text().strip()
+            subprocess.run(["ip", "link", "set", self.bridge, "address", address], capture_output=True)
 
     def volume(self):
         self.volumes.append(podman("volume", "create", unique_name()))
