@@ -54,7 +54,7 @@ def test_every_file_has_a_checksum_and_the_programs_version():
     assert len(checked) == len(list(DIST.iterdir())) - 1 == 6
     version = run(RELEASE_BINARY, "--version").split()[1]
     assert run("dpkg-deb", "--field", artifact("*.deb"), "Version") == version.replace("-", "~")
-    assert artifact("*.whl").name.startswith(f"martlet-{Version(version)}-py3-none-manylinux_")
+    assert artifact("*.whl").name.startswith(f"martlet-{Version(version)}-py3-none-manylinux_2_35_")
     assert artifact(f"martlet-{version}-*-image.tar.gz").stat().st_size <= 60_000_000
 
 

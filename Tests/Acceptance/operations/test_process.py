@@ -25,6 +25,13 @@ def test_binary_needs_only_the_c_and_cpp_libraries():
     assert needed <= SYSTEM_LIBRARIES
 
 
+@pytest.mark.martlet
+def test_binary_needs_no_newer_glibc_than_the_documented_one():
+    """An update of a library that is linked in can raise the version unnoticed."""
+    symbols = subprocess.run(["objdump", "-T", BINARY], capture_output=True, text=True, check=True).stdout
+    assert max(int(minor) for minor in re.findall(r"GLIBC_2\.(\d+)", symbols)) <= 35
+
+
 def test_sigterm_stops_cleanly(broker):
     client, progress = clients.Confluent(), clients.Progress()
     client.produce(broker, "kept", 0, "zstd", range(500), progress)
