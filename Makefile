@@ -28,6 +28,7 @@ SEAWEEDFS_HOME = $(DOWNLOADS)/seaweedfs-$(SEAWEEDFS_VERSION)
 SEAWEEDFS_VERSION := 4.18
 SEAWEEDFS ?= $(realpath $(SEAWEEDFS_HOME)/bin/weed)
 KUBERNETES_VERSION := 1.34.3
+HELM_VERSION := 4.2.0
 KUBERNETES_DOWNLOAD = $(DOWNLOADS)/kubernetes-$(KUBERNETES_VERSION)
 KUBERNETES_HOME ?= $(realpath $(KUBERNETES_DOWNLOAD))
 # Rolling upgrades are promised, and tested, from this commit on.
@@ -67,9 +68,13 @@ ONE_PASS := -Xswiftc -no-emit-module-separately-wmo
 BUILD_DEVELOPMENT := MARTLET_BUILD=development $(SWIFT_BUILD) -c release --scratch-path .build/development $(ONE_PASS) \
 	-Xswiftc -enable-testing -Xswiftc -gline-tables-only -Xcxx -gline-tables-only --no-color-diagnostics
 SWIFT_TESTS := martletPackageTests.xctest --testing-library swift-testing
+# Swift's driver always asks for -lstdc++. The linker finds only the archive in this folder, and takes what is used of it.
+# Loading the shared library would cost each process 1 MB of resident memory.
+STATIC_LIBSTDCXX := .build/static-libraries/libstdc++.a
 # No library looks up the program's symbols; exporting them would take 2.6 MB.
 RELEASE := -c release --scratch-path .build/optimized --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked \
-	-Xswiftc -gline-tables-only -Xcxx -gline-tables-only -Xlinker --no-export-dynamic --no-color-diagnostics
+	-Xswiftc -gline-tables-only -Xcxx -gline-tables-only -Xlinker --no-export-dynamic --no-color-diagnostics \
+	-Xlinker -L$(abspath $(dir $(STATIC_LIBSTDCXX))) -Xlinker -lstdc++
 # One build for all simulations: a bug in it does nothing until it is planted. They have one thread, so references are counted without atomics.
 PLANTABLE := -c release --scratch-path .build/planted -Xswiftc -DPLANTED_BUGS -Xswiftc -enforce-exclusivity=unchecked \
 	-Xswiftc -Xfrontend -Xswiftc -assume-single-threaded -Xswiftc -gline-tables-only --no-color-diagnostics
@@ -92,7 +97,7 @@ IMAGE_BASE := .build/image/base.tar
 IMAGE_ARCHIVE = $(STAGE)/$(DIST_NAME)-image.tar.gz
 # The programs that packaging/release.py runs, and the linter of the workflows.
 PUBLISHING_HOME := .build/publishing
-PUBLISHING_CONDA_PACKAGES := kubernetes-helm=4.2.0 oras=1.2.3 actionlint=1.7.12 shellcheck
+PUBLISHING_CONDA_PACKAGES := kubernetes-helm=$(HELM_VERSION) oras=1.2.3 actionlint=1.7.12 shellcheck
 ARM64_ROOT := .build/arm64-root
 ENGINE ?= $(shell docker info &>/dev/null && echo docker || echo podman)
 
@@ -175,9 +180,13 @@ build-development: toolchain build-packages commit ## Build .build/bin/martlet, 
 	$(BUILD_DEVELOPMENT) --product martlet
 	@ln -sfn development/release .build/bin
 
-build: toolchain build-packages commit ## Build the release, .build/release/martlet, for packages and benchmarks
+build: toolchain build-packages commit $(STATIC_LIBSTDCXX) ## Build the release, .build/release/martlet, for packages and benchmarks
 	$(SWIFT_BUILD) $(RELEASE) --product martlet
 	@ln -sfn optimized/release .build/release
+
+$(STATIC_LIBSTDCXX): | build-packages
+	mkdir -p $(@D)
+	ln -sf /usr/lib/gcc/$(shell uname -m)-linux-gnu/12/libstdc++.a $@
 
 install: $(BINARY) ## Install the release with its completions and manual page under PREFIX (/usr/local)
 	install -D -m 0755 $(BINARY) '$(DESTDIR)$(PREFIX)/bin/martlet'
@@ -423,7 +432,7 @@ $(SEAWEEDFS_HOME)/bin/weed:
 	}
 
 $(KUBERNETES_DOWNLOAD)/bin/kube-apiserver:
-	@micromamba create -q -y -p $(abspath $(KUBERNETES_DOWNLOAD)) -c conda-forge kubernetes-server=$(KUBERNETES_VERSION) kubernetes-helm=4.2.0 || { \
+	@micromamba create -q -y -p $(abspath $(KUBERNETES_DOWNLOAD)) -c conda-forge kubernetes-server=$(KUBERNETES_VERSION) kubernetes-helm=$(HELM_VERSION) || { \
 		echo 'Cannot install Kubernetes and helm with micromamba. The tests of the chart look for them in PATH.' >&2; \
 		[ -z '$(REQUIRE_SERVERS)' ]; \
 	}

@@ -43,7 +43,8 @@ def in_program():
     embedded = [
         file for source in ROOT.glob("Sources/**/*.c") for file in re.findall(r'#embed "(/usr/.+)"', source.read_text())
     ]
-    return owners([*map(library, linked), *embedded])
+    linked_by_make = [file.resolve() for file in ROOT.glob(".build/static-libraries/*.a")]
+    return owners([*map(library, linked), *linked_by_make, *embedded])
 
 
 def in_wheel():

@@ -230,7 +230,6 @@ def test_the_package_names_what_it_needs_and_what_people_may_change(package):
         "adduser",
         "libc6",
         "libgcc-s1",
-        "libstdc++6",
     }
     assert run("dpkg-deb", "-I", package, "conffiles").stdout == "/etc/martlet/server.properties\n"
     owners = {line.split()[1] for line in run("dpkg-deb", "-c", package).stdout.splitlines()}
