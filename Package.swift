@@ -33,7 +33,7 @@ let optimizedInDevelopment: Set = [
 let unoptimized: Set = [
     "ArgumentParsing", "Broker", "CommandSession", "DeclarationFiles", "Declarations", "Diagnostics", "EtcdGateway",
     "HTTPClient", "MartletCommands", "MartletConfiguration", "MirrorService", "ObjectStorage", "ObjectStoreGateway",
-    "OfflineTools", "OpenIDConnect", "RemoteService", "SASL", "SchemaClient", "ServerEnvironment", "YAML",
+    "OfflineTools", "OpenIDConnect", "RemoteService", "SchemaClient", "ServerEnvironment", "YAML",
 ]
 /// Targets that are not on the path of a plain produce or fetch. A release optimizes them for size, which saves memory.
 let optimizedForSize: Set = [
@@ -41,7 +41,8 @@ let optimizedForSize: Set = [
     "Controller", "EmbeddedStore", "EtcdStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages",
     "KafkaToolSyntax", "KafkaTools",
     "LagHistory", "LagHistoryService", "Metadata", "MirrorTools", "Mirroring", "OTLPMetrics", "ProtobufSchemas",
-    "RegistryProtocol", "RegistryService", "RemoteStorage", "SchemaRegistry", "ServerAdmin", "TelemetryService",
+    "RegistryProtocol", "RegistryService", "RemoteStorage", "SASL", "SchemaRegistry", "ServerAdmin",
+    "TelemetryService",
 ]
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
 let openSSL = [":libssl.a", ":libcrypto.a"]

@@ -23,7 +23,9 @@ package struct ServiceTicket: Sendable {
 
     private init(_ pointer: OpaquePointer) {
         let facts = martlet_krb5_ticket_describe(pointer)
-        service = String(cString: facts.service)
+        // The library leaves the realm empty if it has let the KDC choose it.
+        let principal = String(cString: facts.service)
+        service = principal.hasSuffix("@") ? String(principal.dropLast()) : principal
         startMs = facts.start * 1_000
         endMs = facts.end * 1_000
         clockOffsetSeconds = facts.clock_offset

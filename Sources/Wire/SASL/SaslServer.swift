@@ -47,8 +47,7 @@ public struct SaslServer: Sendable {
         switch state {
         case .new: mechanism.scram == nil
         case .challenged(let challenge): challenge.claim.isDelegationToken
-        case .ticketAccepted(let server): server.isNextStepCostly
-        case .ended: false
+        case .ticketAccepted, .ended: false
         }
     }
 

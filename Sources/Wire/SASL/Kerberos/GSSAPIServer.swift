@@ -10,6 +10,8 @@ struct GSSAPIServer: Sendable {
     /// The object identifier of Kerberos 5 in DER, and the mark of a token with a ticket (RFC 4121, section 4.1).
     private static let ticketPrefix: [UInt8] = [6, 9, 0x2A, 0x86, 0x48, 0x86, 0xF7, 0x12, 1, 2, 2, 1, 0]
     private static let initialTokenTag: UInt8 = 0x60
+    /// The limit for the signed choice of a security layer, which has four bytes and at most a principal's name.
+    private static let maximumChoiceBytes = 4_096
 
     let identity: SaslIdentity
     /// The message that is to be sent now.
@@ -38,12 +40,7 @@ struct GSSAPIServer: Sendable {
         return token.dropFirst(2 + extraLengthBytes).starts(with: ticketPrefix)
     }
 
-    /// Whether the next `receive` uses the security context.
-    var isNextStepCostly: Bool {
-        if case .offered = state { true } else { false }
-    }
-
-    /// Handles a later message.
+    /// Handles a later message. That reads no file and takes microseconds, so an event loop may do it.
     ///
     /// - Returns: true if the client is logged in. Otherwise `challenge` has to be sent.
     mutating func receive(_ message: [UInt8]) throws(SaslError) -> Bool {
@@ -55,6 +52,7 @@ struct GSSAPIServer: Sendable {
             return false
         case .offered:
             defer { context.close() }
+            guard message.count <= Self.maximumChoiceBytes else { throw .malformed }
             try SecurityLayer.requireNone(in: context.unwrap(message))
             return true
         }
