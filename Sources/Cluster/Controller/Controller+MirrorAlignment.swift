@@ -7,16 +7,27 @@ import MartletKafkaProtocol
 import MartletMetadata
 import MartletMirroring
 
+/// What a round of a mirror has not been able to do.
+public struct AlignmentReport: Sendable {
+    /// A line for each thing that is not mirrored.
+    public var remarks: [String] = []
+    /// The first reason why this cluster may come to lack records that the source has; nil if there is none.
+    ///
+    /// A remark would not be enough, because only a problem makes a promotion wait:
+    ///
+    /// 1. The source's topic gets a third partition, and the rules for topics here allow two.
+    /// 2. The two mirrored partitions are at their ends, so the topic is promoted without the records of the third.
+    public var problem: String?
+}
+
 extension Controller {
     /// Creates the mirrored topics that a mirror lacks, and gives its topics the partitions, settings and rules that the source has.
-    ///
-    /// - Returns: as its reply, a line for each thing that is not mirrored.
     public func align(
         mirror: String, with survey: SourceSnapshot, using generator: inout some RandomNumberGenerator
-    ) -> ControllerResult<[String]> {
+    ) -> ControllerResult<AlignmentReport> {
         guard let settings = image.mirrors.settings[mirror].flatMap({ try? MirrorSettings($0) }),
             settings.state == .running
-        else { return ControllerResult(reply: []) }
+        else { return ControllerResult(reply: AlignmentReport()) }
         var alignment = TopicAlignment(mirror: mirror, settings: settings, survey: survey, controller: self)
         for topic in survey.topics { alignment.align(topic, using: &generator) }
         var allowed = survey
@@ -29,7 +40,7 @@ extension Controller {
         // its source.
         return ControllerResult(
             records: alignment.records + changes.prefix(Controller.maximumAclsPerRequest).joined(),
-            reply: alignment.remarks)
+            reply: AlignmentReport(remarks: alignment.remarks, problem: alignment.problems.first))
     }
 
     /// Returns a line for each quota that it has removed.
@@ -57,6 +68,7 @@ private struct TopicAlignment {
     var controller: Controller
     var records: [MetadataRecord] = []
     var remarks: [String] = []
+    var problems: [String] = []
     /// How many more partitions this round may create.
     var partitionBudget = Controller.maximumPartitionsPerRequest
 
@@ -113,6 +125,9 @@ private struct TopicAlignment {
         request.topics = [topic]
         let result = controller.createTopics(request, using: &generator)
         let row = result.reply.topics[0]
+        if row.errorCode == .policyViolation {
+            problems.append("the rules for topics refuse \(name); exempt it from them, or leave it out of the mirror")
+        }
         guard row.errorCode == .none else { throw ControllerError(row.errorCode, row.errorMessage) }
         partitionBudget -= Int(source.partitionCount)
         add(
@@ -154,7 +169,10 @@ private struct TopicAlignment {
             }
             add(records)
         } catch {
-            remarks.append("the settings of topic \(source.name) are not mirrored: \(error.message ?? "\(error.code)")")
+            let remark = "the settings of topic \(source.name) are not mirrored: \(error.message ?? "\(error.code)")"
+            remarks.append(remark)
+            // The topic keeps its old retention, so it may delete what the source still has.
+            if error.code == .policyViolation { problems.append(remark) }
         }
     }
 
@@ -165,9 +183,16 @@ private struct TopicAlignment {
         guard source.partitionCount > topic.partitions.count else { return }
         var request = CreatePartitionsRequest.CreatePartitionsTopic()
         (request.count, request.assignments) = (source.partitionCount, nil)
-        let partitions = try controller.addPartitions(request, to: topic, atMost: partitionBudget, using: &generator)
-        partitionBudget -= partitions.count
-        add(partitions)
+        do {
+            let partitions = try controller.addPartitions(
+                request, to: topic, atMost: partitionBudget, using: &generator)
+            partitionBudget -= partitions.count
+            add(partitions)
+        } catch {
+            let present = topic.partitions.count
+            problems.append("\(topic.name) has \(source.partitionCount) partitions at the source, but \(present) here")
+            throw error
+        }
     }
 
     private mutating func add(_ new: [MetadataRecord]) {

@@ -8,7 +8,8 @@ extension Controller {
 
     /// What a new mirror with these settings would make of its source. Nothing is to be stored.
     ///
-    /// - Returns: the topics that would be mirrored and a remark on each thing that would not; or the `problem` if the mirror would be refused.
+    /// - Returns: the topics that would be mirrored and a remark on each thing that would not. The `problem` is set if the
+    ///   mirror would be refused, or could not be promoted.
     public func dryRun(
         mirror: String, _ settings: MirrorSettings, with survey: SourceSnapshot,
         using generator: inout some RandomNumberGenerator
@@ -22,9 +23,10 @@ extension Controller {
         var next = after(creation.records)
         for _ in 1...Controller.maximumDryRounds {
             let round = next.align(mirror: mirror, with: survey, using: &generator)
-            status.remarks = round.reply
+            status.remarks = round.reply.remarks
+            status.problem = round.reply.problem
             next = next.after(round.records)
-            if round.records.isEmpty || round.reply.isEmpty { break }
+            if round.records.isEmpty || round.reply.remarks.isEmpty { break }
         }
         status.topics = next.image.mirroredTopics(of: mirror).map { topic, mirrored in
             var row = MirroredTopicStatus()

@@ -128,6 +128,23 @@ def test_a_mirror_that_may_not_get_its_sources_retention_is_not_promoted(make_br
 
 
 @pytest.mark.nightly
+def test_a_mirror_that_may_not_create_a_topic_is_not_promoted(make_broker):
+    source = make_broker("source", settings=mirrors.SETTINGS).start()
+    target = make_broker("target", settings=mirrors.SETTINGS).start()
+    rule = "martlet.topic.policy.name.pattern"
+    call(target, "config", "set", "--broker", "default", f"{rule}=orders")
+    call(source, "topic", "create", "orders")
+    mirrors.create(source, target, "*")
+    call(source, "topic", "create", "ledger")
+    mirrors.write(source, "ledger", b"tea")
+    with Terminal("mirror", "promote", "m", "--quiet", "0", "--bootstrap", target.address) as promotion:
+        promotion.read_until("the rules for topics refuse ledger")
+        call(target, "config", "unset", "--broker", "default", rule)
+        assert promotion.process.wait(60) == 0
+    assert b"tea" in mirrors.batches([target], "ledger")[0]
+
+
+@pytest.mark.nightly
 def test_a_dead_letter_waits_for_a_topic_that_the_rules_refuse(make_broker):
     broker = make_broker(settings=http_api.SETTINGS | {"auto.create.topics.enable": "false"}).start()
     queue = queues.Queue(broker)

@@ -291,42 +291,16 @@ final class MirrorReconciler {
         guard dryRun == nil else { return predictAlignment(round) }
         manager.controllerChannel.decide { [name, survey = round.survey] controller, random in
             controller.align(mirror: name, with: survey, using: &random)
-        } completion: { [self] remarks, change in
+        } completion: { [self] report, change in
             guard !hasEnded else { return }
             audit(change.auditTexts, isConfirmed: change.isConfirmed)
-            guard let remarks else {
+            guard let report else {
                 finish(round, problem: "the metadata of this cluster cannot be changed")
                 return
             }
-            round.status.remarks += remarks
-            let problem = missingPartitions(of: round.survey) ?? refusedRetention(among: remarks)
-            if let problem { round.status.problem = problem }
+            round.status.remarks += report.remarks
+            if let problem = report.problem { round.status.problem = problem }
             mirrorOffsets(round)
-        }
-    }
-
-    /// Describes a mirrored topic that has fewer partitions than its source; nil if there is none.
-    ///
-    /// A remark would not be enough, because only a problem makes a promotion wait:
-    ///
-    /// 1. The source's topic gets a third partition, and the rules for topics here allow two.
-    /// 2. The two mirrored partitions are at their ends, so the topic is promoted without the records of the third.
-    private func missingPartitions(of survey: SourceSnapshot) -> String? {
-        let sources = Dictionary(survey.topics.map { ($0.name, $0) }) { first, _ in first }
-        for (topic, mirrored) in manager.view.image.mirroredTopics(of: name) where !mirrored.isPromoted {
-            guard let source = sources[mirrored.sourceName], mirrored.isOfSource(withID: source.id) else { continue }
-            let count = topic.partitions.count
-            guard count < source.partitionCount else { continue }
-            return "\(topic.name) has \(source.partitionCount) partitions at the source, but \(count) here"
-        }
-        return nil
-    }
-
-    /// The remark about a mirrored topic that the rules for topics keep from following its source's retention; nil if
-    /// there is none. It is a problem, because the topic keeps its old retention and may delete what the source still has.
-    private func refusedRetention(among remarks: [String]) -> String? {
-        remarks.first { remark in
-            remark.hasPrefix("the settings of topic ") && BrokerKeys.topicPolicy.contains { remark.contains($0.name) }
         }
     }
 

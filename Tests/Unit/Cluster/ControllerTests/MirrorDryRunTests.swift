@@ -20,7 +20,8 @@ struct MirrorDryRunTests {
         #expect(predicted.remarks.last == "topic huge is not mirrored: it has more than 10000 partitions")
 
         try cluster.take(cluster.controller.changeMirror(MirrorCommand(.create, "m", settings: settings.texts)).records)
-        #expect(cluster.controller.align(mirror: "m", with: survey, using: &cluster.random).reply == predicted.remarks)
+        let round = cluster.controller.align(mirror: "m", with: survey, using: &cluster.random)
+        #expect(round.reply.remarks == predicted.remarks)
         let again = cluster.controller.dryRun(mirror: "m", settings, with: survey, using: &cluster.random)
         #expect(again.problem == "A mirror named m exists already.")
     }

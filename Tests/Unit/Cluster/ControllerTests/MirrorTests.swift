@@ -114,7 +114,8 @@ struct MirrorChangeTests {
         survey.topics = [source("new", settings: lag), source("old", settings: lag)]
         let result = cluster.controller.align(mirror: "m", with: survey, using: &cluster.random)
         #expect(result.records.isEmpty && before["max.compaction.lag.ms"] == "5")
-        #expect(result.reply.count == 2 && result.reply.allSatisfy { $0.contains("min.compaction.lag.ms (9)") })
+        let remarks = result.reply.remarks
+        #expect(remarks.count == 2 && remarks.allSatisfy { $0.contains("min.compaction.lag.ms (9)") })
     }
 
     @Test func noMirroredTopicGetsTheNameOfAnInternalTopic() throws {

@@ -58,8 +58,8 @@ extension TestCluster {
         return result.reply.responses.map(\.errorCode)
     }
 
-    /// A round of the mirror `m`, which is created if necessary. Returns its remarks.
-    fileprivate mutating func mirror(_ topics: [SourceTopic]) throws -> [String] {
+    /// A round of the mirror `m`, which is created if necessary.
+    fileprivate mutating func mirror(_ topics: [SourceTopic]) throws -> AlignmentReport {
         let creation = MirrorCommand(.create, "m", settings: ["bootstrap.servers": "a:1", "topics": "*"])
         try take(controller.changeMirror(creation).records)
         var survey = SourceSnapshot(sourceCluster: "there", targetCluster: "here")
@@ -251,13 +251,19 @@ private func source(_ name: String, partitions: Int32 = 1, replicas: Int16 = 1, 
             "max.partitions": "2", "max.replicas": "2", "max.retention.ms": "\(day)", "undeletable.pattern": "good",
         ])
         let first = try cluster.mirror([source("wide", partitions: 3), source("good", replicas: 4)])
-        #expect(first.count == 1 && first[0].contains("'wide': the number of partitions must be at most 2"))
+        #expect(first.remarks.count == 1)
+        #expect(first.remarks.first?.contains("'wide': the number of partitions must be at most 2") == true)
+        #expect(first.problem?.hasPrefix("the rules for topics refuse wide") == true)
         #expect(cluster.image.topics["wide"] == nil)
         #expect(cluster.image.topics["good"]?.partitions.map(\.replicas.count) == [2])
 
         let before = cluster.image
         let second = try cluster.mirror([source("good", partitions: 3, retentionMs: 2 * day)])
-        #expect(second.count == 2 && second.allSatisfy { $0.contains("The rules for topics refuse") })
+        #expect(second.remarks.count == 2 && second.remarks.allSatisfy { $0.contains("The rules for topics refuse") })
+        #expect(second.problem?.hasPrefix("the settings of topic good") == true)
+        let wider = try cluster.mirror([source("good", partitions: 3)])
+        #expect(wider.problem == "good has 3 partitions at the source, but 1 here")
+        #expect(try cluster.mirror([source("good")]).problem == nil)
         #expect(cluster.image == before)
         let recopy = cluster.controller.changeMirror(MirrorCommand(.recopy, "m", topics: ["good"]))
         #expect(recopy.reply?.code == .policyViolation && recopy.records.isEmpty)
