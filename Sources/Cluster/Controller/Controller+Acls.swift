@@ -37,10 +37,10 @@ extension Controller {
             return ControllerError(.invalidRequest, "A subnet has the form ADDRESS/LENGTH, as in 10.0.0.0/8.")
         }
         let level = image.features[FinalizedFeatures.metadataVersion] ?? 0
-        if level >= FinalizedFeatures.metadataVersionForSubnets { return nil }
+        if level >= ClusterImage.metadataVersionForSubnets { return nil }
         return ControllerError(
             .unsupportedVersion,
-            "A rule for a subnet needs metadata.version 4.4. Run 'kafka-features.sh upgrade --feature "
+            "A rule for a subnet needs metadata.version 4.4. Run 'martlet cluster set-features "
                 + "metadata.version=\(FinalizedFeatures.newestMetadataVersion)' first.")
     }
 

@@ -71,7 +71,7 @@ extension Controller {
         }
         let endsSubnets =
             name == FinalizedFeatures.metadataVersion && wanted < present
-            && wanted < FinalizedFeatures.metadataVersionForSubnets
+            && wanted < ClusterImage.metadataVersionForSubnets
         if endsSubnets, image.acls.all.contains(where: \.isForSubnet) { return "Delete the ACLs for subnets first." }
         return nil
     }

@@ -11,12 +11,10 @@ public enum FinalizedFeatures {
     static let share = "share.version"
     static let streams = "streams.version"
 
-    /// Kafka's 4.4-IV1, from which the host of an ACL may be a subnet (KIP-1276).
-    static let metadataVersionForSubnets: Int16 = 32
     /// Kafka's 4.4-IV2.
     static let newestMetadataVersion: Int16 = 33
 
-    /// These are the levels of Kafka 4.3. With higher ones, no earlier version of Martlet could open the data.
+    /// These are the levels of Kafka 4.3. With higher ones, no broker of an earlier version could join the cluster.
     public static let initial: [(name: String, level: Int16)] = [
         (metadataVersion, 30), (kraftVersion, 1), (eligibleLeaderReplicas, 1), (group, 1), (transaction, 2), (share, 1),
         (streams, 1),

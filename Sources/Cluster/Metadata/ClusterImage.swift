@@ -65,6 +65,9 @@ public struct ClusterImage: Sendable, Equatable {
     /// The feature by which replicas stay eligible to lead when they leave the in-sync replicas (KIP-966).
     public static let eligibleReplicasFeature = "eligible.leader.replicas.version"
 
+    /// The level of `metadata.version` from which the host of an ACL may be a subnet: Kafka's 4.4-IV1 (KIP-1276).
+    public static let metadataVersionForSubnets: Int16 = 32
+
     public var hasEligibleReplicas: Bool { (features[ClusterImage.eligibleReplicasFeature] ?? 0) > 0 }
 
     /// The broker that runs background maintenance, and that clients take for the controller: the one with the lowest

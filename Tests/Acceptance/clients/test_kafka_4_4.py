@@ -1,10 +1,11 @@
 """What Kafka 4.4 adds to the protocol. No client of that release is at hand, so the tests send its requests."""
 
+import json
 import struct
 
 import pytest
 
-from testkit import hostile
+from testkit import cli, hostile
 from testkit.authorization import DENY, rule, rule_filter, staged
 from testkit.brokers import Martlet
 from testkit.cli import martlet
@@ -81,6 +82,27 @@ def changing_features(levels, kind=UPGRADE):
 def features(peer):
     response = Request("ApiVersions", 5, clientSoftwareName="test", clientSoftwareVersion="1").done(peer)
     return {row["name"]: row["maxVersionLevel"] for row in response["finalizedFeatures"]}
+
+
+def test_a_command_raises_and_lowers_the_levels(make_broker):
+    broker = make_broker().start()
+
+    def set_features(*words, status=0):
+        return cli.run(broker, "cluster", "set-features", *words, status=status)
+
+    def levels():
+        shown = json.loads(cli.call(broker, "cluster", "show", "--json"))["features"]
+        return [each["level"] for each in shown if each["name"] in ("metadata.version", "share.version")]
+
+    assert "can get level 33" in set_features("metadata.version=33", "--dry-run").stdout
+    assert "only supports versions 0-2" in set_features("metadata.version=33", "share.version=3", status=1).stderr
+    assert "is not FEATURE=LEVEL" in set_features("metadata.version=4.4", status=2).stderr
+    assert levels() == [30, 1]
+    set_features("metadata.version=33", "share.version=2")
+    assert levels() == [33, 2]
+    set_features("metadata.version=30", status=1)
+    set_features("--downgrade", "metadata.version=30", "share.version=1")
+    assert levels() == [30, 1]
 
 
 def test_the_new_versions_have_the_bytes_of_kafkas_definitions(peer):

@@ -139,6 +139,31 @@ public struct ClusterAdmin {
         }
     }
 
+    /// Changes the levels of features by UpdateFeatures (KIP-584). Level 0 turns a feature off.
+    ///
+    /// - Parameter isDowngrade: whether the levels go down, as far as that loses no metadata. Otherwise they go up.
+    package func updateFeatures(
+        to levels: [String: Int16], isDowngrade: Bool, validateOnly: Bool, completion: @escaping AdminCompletion<Void>
+    ) {
+        let upgrade: Int8 = 1
+        let safeDowngrade: Int8 = 2
+        let updates = levels.sorted { $0.key < $1.key }.map { name, level in
+            UpdateFeaturesRequest.FeatureUpdateKey(
+                feature: name, maxVersionLevel: level, upgradeType: isDowngrade ? safeDowngrade : upgrade)
+        }
+        func outcome(of response: UpdateFeaturesResponse) -> ChangeResult {
+            // Up to version 1 a refusal may be in a feature's row alone.
+            if response.errorCode == .none, let row = response.results.first(where: { $0.errorCode != .none }) {
+                return ChangeResult(row.errorCode, row.errorMessage)
+            }
+            return ChangeResult(response.errorCode, response.errorMessage)
+        }
+        let request = UpdateFeaturesRequest(featureUpdates: updates, validateOnly: validateOnly)
+        client.change(
+            request, subject: "the features", doing: "changing the levels of features", outcome: outcome(of:),
+            completion: completion)
+    }
+
     /// Describes the log directories of one broker.
     ///
     /// - Parameter timeout: for all attempts together; nil is the configuration's `callTimeout`.

@@ -21,8 +21,6 @@ final class ClusterStateReader {
 
     /// Keeps a response below the brokers' limit of described settings.
     private static let topicsPerRequest = 500
-    /// Kafka's 4.4-IV1, from which the host of an ACL may be a subnet (KIP-1276).
-    private static let metadataVersionForSubnets: Int16 = 32
 
     private let declarations: Declarations
     private let client: Client
@@ -171,7 +169,7 @@ final class ClusterStateReader {
     private func readFeatures(completion: @escaping AdminCompletion<Void>) {
         let described = orFail(completion) { [self] (features: [ClusterFeature]) in
             let level = features.first { $0.name == "metadata.version" }?.level ?? 0
-            state.hasSubnetAcls = level >= ClusterStateReader.metadataVersionForSubnets
+            state.hasSubnetAcls = level >= ClusterImage.metadataVersionForSubnets
             completion(.success(()))
         }
         client.admin.cluster.describeFeatures(completion: described)

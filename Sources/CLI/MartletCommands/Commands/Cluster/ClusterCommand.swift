@@ -20,7 +20,7 @@ struct ClusterCommand: ParsableCommand {
                 ClusterShowCommand.self, ClusterBrokersCommand.self, ClusterClientsCommand.self,
                 ClusterMoveCommand.self, ClusterDrainCommand.self,
                 ClusterBalanceCommand.self, ClusterMaintenanceCommand.self, ClusterCancelCommand.self,
-                ClusterRemoveCommand.self,
+                ClusterRemoveCommand.self, ClusterSetFeaturesCommand.self,
                 ClusterGrowCommand.self, ClusterShrinkCommand.self, ClusterExportCommand.self,
                 ClusterRecoverCommand.self,
             ], defaultSubcommand: ClusterShowCommand.self, seeAlso: ["martlet topic describe", "martlet doctor"])
