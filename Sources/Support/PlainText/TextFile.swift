@@ -6,22 +6,43 @@ package func readText(_ path: String) throws(UnreadableFile) -> String {
 }
 
 /// Reads a whole file.
-package func readBytes(_ path: String) throws(UnreadableFile) -> [UInt8] {
+///
+/// - Parameter limit: the largest size in bytes. A larger file is an error.
+package func readBytes(_ path: String, limit: Int = .max) throws(UnreadableFile) -> [UInt8] {
     guard let file = fopen(path, "r") else {
         throw UnreadableFile(path: path, reason: String(cString: strerror(errno)))
     }
     defer { fclose(file) }
+    return try readToEnd(file, named: path, limit: limit)
+}
+
+/// Reads standard input to its end.
+///
+/// - Parameter limit: the largest size in bytes. More input is an error.
+package func readStandardInput(limit: Int) throws(UnreadableFile) -> [UInt8] {
+    let name = "standard input"
+    guard let file = fdopen(STDIN_FILENO, "r") else {
+        throw UnreadableFile(path: name, reason: String(cString: strerror(errno)))
+    }
+    return try readToEnd(file, named: name, limit: limit)
+}
+
+private func readToEnd(
+    _ file: UnsafeMutablePointer<FILE>, named name: String, limit: Int
+) throws(UnreadableFile) -> [UInt8] {
     var bytes: [UInt8] = []
     var chunk = [UInt8](repeating: 0, count: 65_536)
     while true {
         let count = fread(&chunk, 1, chunk.count, file)
         if count == 0 {
-            guard ferror(file) == 0 else { throw UnreadableFile(path: path, reason: String(cString: strerror(errno))) }
-            break
+            guard ferror(file) == 0 else { throw UnreadableFile(path: name, reason: String(cString: strerror(errno))) }
+            return bytes
+        }
+        guard count <= limit - bytes.count else {
+            throw UnreadableFile(path: name, reason: "it is larger than \(byteCountText(Int64(limit)))")
         }
         bytes.append(contentsOf: chunk[..<count])
     }
-    return bytes
 }
 
 package struct UnreadableFile: Error, CustomStringConvertible {

@@ -20,7 +20,8 @@ struct ApplyInput {
     init(path: String, mustEndProperly: Bool) throws {
         self.path = path
         do {
-            let bytes = try ApplyInput.read(path == "-" ? nil : path, limit: YAMLNode.maximumBytes)
+            let limit = YAMLNode.maximumBytes
+            let bytes = try path == "-" ? readStandardInput(limit: limit) : readBytes(path, limit: limit)
             declarations = try Declarations(parsing: bytes)
             if mustEndProperly, !Declarations.endsProperly(bytes) {
                 let lastLine = bytes.count { $0 == UInt8(ascii: "\n") } + 1
@@ -52,7 +53,7 @@ struct ApplyInput {
             bytes = Array(UnsafeRawBufferPointer(start: value, count: strlen(value)))
         case .file(let file):
             do {
-                bytes = try ApplyInput.read(resolved(file), limit: ApplyInput.maximumPasswordBytes)
+                bytes = try readBytes(resolved(file), limit: ApplyInput.maximumPasswordBytes)
             } catch {
                 throw failure("cannot be read from its file: \(error.reason)")
             }
@@ -70,20 +71,5 @@ struct ApplyInput {
     private func resolved(_ file: String) -> String {
         guard !file.hasPrefix("/"), let slash = path.lastIndex(of: "/") else { return file }
         return path[...slash] + file
-    }
-
-    /// - Parameter path: nil for standard input.
-    private static func read(_ path: String?, limit: Int) throws(UnreadableFile) -> [UInt8] {
-        func failure(_ reason: String) -> UnreadableFile {
-            UnreadableFile(path: path ?? "standard input", reason: reason)
-        }
-        let opened = if let path { fopen(path, "r") } else { fdopen(STDIN_FILENO, "r") }
-        guard let file = opened else { throw failure(String(cString: strerror(errno))) }
-        defer { if path != nil { fclose(file) } }
-        var bytes = [UInt8](repeating: 0, count: limit + 1)
-        let count = fread(&bytes, 1, limit + 1, file)
-        guard ferror(file) == 0 else { throw failure(String(cString: strerror(errno))) }
-        guard count <= limit else { throw failure("it is larger than \(byteCountText(Int64(limit)))") }
-        return Array(bytes[..<count])
     }
 }
