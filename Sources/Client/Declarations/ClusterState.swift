@@ -38,6 +38,8 @@ package struct ClusterState: Sendable {
     package var quotas: [ClientQuotaEntity: [String: Double]] = [:]
     /// All rules, and the settings that decide where no rule does. It has no rules unless users or ACLs are declared.
     package var authorizer = Authorizer(AclsImage())
+    /// False if the caller may not read the settings of `authorizer`, which then has their defaults.
+    package var knowsAuthorizerSettings = true
     /// False at Apache Kafka, which has no ACLs for the subjects of a schema registry.
     package var hasSubjectAcls = true
     /// False below the feature level from which brokers accept ACLs for subnets.

@@ -34,15 +34,28 @@ struct AclPlanner {
 
     /// With `allow.everyone.if.no.acl.found`, pruning the last rule of a resource would open that resource to everybody.
     private func obstaclesToPruning(in changes: [Change]) -> [Plan.Obstacle] {
-        let after = cluster.authorizer.applying(changes)
+        var after = cluster.authorizer.applying(changes)
+        if !cluster.knowsAuthorizerSettings { after = Authorizer(after.acls, allowsUnguarded: true) }
+        let consequence =
+            cluster.knowsAuthorizerSettings
+            ? "opens it to all" : "may open it to all, as you may not read the brokers' settings"
         return changes.compactMap { change -> Plan.Obstacle? in
             guard case .removeRule(let rule) = change.action, !change.risks.contains(.deletion) else { return nil }
-            let resource = Resource(rule.pattern.type, rule.pattern.name.text)
-            guard after.decide(Requester(.everybody, hosts: []), .read, resource) == .unguarded else { return nil }
+            let ruling = after.decide(Requester(.everybody, hosts: []), .read, sampleResource(of: rule.pattern))
+            guard ruling == .unguarded else { return nil }
+            let subject = "\(rule.pattern.type.name) \(rule.pattern.text)"
             let reason =
-                "only state: absent removes the last rule of the \(resource), which opens it to all: \(rule.text)"
+                "only state: absent removes the last rule of the \(subject), which \(consequence): \(rule.text)"
             return Plan.Obstacle(line: change.line, reason: reason)
         }
+    }
+
+    /// A resource that the pattern covers, and that no narrower pattern covers.
+    ///
+    /// The prefix itself would not do. If `orders*` is replaced by `orders`, that name keeps a rule, but `orders.cards` has none.
+    private func sampleResource(of pattern: ResourcePattern) -> Resource {
+        let suffix = pattern.kind == .prefixed ? "\0" : ""
+        return Resource(pattern.type, pattern.name.text + suffix)
     }
 
     private func addUndeclaredRules(

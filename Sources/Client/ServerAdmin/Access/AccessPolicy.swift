@@ -13,6 +13,7 @@ package struct AccessPolicy {
     package let settings: [String: String]
     package var rules: [AclBinding] = []
 
+    package var areSettingsKnown: Bool { !settings.isEmpty }
     package var isOfMartlet: Bool { settings[BrokerKeys.authorizerMode] != nil }
     package var isObserving: Bool { settings[BrokerKeys.authorizerMode] == "observe" }
 

@@ -87,6 +87,21 @@ struct AccessPlanTests {
         #expect(plan(prunes: true).obstacles.isEmpty)
     }
 
+    @Test mutating func narrowingAPrefixOpensNoResourceToEverybody() {
+        cluster.authorizer = Authorizer(AclsImage(), superUsers: "User:ops", allowsUnguarded: true)
+        store(AclBinding(.allow, .user("hr"), .read, ResourcePattern(.topic, "orders", .prefixed)))
+        declare(.present, rule("hr", .read, on: .topic("orders")))
+        #expect(plan(prunes: true).obstacles.count == 1)
+    }
+
+    @Test mutating func pruningAssumesTheWorstOfSettingsThatCannotBeRead() {
+        store(rule("hr", .read), rule("hr", .read, on: .topic("salaries")))
+        declare(.present, rule("hr", .read))
+        #expect(plan(prunes: true).obstacles.isEmpty)
+        cluster.knowsAuthorizerSettings = false
+        #expect(plan(prunes: true).obstacles.count == 1)
+    }
+
     @Test(arguments: Presence.allCases) mutating func theCallersLoginStays(presence: Presence) {
         cluster.users["ops"] = .different
         declare(presence, user: "ops")

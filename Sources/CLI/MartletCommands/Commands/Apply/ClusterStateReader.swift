@@ -148,9 +148,10 @@ final class ClusterStateReader {
                 completion(isHarmless ? .success(()) : .failure(error))
             case .success(let policy):
                 state.authorizer = policy.authorizer
+                state.knowsAuthorizerSettings = policy.areSettingsKnown
                 state.hasSubjectAcls = policy.isOfMartlet
                 let namesSubjects = declarations.acls.contains { $0.rules.contains { $0.pattern.type == .subject } }
-                guard namesSubjects, policy.settings.isEmpty else { return completion(.success(())) }
+                guard namesSubjects, !policy.areSettingsKnown else { return completion(.success(())) }
                 readSubjectRules(completion: completion)
             }
         }
