@@ -9,7 +9,9 @@ from confluent_kafka import KafkaError, KafkaException, Producer
 
 from testkit import brokers
 from testkit.cli import Commands, Terminal, martlet
+from testkit.clusters import Cluster, Relay
 from testkit.pages import checkout, code_blocks, run_script, shell_blocks
+from testkit.raw import Raw
 from testkit.reserved_ports import reserve_ports
 from testkit.secured import AUTHORIZER, Secured, password_of
 from testkit.selection import need
@@ -246,6 +248,24 @@ def test_users_and_acls(access):
 def test_a_dry_run_foresees_that_a_subnet_needs_a_feature_level(access):
     text = "acls: [{principal: shop, role: reader, topics: [orders], host: 10.0.0.0/8}]\n"
     assert "needs the feature metadata.version 4.4" in access.apply(text, "--dry-run", status=1).stderr
+
+
+@pytest.mark.martlet
+@pytest.mark.nightly
+def test_no_plan_is_made_from_a_broker_that_lags(tmp_path):
+    cluster = Cluster(tmp_path, {"broker.session.timeout.ms": 60_000})
+    lagging, other, _ = cluster.brokers
+    with Relay(cluster.etcd, lagging) as relay, cluster:
+        apply(lagging, "topics: [{name: t, config: {retention.ms: 1d}}]\n")
+        relay.is_cut = True
+        forever = {"resourceType": 2, "resourceName": "t", "configs": [{"name": "retention.ms", "value": "-1"}]}
+        response = Raw(other).call("IncrementalAlterConfigs", 1, resources=[forever])
+        assert response["responses"][0]["errorCode"] == 0
+
+        shorter = "topics: [{name: t, config: {retention.ms: 2d}}]\n"
+        assert "lacks changes" in apply(lagging, shorter, "--dry-run", status=1).stderr
+        relay.is_cut = False
+        wait_until(lambda: "--allow shorter-retention" in apply(lagging, shorter, status=1).stderr)
 
 
 def test_a_caller_with_few_permissions(access):

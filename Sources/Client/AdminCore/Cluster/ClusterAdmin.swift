@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletKafkaClientCore
+import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletRuntime
@@ -120,6 +121,39 @@ public struct ClusterAdmin {
             var known = known
             known[broker] = try? result.get()
             metadataOffsets(of: brokers.dropFirst(), known: known, completion: completion)
+        }
+    }
+
+    /// Waits until these brokers have the metadata up to an offset. A broker that does not respond counts as behind.
+    ///
+    /// - Parameter completion: gets a broker that is still behind at the deadline; nil if there is none.
+    func awaitMetadata(
+        upTo offset: Int64, at brokers: [Int32], deadline: MonotonicTime, completion: @escaping (Int32?) -> Void
+    ) {
+        metadataOffsets(of: brokers[...]) { offsets in
+            let behind = brokers.filter { offsets[$0, default: .min] < offset }
+            guard !behind.isEmpty, client.loop.now < deadline else { return completion(behind.first) }
+            _ = client.loop.schedule(after: .milliseconds(200)) {
+                awaitMetadata(upTo: offset, at: behind, deadline: deadline, completion: completion)
+            }
+        }
+    }
+
+    /// Waits until each of these brokers knows every change that any of them knows now.
+    ///
+    /// Brokers that do not tell their offset are left out. That is all of them, if the caller may not describe the cluster.
+    /// It fails if a broker has not caught up within the configuration's `callTimeout`.
+    package func awaitNewestMetadata(at brokers: [Int32], completion: @escaping AdminCompletion<Void>) {
+        guard brokers.count > 1 else { return completion(.success(())) }
+        metadataOffsets(of: brokers[...]) { offsets in
+            guard let newest = offsets.values.max() else { return completion(.success(())) }
+            let behind = offsets.filter { $0.value < newest }.keys.sorted()
+            let deadline = client.loop.now + client.configuration.callTimeout
+            awaitMetadata(upTo: newest, at: behind, deadline: deadline) { late in
+                guard let late else { return completion(.success(())) }
+                let reason = "broker \(late) lacks changes that other brokers know"
+                completion(.failure(ClientError(.brokerNotAvailable, reason, doing: "reading the cluster")))
+            }
         }
     }
 

@@ -71,8 +71,11 @@ package struct OnlineRecovery {
             store(from: source, isTrial: false, else: completion) {
                 report(.stored(source: source))
                 let following = offsets.filter { $0.value <= offset }.keys.sorted()
-                wait(
-                    for: following, toPass: offset, until: client.loop.now + Self.followTimeout, completion: completion)
+                let deadline = client.loop.now + Self.followTimeout
+                client.admin.cluster.awaitMetadata(upTo: offset + 1, at: following, deadline: deadline) { late in
+                    guard let late else { return completion(.success(.recovered)) }
+                    completion(.success(.lagging(broker: late)))
+                }
             }
         }
     }
@@ -83,19 +86,5 @@ package struct OnlineRecovery {
     ) {
         client.admin.settings.recoverMetadata(
             from: broker, isTrial: isTrial, completion: orFail(completion) { onSuccess() })
-    }
-
-    private func wait(
-        for brokers: [Int32], toPass offset: Int64, until end: MonotonicTime,
-        completion: @escaping AdminCompletion<Outcome>
-    ) {
-        client.admin.cluster.metadataOffsets(of: brokers[...]) { offsets in
-            let behind = brokers.filter { offsets[$0, default: offset] <= offset }
-            guard let late = behind.first else { return completion(.success(.recovered)) }
-            guard client.loop.now < end else { return completion(.success(.lagging(broker: late))) }
-            _ = client.loop.schedule(after: .milliseconds(200)) {
-                wait(for: behind, toPass: offset, until: end, completion: completion)
-            }
-        }
     }
 }

@@ -37,7 +37,7 @@ final class ClusterStateReader {
 
     /// - Parameter withBrokerDefaults: whether settings may be removed, so that the brokers' defaults matter.
     func read(withBrokerDefaults: Bool, completion: @escaping AdminCompletion<ClusterState>) {
-        var steps: [Step] = [findBrokers]
+        var steps: [Step] = [awaitCurrentBrokers]
         for topics in declarations.topics.chunks(ofCount: ClusterStateReader.topicsPerRequest) {
             steps.append { self.readTopics(named: topics.map(\.name), completion: $0) }
             steps.append { self.readSettings(of: topics, completion: $0) }
@@ -53,8 +53,15 @@ final class ClusterStateReader {
         client.changeEach(steps, completion: { completion($0.map { self.state }) }, { step, next in step(next) })
     }
 
-    private func findBrokers(completion: @escaping AdminCompletion<Void>) {
-        client.describeCluster(topics: []) { completion($0.map { _ in }) }
+    /// A broker describes what it knows, even if it is cut off from etcd. Without this wait:
+    ///
+    /// 1. Somebody raises a retention from one day to unlimited, and one broker does not learn of it.
+    /// 2. The file has two days. According to that broker this is longer, so the plan needs no `--allow`.
+    private func awaitCurrentBrokers(completion: @escaping AdminCompletion<Void>) {
+        let found = orFail(completion) { [self] (cluster: ClusterMetadata) in
+            client.admin.cluster.awaitNewestMetadata(at: cluster.brokers.keys.sorted(), completion: completion)
+        }
+        client.describeCluster(topics: [], completion: found)
     }
 
     // MARK: Topics
