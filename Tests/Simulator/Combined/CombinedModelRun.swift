@@ -60,6 +60,9 @@ package final class CombinedModelRun: ModelRun {
     private var orderedQueue: OrderedQueueWorkload?
     private let hasRedrives: Bool
     private var redrives: RedriveWorkload?
+    /// nil for a run without `topicRules`.
+    private let topicRulesSeed: UInt64?
+    private var topicRules: TopicRulesWorkload?
     /// Of `west` or of `east`; nil in most runs.
     private let backup: (workload: BackupWorkload, site: Int)?
     /// In the site with the backup, for half of the seeds that have one.
@@ -90,6 +93,7 @@ package final class CombinedModelRun: ModelRun {
         hasWriters = focus != .orderedQueues
         let hasOrderedQueue = focus == .orderedQueues || (hasWorkloads && (seed % 8 == 3 || hasEverything))
         orderedQueueSeed = hasOrderedQueue ? ~seed : nil
+        topicRulesSeed = hasWorkloads && (seed % 8 == 5 || hasEverything) ? ~seed : nil
         var settings = QueueWorkload.shortLocks
         if hasQuietPeriods { settings.merge(Self.shortExpiry) { $1 } }
         if hasLagAudits { settings.merge(LagHistoryAudit.frequentSamples) { $1 } }
@@ -156,6 +160,7 @@ package final class CombinedModelRun: ModelRun {
                 try passSome()
                 try positions?.work()
                 try redrives?.interrupt()
+                try topicRules?.attempt()
                 if generator.chance(0.25) { try repair() }
             }
             try passQuietly()
@@ -231,6 +236,9 @@ package final class CombinedModelRun: ModelRun {
         }
         if let orderedQueueSeed {
             orderedQueue = try OrderedQueueWorkload(in: sites[0], driver, seed: orderedQueueSeed)
+        }
+        if let topicRulesSeed, let backup {
+            topicRules = try TopicRulesWorkload(in: sites[backup.site], driver, seed: topicRulesSeed)
         }
         if hasRedrives { redrives = try RedriveWorkload(in: any(sites), driver, seed: generator.next()) }
         for (source, target) in mirrors {
@@ -441,6 +449,7 @@ extension CombinedModelRun {
         for index in lagAudits.indices { try driver.eventually("lag history") { try lagAudits[index].check() } }
         for queue in httpQueues { try driver.eventually("http queue") { try queue.compare(with: history) } }
         if let orderedQueue { try driver.eventually("ordered queue") { try orderedQueue.compare() } }
+        if let topicRules { try driver.eventually("rules") { try topicRules.check() } }
         for (site, catalog) in zip(sites, catalogs) {
             for holder in [site] + mirrors.filter({ $0.source === site }).map(\.target) {
                 try driver.eventually("catalog") { try catalog.check(in: holder, driver) }
@@ -452,6 +461,7 @@ extension CombinedModelRun {
         guard let (workload, index) = backup else { return }
         try workload.checkNewestPoint(of: sites[index], history: history) { restored in
             try driver.eventually("restored catalog") { try catalogs[index].check(in: restored, driver) }
+            if let topicRules { try driver.eventually("rules") { try topicRules.check(in: restored) } }
         }
     }
 
