@@ -136,7 +136,7 @@ extension ControllerEventManager: DecisionMaker {
                 refusal.notStored(because: proposals.problem)
                 reply(stored ?? refusal, ProposedChange(base: base, records: records, isConfirmed: stored != nil))
             }
-            return Decision(records: decision.records) { [self] isStored in
+            return Decision(records: decision.records, needsNewestImage: true) { [self] isStored in
                 // The decision may have been made several times, but counts once against the quota.
                 if let settled { mutations.settle(settled, now: now) }
                 decision.conclude(isStored)

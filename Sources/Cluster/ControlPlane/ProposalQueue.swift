@@ -6,8 +6,19 @@ import MartletMetadata
 struct Decision {
     /// The records that make the change. They are stored together; empty if nothing changes.
     let records: [MetadataRecord]
+    /// Whether the decision fails, even without records, if the log cannot confirm that the image is the newest.
+    ///
+    /// A response to a client needs that. Otherwise:
+    ///
+    /// 1. A permission is granted through another broker, while this one is cut off from etcd.
+    /// 2. A client revokes it here. This broker's image lacks it, so the decision has no records.
+    /// 3. The client is told that the permission is gone, and it stays.
+    var needsNewestImage = false
     /// Runs once, before the next decision is made. If the records are stored, the shards have been sent the change by then.
     let conclude: (_ isStored: Bool) -> Void
+
+    /// Whether the decision holds although the log has failed.
+    fileprivate var isIndependentOfLog: Bool { records.isEmpty && !needsNewestImage }
 }
 
 /// Makes and stores decisions one after another. Each is made from an image that contains all earlier ones. If another
@@ -96,7 +107,7 @@ final class ProposalQueue {
                 if hasFailed, wallClock() - since >= ProposalQueue.timeoutMs {
                     // Each attempt may take as long again, and its client has waited long enough.
                     let decision = decide(follower.image)
-                    decision.conclude(decision.records.isEmpty)
+                    decision.conclude(decision.isIndependentOfLog)
                 } else {
                     propose(decide)
                 }
@@ -116,17 +127,26 @@ final class ProposalQueue {
 
     private func propose(_ decide: @escaping (ClusterImage) -> Decision) {
         let decision = decide(follower.image)
-        guard follower.failure == nil else { return decision.conclude(decision.records.isEmpty) }
+        guard follower.failure == nil else { return decision.conclude(decision.isIndependentOfLog) }
         isProposing = true
         metadataLog.propose(decision.records, behind: follower.newestEntry, now: wallClock()) { [self] outcome in
             isProposing = false
             if outcome == .overtaken {
                 propose(decide)
+            } else if decision.records.isEmpty {
+                decision.conclude(decision.isIndependentOfLog || isConfirmed(outcome))
             } else {
-                decision.conclude(decision.records.isEmpty || isStored(outcome))
+                decision.conclude(isStored(outcome))
             }
             proceed()
         }
+    }
+
+    /// Whether a proposal without records has found no fault with the image. A lack of space is none.
+    private func isConfirmed(_ outcome: ProposalOutcome) -> Bool {
+        guard case .failed(let reason) = outcome else { return true }
+        problem = "the metadata cannot be stored: \(reason)"
+        return false
     }
 
     /// Whether the change is stored and applied. Logs any other outcome.

@@ -55,6 +55,16 @@ import Testing
         #expect(queue.follower.image.nextProducerId == 10)
     }
 
+    @Test(arguments: [false, true]) func aDecisionWithoutRecordsFailsWithTheLog(needsNewestImage: Bool) {
+        var outcomes: [Bool] = []
+        for _ in 0..<2 {
+            queue.add { _ in Decision(records: [], needsNewestImage: needsNewestImage) { outcomes.append($0) } }
+        }
+        log.respond(.failed("etcd does not respond"))
+        log.respond(.refused("full"))
+        #expect(outcomes == [!needsNewestImage, true])
+    }
+
     @Test(
         arguments: [
             .removal(mirror: "m"), .settings(mirror: "m", [:]), .settings(mirror: "m", ["sasl.password": "new"]),
