@@ -34,8 +34,21 @@ extension LiveSettings {
             guard let own = settings.written[name]?.text, own != cluster[name]?.trimmed else { continue }
             throw SettingRefusal(message: "this broker was started with \(name)=\(own), which stays in force")
         }
+        try checkExemption(before: before)
         if let problem = inForce.checkTopicPolicy().first {
             throw SettingRefusal(message: "\(problem.key): \(problem.message)")
         }
+    }
+
+    /// A new exemption would lift the broker's own rules for the topics that it names. Removing one lifts nothing.
+    private func checkExemption(before: LiveSettings) throws(SettingRefusal) {
+        let exemption = BrokerSetting.topicPolicyExemptPattern.name
+        let isNew = cluster[exemption] != nil && cluster[exemption] != before.cluster[exemption]
+        guard isNew, settings.written[exemption] == nil else { return }
+        let undeletable = BrokerSetting.topicPolicyUndeletablePattern.name
+        let liftable = BrokerKeys.topicPolicy.map(\.name).filter { $0 != undeletable }
+        guard let own = liftable.first(where: { settings.written[$0] != nil }) else { return }
+        throw SettingRefusal(
+            message: "this broker was started with \(own), so \(exemption) belongs in its settings too")
     }
 }
