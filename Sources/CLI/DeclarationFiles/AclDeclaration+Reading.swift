@@ -20,6 +20,7 @@ extension AclDeclaration {
             try fields.choice("permission", among: ["allow": AclPermission.allow, "deny": .deny]) ?? .allow
         let roles = try Self.roles(in: fields)
         let host = try Self.host(in: fields)
+        let presence = try fields.presence()
         var rules: Set<AclBinding> = []
         for (key, resource) in try Self.resources(in: fields) {
             do throws(InvalidGrant) {
@@ -27,9 +28,18 @@ extension AclDeclaration {
             } catch {
                 throw fields.error(at: key, error.description)
             }
+            if presence == .present, resource.type == .topic, !Self.canMatchTopic(resource.name.text) {
+                throw fields.error(at: key, "no topic can have this name; a list is written as [a, b]")
+            }
             guard rules.count <= maximumRules else { throw fields.error(at: key, "the file has too many rules") }
         }
-        self.init(line: fields.line, presence: try fields.presence(), rules: rules)
+        self.init(line: fields.line, presence: presence, rules: rules)
+    }
+
+    /// Without this check, `topics: a, b` would deny the topic "a, b", and leave both topics open.
+    private static func canMatchTopic(_ pattern: String) -> Bool {
+        let example = pattern.hasSuffix("*") ? pattern.dropLast() + "a" : pattern
+        return TopicName.problem(with: example) == nil
     }
 
     private static func roles(in fields: Fields) throws(YAMLError) -> [AclRole] {

@@ -268,6 +268,20 @@ def test_no_plan_is_made_from_a_broker_that_lags(tmp_path):
         wait_until(lambda: "--allow shorter-retention" in apply(lagging, shorter, status=1).stderr)
 
 
+@pytest.mark.martlet
+@pytest.mark.parametrize("access", ["martlet"], indirect=True)
+def test_grants_for_subjects_are_found_by_a_caller_who_may_not_read_settings(access):
+    (access.folder / "secrets/team").write_text(password_of("team"))
+    access.apply_twice("""
+        users: [{name: team, passwordFile: secrets/team}]
+        acls:
+        - {principal: team, role: alter, cluster: true}
+        - {principal: eve, role: reader, topics: [orders], subjects: ['com.*']}\n""")
+    narrower = "acls: [{principal: eve, role: reader, topics: [orders]}]\n"
+    assert "subject com.*" in access.apply(narrower, user="team").stdout
+    assert "may open it to all" in access.apply(narrower, "--prune", user="team", status=1).stderr
+
+
 def test_a_caller_with_few_permissions(access):
     (access.folder / "secrets/team").write_text(password_of("team"))
     access.apply_twice("""

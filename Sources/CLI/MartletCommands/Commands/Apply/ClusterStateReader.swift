@@ -157,14 +157,23 @@ final class ClusterStateReader {
                 state.authorizer = policy.authorizer
                 state.knowsAuthorizerSettings = policy.areSettingsKnown
                 state.hasSubjectAcls = policy.isOfMartlet
-                let namesSubjects = declarations.acls.contains { $0.rules.contains { $0.pattern.type == .subject } }
-                guard namesSubjects, !policy.areSettingsKnown else { return completion(.success(())) }
-                readSubjectRules(completion: completion)
+                if policy.areSettingsKnown {
+                    completion(.success(()))
+                } else {
+                    findSubjectRules(completion: completion)
+                }
             }
         }
     }
 
-    /// For a caller who may not read the settings that tell Martlet from Kafka. At Kafka this fails.
+    /// For a caller who may not read the settings that tell Martlet from Kafka. Only Martlet has mirrors.
+    private func findSubjectRules(completion: @escaping AdminCompletion<Void>) {
+        let answered = orFail(completion) { [self] (isMartlet: Bool) in
+            if isMartlet { readSubjectRules(completion: completion) } else { completion(.success(())) }
+        }
+        client.admin.mirrors.areSupported(completion: answered)
+    }
+
     private func readSubjectRules(completion: @escaping AdminCompletion<Void>) {
         let described = orFail(completion) { [self] (rules: [AclBinding]) in
             state.hasSubjectAcls = true
