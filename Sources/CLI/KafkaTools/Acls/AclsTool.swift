@@ -69,7 +69,8 @@ struct AclsTool: ToolCommand {
             for (resource, entries) in Self.byResource(missing) {
                 session.write("Adding ACLs for resource `\(resource.javaText)`: \n \(Self.lines(of: entries))\n\n")
             }
-            session.admin.acls.create(missing, report: { _ in }, completion: orFail(session) { session.finish() })
+            // The existing ones are sent too, because the broker that has listed them may have missed their removal.
+            session.admin.acls.create(rules, report: { _ in }, completion: orFail(session) { session.finish() })
         }
     }
 
