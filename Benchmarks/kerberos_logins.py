@@ -5,14 +5,16 @@
 
 A login is a new connection with SaslHandshake, the messages of GSSAPI, and one ApiVersions, which shows that the broker
 serves it. The client asks for no mutual authentication, like Java's. Both brokers have the same keytab with AES-256,
-and a replay cache, which is tested before the measurement. Both are warmed; each round runs on both, in turn and then
-in reverse. It needs KAFKA_HOME, and the Debian packages krb5-kdc, krb5-admin-server and krb5-user.
+and a replay cache, which is tested before the measurement. The least server in C (kerberos_limit.c) runs beside them,
+and shows what the kernel and MIT's library cost alone. All three are warmed; each round runs on all, in turn and then
+in reverse. It needs KAFKA_HOME, and the Debian packages krb5-kdc, krb5-admin-server, krb5-user and libkrb5-dev.
 """
 
 import argparse
 import contextlib
 import pathlib
 import statistics
+import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
@@ -23,6 +25,31 @@ from testkit.reserved_ports import reserve_port
 
 TARGET = 0.33
 CLIENTS = 4
+
+
+class Limit:
+    """The least server in C, which runs while it is entered."""
+
+    host = "127.0.0.1"
+
+    def __init__(self, folder, keytab):
+        self.program = folder / "kerberos_limit"
+        self.keytab = keytab
+        self.port = reserve_port()
+        source = pathlib.Path(__file__).with_name("kerberos_limit.c")
+        subprocess.run(
+            ["cc", "-O2", "-D_GNU_SOURCE", "-o", self.program, source, "-lgssapi_krb5", "-lkrb5"], check=True
+        )
+
+    def __enter__(self):
+        self.process = subprocess.Popen([self.program, str(self.port), self.keytab], stdout=subprocess.PIPE, text=True)
+        self.pid = self.process.pid
+        assert self.process.stdout.readline() == "ready\n"
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.wait()
 
 
 def log_in(broker, cache):
@@ -53,6 +80,13 @@ def make_brokers(folder, keytab):
     return martlet, kerberos.kerberize_kafka(kafka, keytab)
 
 
+def report(name, ratios):
+    ratio = statistics.median(ratios)
+    verdict = "met" if ratio <= TARGET else "missed"
+    spread = f"{min(ratios):.2f} to {max(ratios):.2f}"
+    print(f"{name}'s CPU per login is {ratio:.2f} of Kafka's ({spread}); the target of {TARGET} is {verdict}")
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=6)
@@ -63,21 +97,23 @@ def main():
     use_martlet(options.binary)
     with tempfile.TemporaryDirectory() as name, kerberos.KDC(pathlib.Path(name, "realm")) as kdc:
         cache = kdc.kinit("ann", kdc.add("ann"))
-        martlet, kafka = make_brokers(pathlib.Path(name), kdc.add(kerberos.SERVICE))
-        with martlet, kafka:
-            for broker in martlet, kafka:
-                require_replay_cache(broker, cache)
-                microseconds_per_login(broker, cache, options.warm_up)
-            ratios = []
+        keytab = kdc.add(kerberos.SERVICE)
+        martlet, kafka = make_brokers(pathlib.Path(name), keytab)
+        limit = Limit(pathlib.Path(name), keytab)
+        servers = [martlet, kafka, limit]
+        rounds = []
+        with martlet, kafka, limit:
+            for server in servers:
+                require_replay_cache(server, cache)
+                microseconds_per_login(server, cache, options.warm_up)
             for number in range(options.rounds):
-                order = [martlet, kafka] if number % 2 == 0 else [kafka, martlet]
-                cost = {broker: microseconds_per_login(broker, cache, options.logins) for broker in order}
-                ratios.append(cost[martlet] / cost[kafka])
-                print(f"round {number + 1}: Martlet {cost[martlet]:.0f} µs, Kafka {cost[kafka]:.0f} µs", flush=True)
-    ratio = statistics.median(ratios)
-    verdict = "met" if ratio <= TARGET else "missed"
-    spread = f"{min(ratios):.2f} to {max(ratios):.2f}"
-    print(f"Martlet's CPU per login is {ratio:.2f} of Kafka's ({spread}); the target of {TARGET} is {verdict}")
+                order = servers if number % 2 == 0 else reversed(servers)
+                cost = {server: microseconds_per_login(server, cache, options.logins) for server in order}
+                rounds.append(cost)
+                figures = ", ".join(f"{type(server).__name__} {cost[server]:.0f} µs" for server in servers)
+                print(f"round {number + 1}: {figures}", flush=True)
+    for name, server in ("Martlet", martlet), ("The least server", limit):
+        report(name, [cost[server] / cost[kafka] for cost in rounds])
 
 
 if __name__ == "__main__":
