@@ -38,6 +38,8 @@ package struct ClusterState: Sendable {
     package var quotas: [ClientQuotaEntity: [String: Double]] = [:]
     /// All rules, and the settings that decide where no rule does. It has no rules unless users or ACLs are declared.
     package var authorizer = Authorizer(AclsImage())
+    /// The ACLs and limits that a mirror has brought. They end when its source drops them, unless they are set here too.
+    package var mirrored: Set<MirroredRule> = []
     /// False if the caller may not read the settings of `authorizer`, which then has their defaults.
     package var knowsAuthorizerSettings = true
     /// False at Apache Kafka, which has no ACLs for the subjects of a schema registry.

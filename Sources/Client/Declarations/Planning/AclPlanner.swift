@@ -16,7 +16,8 @@ struct AclPlanner {
             }
             for rule in declaration.rules.subtracting(declared).sorted() {
                 let exists = cluster.authorizer.acls.contains(rule)
-                if declaration.presence == .present, !exists {
+                let isOwn = exists && !cluster.mirrored.contains(.acl(rule))
+                if declaration.presence == .present, !isOwn {
                     if rule.isForSubnet, !cluster.hasSubnetAcls {
                         let reason = "a rule for a subnet needs the feature metadata.version 4.4: \(rule.text)"
                         plan.obstacles.append(Plan.Obstacle(line: declaration.line, reason: reason))

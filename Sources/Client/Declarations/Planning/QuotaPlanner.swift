@@ -10,7 +10,9 @@ struct QuotaPlanner {
         let isAbsent = declared.presence == .absent
         let wanted = isAbsent ? [:] : declared.limits
         var edits: [Edit<Double>] = []
-        for name in Set(existing.keys).union(wanted.keys).sorted() where existing[name] != wanted[name] {
+        for name in Set(existing.keys).union(wanted.keys).sorted() {
+            let isMirrored = cluster.mirrored.contains(.quota(declared.entity, key: name))
+            if existing[name] == wanted[name], !isMirrored { continue }
             if let old = existing[name], wanted[name] == nil, !isAbsent, !prunes {
                 plan.leftovers.append(.limit(declared.entity, name: name, value: old))
             } else {

@@ -143,6 +143,17 @@ struct AccessPlanTests {
         #expect(plan().obstacles.count == 2)
     }
 
+    @Test mutating func whatAMirrorHasBroughtIsSetAgain() {
+        let entity = ClientQuotaEntity([.init(kind: .user, name: "shop")])
+        cluster.quotas[entity] = ["a": 1]
+        declarations.quotas = [QuotaDeclaration(line: 1, entity: entity, presence: .present, limits: ["a": 1])]
+        store(rule("shop", .read))
+        declare(.present, rule("shop", .read))
+        #expect(plan().changes.isEmpty)
+        cluster.mirrored = [.acl(rule("shop", .read)), .quota(entity, key: "a")]
+        #expect(plan().changes.count == 2)
+    }
+
     @Test mutating func limitsAreRemovedOnlyOnRequest() {
         let entity = ClientQuotaEntity([.init(kind: .user, name: "shop")])
         cluster.quotas[entity] = ["a": 1, "b": 2]

@@ -48,6 +48,7 @@ final class ClusterStateReader {
         }
         if !declarations.quotas.isEmpty { steps.append(readQuotas) }
         if !declarations.acls.isEmpty || !declarations.users.isEmpty { steps += [readRules, readClusterPermissions] }
+        if !declarations.acls.isEmpty { steps.append(readMirroredRules) }
         if declarations.acls.contains(where: { $0.rules.contains(where: \.isForSubnet) }) { steps.append(readFeatures) }
         if !declarations.users.isEmpty { steps.append(readUsers) }
         client.changeEach(steps, completion: { completion($0.map { self.state }) }, { step, next in step(next) })
@@ -139,11 +140,20 @@ final class ClusterStateReader {
     // MARK: Quotas, ACLs and users
 
     private func readQuotas(completion: @escaping AdminCompletion<Void>) {
-        let described = orFail(completion) { [self] (quotas: [DescribedQuotas]) in
-            for quota in quotas { state.quotas[ClientQuotaEntity(quota.entity)] = quota.values }
-            completion(.success(()))
+        client.admin.survey.quotas { [self] result in
+            if case .success(let found) = result {
+                state.quotas = found.quotas
+                state.mirrored.formUnion(found.origins.keys)
+            }
+            completion(result.map { _ in })
         }
-        client.admin.quotas.describe(of: [:], completion: described)
+    }
+
+    private func readMirroredRules(completion: @escaping AdminCompletion<Void>) {
+        client.admin.survey.acls { [self] result in
+            if case .success(let found) = result { state.mirrored.formUnion(found.origins.keys) }
+            completion(result.map { _ in })
+        }
     }
 
     private func readRules(completion: @escaping AdminCompletion<Void>) {
