@@ -151,6 +151,14 @@ private func source(_ name: String, partitions: Int32 = 1, replicas: Int16 = 1, 
         #expect(try cluster.reassign("old", to: nil) == ErrorCode.none, "a move can always be cancelled")
     }
 
+    @Test func partitionsThatAreAddedDuringAMoveStayWithinTheBound() throws {
+        var cluster = try TestCluster.ruled(by: ["max.replicas": "2"])
+        _ = try cluster.create([topic("t", partitions: -1, replicas: -1, assignments: [(0, [1, 2])])])
+        #expect(try cluster.reassign("t", to: [1, 3]) == ErrorCode.none)
+        #expect(try cluster.grow("t", to: 2) == .none)
+        #expect(cluster.image.topics["t"]?.partitions.map(\.replicas.count) == [3, 2])
+    }
+
     @Test func retentionIsJudgedByTheValueThatApplies() throws {
         var cluster = try TestCluster.ruled(by: ["max.retention.ms": "\(day)", "min.retention.bytes": "1000"])
         #expect(try cluster.code(ofCreating: topic("t")) == .policyViolation, "the default is seven days")
