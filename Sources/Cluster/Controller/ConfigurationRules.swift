@@ -47,6 +47,12 @@ struct ConfigurationRules {
     private func checkBroker(
         _ resource: ConfigurationResource, from before: [String: String], to after: [String: String]
     ) throws(ControllerError) {
+        // Unknown settings are stored, as in Kafka. But whoever misspells a rule would rely on one that does not exist.
+        for name in after.keys.sorted() where name.hasPrefix("martlet.topic.policy.") && after[name] != before[name] {
+            guard BrokerKeys.topicPolicy.contains(where: { $0.name == name }) else {
+                throw ControllerError(.invalidConfig, "There is no rule for topics with the name \(name).")
+            }
+        }
         let isForAll = resource == .allBrokers
         var checked = after
         if isForAll, image.isShared {

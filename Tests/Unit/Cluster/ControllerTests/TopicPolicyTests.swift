@@ -307,6 +307,7 @@ private func source(_ name: String, partitions: Int32 = 1, replicas: Int16 = 1, 
         #expect(try cluster.configure(.allBrokers, key("min.partitions"), "3") == .invalidRequest)
         #expect(try cluster.configure(.allBrokers, key("name.pattern"), "(") == .invalidRequest)
         #expect(try cluster.configure(.allBrokers, key("exempt.pattern"), ".*") == .invalidRequest)
+        #expect(try cluster.configure(.allBrokers, key("max.partition"), "2") == .invalidConfig)
         #expect(try cluster.configure(.broker(1), key("min.partitions"), "1") == .invalidRequest)
         #expect(cluster.image == before)
     }
