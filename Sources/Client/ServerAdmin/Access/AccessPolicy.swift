@@ -3,6 +3,7 @@ import MartletAuthorization
 import MartletBytes
 import MartletConfiguration
 import MartletKafkaClientCore
+import MartletKafkaProtocol
 import MartletMetadata
 import MartletTextFormats
 
@@ -31,6 +32,10 @@ extension AclAdmin {
             let brokers = cluster.brokers.keys.sorted()
             let names = ["super.users", "allow.everyone.if.no.acl.found", BrokerKeys.authorizerMode]
             client.admin.settings.describe(of: brokers.prefix(1).map { .broker($0) }, names: names) { results in
+                // Only a missing permission leaves the settings unknown. After another failure the policy would be wrong.
+                if case .failure(let error)? = results.first, error.code != .broker(.clusterAuthorizationFailed) {
+                    return completion(.failure(error))
+                }
                 let pairs = ((try? results.first?.get()) ?? []).map { ($0.name, $0.value ?? "") }
                 let policy = AccessPolicy(brokers: brokers, settings: Dictionary(pairs) { first, _ in first })
                 rules(withSubjects: policy.isOfMartlet) { result in
