@@ -103,8 +103,9 @@ struct ConsumerGroups {
         guard !session.hasFinished else { return }
         writeError("Executing consumer group command failed due to \(javaText)")
         session.report(error)
-        // Unlike with Kafka's tool, a health check can tell that no broker has responded.
-        session.finish(error.isOfConnection ? .failure : .success)
+        // Unlike with Kafka's tool, a health check can tell that no broker has responded, or that one was missing.
+        let isOutage = error.isOfConnection || error.isRetriable
+        session.finish(isOutage ? .failure : .success)
     }
 
     func writeError(_ text: String) { session.write("\nError: \(text)\n") }
