@@ -9,9 +9,11 @@ import pytest
 from confluent_kafka import Producer
 
 from testkit.cli import martlet
+from testkit.clusters import Cluster
 from testkit.groups import committed
 from testkit.image_tools import link_tools
 from testkit.pages import shell_blocks
+from testkit.raw import Raw
 from testkit.reserved_ports import reserve_port
 from testkit.sasl import jaas
 from testkit.secured import Secured
@@ -236,3 +238,21 @@ def test_cub_refuses_its_other_actions(tools):
 def test_a_property_without_effect_is_named(tools, broker):
     producer = f"kafka-console-producer --bootstrap-server {broker.address} --topic t"
     assert "no effect in Martlet's image: retries" in tools.run(f"{producer} --message-send-max-retries 3").stderr
+
+
+@pytest.mark.nightly
+def test_a_partition_without_a_leader_holds_up_no_other(tools, tmp_path):
+    settings = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.replication.factor": 3}
+    with Cluster(tmp_path / "cluster", settings) as cluster:
+        running, _, stopped = cluster.brokers
+        assignments = [{"partitionIndex": 0, "brokerIds": [1]}, {"partitionIndex": 1, "brokerIds": [3]}]
+        topic = {"name": "t", "numPartitions": -1, "replicationFactor": -1, "assignments": assignments}
+        Raw(running).call("CreateTopics", 5, topics=[topic], timeoutMs=30_000)
+        martlet("produce", "t", "--partition", "0", broker=running, input="tea\n", status=0)
+        # The client's own limit for a lookup is 60 seconds.
+        consume = f"kafka-console-consumer --bootstrap-server {running.address} --topic t --from-beginning"
+        consume += " --max-messages 1 --timeout-ms 40000"
+        assert tools.run(f"{consume} --group before").stdout == "tea\n"
+        stopped.stop()
+        assert tools.run(consume).stdout == "tea\n"
+        assert tools.run(f"{consume} --group after").stdout == "tea\n"

@@ -226,6 +226,13 @@ extension Consumer {
                 positions[partition]?.phase = .positioning
             }
         }
+        // A lookup ends with its last partition, so one without a leader would hold up the others.
+        let leaderless = wanted.filter { client.metadata.leader(of: $0.key) == nil }
+        lookUp(wanted.filter { leaderless[$0.key] == nil })
+        lookUp(leaderless)
+    }
+
+    private func lookUp(_ wanted: [TopicPartition: StartPosition]) {
         guard !wanted.isEmpty else { return }
         let generations = wanted.map { ($0, $1, positions[$0]?.generation) }
         client.listOffsets(wanted, isolationLevel: configuration.isolationLevel) { [weak self] results in

@@ -170,6 +170,16 @@ public final class GroupConsumer {
         for partition in partitions(of: assignment) where committed[partition] == nil && commitsStart {
             wanted[partition] = start(of: partition)
         }
+        let leaderless = wanted.keys.filter { client.metadata.leader(of: $0) == nil }
+        if !leaderless.isEmpty, leaderless.count < partitions(of: assignment).count {
+            // These become an assignment of their own, so that the others are read while they wait for a leader.
+            assignments += 1
+            for partition in leaderless {
+                starting[partition] = assignments
+                wanted[partition] = nil
+            }
+            findEnds(of: assignments, committed)
+        }
         guard !wanted.isEmpty else { return read(partitions(of: assignment), from: committed, ends: [:]) }
         client.listOffsets(wanted, isolationLevel: configuration.fetching.isolationLevel) { [weak self] results in
             guard let self, !isClosed, !partitions(of: assignment).isEmpty else { return }
