@@ -479,10 +479,16 @@ def test_a_leader_that_cannot_load_the_state_does_not_say_that_a_key_is_free(req
         request.node.brokers = cluster.brokers
         queue = queues.Queue(cluster, replicas=3)
         queue.set(ORDERED, BLOCKING)
-        leader = cluster.brokers[Api(cluster.brokers[0]).get("/topics/jobs")["partitions"][0]["leader"] - 1]
-        other = next(broker for broker in cluster.brokers if broker is not leader)
         add(queue, (0, "ann"), (1, "ann"))
-        acknowledge(other, reject=take(other, 1))
+        acknowledge(cluster.brokers[0], reject=take(cluster.brokers[0], 1))
+        wait_until(lambda: blocked(queue) == [("ann", 0, "dead", 1)])
+
+        # The coordinator must not stop with the leader, because the next one might not finish loading either.
+        coordinator = Raw(cluster.brokers[0]).call("FindCoordinator", 3, key="workers")["nodeId"]
+        replicas = sorted([1, 2, 3], key=lambda node: node == coordinator)
+        cluster.call("cluster", "move", "jobs:0", "--to", ",".join(map(str, replicas)))
+        leader, other = cluster.brokers[replicas[0] - 1], cluster.brokers[coordinator - 1]
+        wait_until(lambda: Api(other).get("/topics/jobs")["partitions"][0]["leader"] == replicas[0])
         wait_until(lambda: blocked(queue) == [("ann", 0, "dead", 1)])
 
         # With two brokers the state can still be described, but the next leader's claim cannot be written.
