@@ -3,6 +3,7 @@ import MartletArgumentParsing
 import MartletCommandSession
 import MartletDeclarations
 import MartletKafkaClientCore
+import MartletKafkaProtocol
 import MartletPlainText
 import MartletTextFormats
 
@@ -106,7 +107,10 @@ final class ApplyRun {
                 makeChange(at: index + 1)
             case .failure(let error):
                 report(error, of: change)
-                stop(as: error.isInDoubt || change.action.takesSeveralRequests ? .unknown : .failed, status: .failure)
+                // A broker that has given up waiting for etcd does not know either whether the change was stored.
+                let hasBrokerGivenUp = [.broker(.kafkaStorageError), .broker(.requestTimedOut)].contains(error.code)
+                let isInDoubt = error.isInDoubt || hasBrokerGivenUp
+                stop(as: isInDoubt || change.action.takesSeveralRequests ? .unknown : .failed, status: .failure)
             }
         }
     }
