@@ -79,6 +79,8 @@ struct TransactingTests {
                         try await producer.withTransaction(consuming: records[range], from: consumer) { $1.map(\.text) }
                     }
                     #expect(try await consume(0..<1) == ["a"])
+                    // The group shows the offset once the transaction's marker has arrived, which is after the commit.
+                    try await eventually { try await test.committed() != nil }
                     #expect(try await test.committed() == 1)
                     await #expect(throws: Planned.self) {
                         try await producer.withTransaction(consuming: records[1..<2], from: consumer) { _, _ in
@@ -94,6 +96,7 @@ struct TransactingTests {
                     }
                 }
             }
+            try await eventually { try await test.committed() != 1 }
             #expect(try await test.committed() == 3)
         }
     }
