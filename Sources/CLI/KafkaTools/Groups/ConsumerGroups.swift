@@ -104,7 +104,7 @@ struct ConsumerGroups {
         writeError("Executing consumer group command failed due to \(javaText)")
         session.report(error)
         // Unlike with Kafka's tool, a health check can tell that no broker has responded, or that one was missing.
-        let isOutage = error.isOfConnection || error.isRetriable
+        let isOutage = error.isOfConnection || error.code == .leaderUnavailable
         session.finish(isOutage ? .failure : .success)
     }
 
