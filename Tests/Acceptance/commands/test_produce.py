@@ -87,10 +87,12 @@ def test_a_topic_that_is_deleted_meanwhile_is_a_loss(make_broker):
 
 
 def test_a_broker_that_does_not_come_back_leaves_lines_in_doubt(make_broker):
-    broker = make_broker().start()
+    broker = make_broker(settings={"martlet.shards": 1}).start()
     with start(broker, "left", "--delivery-timeout", "3") as command:
         feed(command, ["1", "2"])
         wait_for(broker, "left", ["1", "2"])
+        # A reader may get the records before their writer gets its response. A later request to the only shard cannot.
+        assert consumed(broker, "left") == ["1", "2"]
         broker.kill()
         feed(command, ["3", "4"])
         assert command.wait(60) == 1
