@@ -63,8 +63,7 @@ extension Controller {
             throw ControllerError(.policyViolation, "Excessively large number of partitions per request.")
         }
         try topicPolicy.check(.partitions(from: present, to: count), of: topic.name)
-        // A partition that moves has its old and its new replicas.
-        let width = topic.partitions.first.map { $0.replicas.count - $0.removingReplicas.count } ?? 1
+        let width = topic.partitions.first?.replicationFactor ?? 1
         let assignments: [[NodeID]]
         if let manual = try manualAssignments(wanted, adding: count - present, width: width, from: present) {
             assignments = manual

@@ -157,7 +157,7 @@ private struct TopicAlignment {
         let present = image.configuration(of: resource)
         var wanted = present
         for key in SourceTopic.mirroredKeys { wanted[key.name] = nil }
-        let factor = Int16(clamping: topic.partitions.first?.replicas.count ?? 1)
+        let factor = Int16(clamping: topic.partitions.first?.replicationFactor ?? 1)
         wanted.merge(mirroredSettings(of: source, replicationFactor: factor)) { $1 }
         guard wanted != present else { return }
         var update = SettingsUpdate(controller)

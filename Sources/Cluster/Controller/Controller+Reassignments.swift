@@ -49,7 +49,7 @@ extension Controller {
         let rules = electionRules(of: name)
         var partition = PartitionChange(topic.partitions[index])
         if let replicas = wanted.replicas?.map(NodeID.init) {
-            let present = partition.state.replicas.count - partition.state.removingReplicas.count
+            let present = partition.state.replicationFactor
             // The brokers have to be registered, but need not run: the reassignment waits for them.
             _ = try RequestedAssignment(replicas, width: nil, image)
             guard mayChangeFactor || replicas.count == present else {
@@ -80,7 +80,7 @@ extension Controller {
             return []
         }
         for case .partition(let record) in records where record.topicId == topic.id {
-            let count = record.state.replicas.count - record.state.removingReplicas.count
+            let count = record.state.replicationFactor
             guard count != topic.partitions[Int(record.partition)].replicas.count else { continue }
             // Storing this one would keep `upkeep` from adding replicas to the topic's other partitions.
             if count == ClusterDefaults.automaticFactor, chosenReplicationFactor(ofInternal: name) == nil { continue }
@@ -118,4 +118,9 @@ extension PartitionChange {
         (state.addingReplicas, state.removingReplicas) = ([], [])
         return !state.inSyncReplicas.isEmpty || !state.eligibleLeaderReplicas.isEmpty
     }
+}
+
+extension PartitionState {
+    /// The number of replicas once a reassignment is complete. Until then, `replicas` has both the old and the new ones.
+    var replicationFactor: Int { replicas.count - removingReplicas.count }
 }
