@@ -95,9 +95,9 @@ final class ControllerEventManager {
 
     /// - Parameter reply: gets the result's reply; nil if its records were not stored.
     func decision<Reply>(
-        _ result: ControllerResult<Reply>, _ reply: @escaping (Reply?) -> Void
+        _ result: ControllerResult<Reply>, needsNewestImage: Bool = false, _ reply: @escaping (Reply?) -> Void
     ) -> Decision {
-        Decision(records: result.records) { [publisher] isStored in
+        Decision(records: result.records, needsNewestImage: needsNewestImage) { [publisher] isStored in
             if isStored, !result.records.isEmpty {
                 publisher.whenNewestIsApplied { reply(result.reply) }
             } else {
@@ -114,7 +114,7 @@ extension ControllerEventManager: DecisionMaker {
     ) {
         decide { [self] controller, random in
             let result = body(controller, &random)
-            return decision(result) {
+            return decision(result, needsNewestImage: true) {
                 reply($0, ProposedChange(base: controller.image, records: result.records, isConfirmed: $0 != nil))
             }
         }

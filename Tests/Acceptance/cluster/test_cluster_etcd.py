@@ -2,17 +2,21 @@
 
 import re
 import shutil
+import signal
 
 import pytest
 
 from testkit import brokers
-from testkit.cli import call, run
+from testkit.cli import call, martlet, run
 from testkit.clients import Confluent, Writer
 from testkit.clusters import Cluster, Etcd, Relay, stopped_etcd
 from testkit.raw import Raw, producer_id
+from testkit.secured import AUTHORIZER
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
+ALTER_MIRROR = 2
+KAFKA_STORAGE_ERROR = 56
 
 
 def await_line(broker, text):
@@ -135,3 +139,46 @@ def test_a_new_broker_with_a_wrong_name_or_without_an_id_is_told_so(tmp_path):
         del second.settings["node.id"]
         with pytest.raises(brokers.StartFailed, match="belongs to node 2, not to 1: set node.id=2"):
             second.start()
+
+
+def set_mirror_state(client, state):
+    settings = [{"name": "state", "valueBytes": state.encode()}]
+    return client.call("ManageMirrors", 0, action=ALTER_MIRROR, name="m", settings=settings)["errorCode"]
+
+
+@pytest.mark.nightly
+def test_a_change_is_not_confirmed_from_stale_metadata(tmp_path, broker):
+    """The stale broker has missed two changes, so the requests that undo them seem to have nothing to do."""
+    cluster = Cluster(tmp_path, AUTHORIZER | {"super.users": "User:ANONYMOUS", "broker.session.timeout.ms": 60_000})
+    stale, other, _ = cluster.brokers
+    with Relay(cluster.etcd, stale) as relay, cluster:
+        call(stale, "mirror", "create", "--name", "m", "--from", broker.address, "orders*")
+        client = Raw(stale, timeout=120)
+        assert set_mirror_state(client, "paused") == 0
+        relay.is_cut = True
+        grant = {"resourceType": 2, "resourceName": "orders", "resourcePatternType": 3}
+        grant |= {"principal": "User:eve", "host": "*", "operation": 3, "permissionType": 3}
+        assert Raw(other).call("CreateAcls", 2, creations=[grant])["results"][0]["errorCode"] == 0
+        assert set_mirror_state(Raw(other), "running") == 0
+        # Without etcd, the other brokers cannot fence the stale one.
+        cluster.etcd.process.kill()
+
+        all_rules = {"resourceTypeFilter": 1, "patternTypeFilter": 1, "operation": 1, "permissionType": 1}
+        all_rules |= {"resourceNameFilter": None, "principalFilter": None, "hostFilter": None}
+        revoked = client.call("DeleteAcls", 2, filters=[all_rules])
+        assert revoked["filterResults"][0]["errorCode"] == KAFKA_STORAGE_ERROR
+        assert set_mirror_state(client, "paused") == KAFKA_STORAGE_ERROR
+
+
+@pytest.mark.nightly
+def test_apply_does_not_say_that_a_change_has_failed_which_etcd_may_still_store(tmp_path):
+    with Cluster(tmp_path) as cluster:
+        cluster.call("topic", "create", "orders")
+        cluster.etcd.process.send_signal(signal.SIGSTOP)
+        try:
+            options = ["--allow", "deletion", "--timeout", "60"]
+            text = "topics: [{name: orders, state: absent}]\n"
+            printed = martlet("apply", "-", *options, broker=cluster, input=text, status=1, timeout=120).stdout
+        finally:
+            cluster.etcd.process.send_signal(signal.SIGCONT)
+        assert "unknown: delete topic orders" in printed

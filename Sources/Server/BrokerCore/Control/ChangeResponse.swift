@@ -16,7 +16,7 @@ package protocol DecisionMaker: AnyObject {
         reply: @escaping @Sendable (Response, ProposedChange) -> Void)
 
     /// The same for a decision whose reply is no response of Kafka's protocol. The reply is nil if the change was not
-    /// stored.
+    /// stored, or if nothing had to change according to metadata that may be stale.
     func decide<Reply>(
         _ decision: @escaping (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Reply>,
         reply: @escaping @Sendable (Reply?, ProposedChange) -> Void)
