@@ -54,8 +54,13 @@ public struct SocketAddress: Hashable, Sendable {
     }
 
     /// `hostText`, and for IPv6 also the form with all eight groups, which Java writes.
+    ///
+    /// `::ffff:a.b.c.d` stands for an IPv4 address (RFC 4291, section 2.5.5.2), and has only the spelling `a.b.c.d`.
     public var hostSpellings: [String] {
         guard case .v6(let high, let low, _) = host else { return [hostText] }
+        if high == 0, low >> 32 == 0xFFFF {
+            return [SocketAddress(host: .v4(UInt32(truncatingIfNeeded: low)), port: port).hostText]
+        }
         let groups = [high, low].flatMap { half in [48, 32, 16, 0].map { String((half >> $0) & 0xFFFF, radix: 16) } }
         return [hostText, groups.joined(separator: ":")]
     }

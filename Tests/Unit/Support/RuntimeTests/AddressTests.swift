@@ -23,6 +23,13 @@ import Testing
         #expect(try #require(SocketAddress(text, port: 7)).description == description)
     }
 
+    @Test(arguments: [
+        ("10.0.0.7", ["10.0.0.7"]), ("::1", ["::1", "0:0:0:0:0:0:0:1"]), ("::ffff:10.0.0.7", ["10.0.0.7"]),
+    ])
+    func aHostIsSpeltAsAClientsAddressIs(text: String, spellings: [String]) {
+        #expect(SocketAddress(text, port: 0)?.hostSpellings == spellings)
+    }
+
     @Test func addressesKnowWhatTheyAre() throws {
         #expect(SocketAddress("localhost", port: 1) == nil)
         #expect(try #require(SocketAddress("127.3.2.1", port: 1)).isLoopback)
