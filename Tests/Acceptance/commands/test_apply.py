@@ -269,6 +269,27 @@ def test_no_plan_is_made_from_a_broker_that_lags(tmp_path):
 
 
 @pytest.mark.martlet
+@pytest.mark.nightly
+def test_pruning_opens_no_topic_while_a_broker_is_down(tmp_path):
+    settings = AUTHORIZER | {"super.users": "User:ANONYMOUS", "allow.everyone.if.no.acl.found": "true"}
+    with Cluster(tmp_path, settings) as cluster:
+        killed, running, _ = cluster.brokers
+        apply(cluster, "acls: [{principal: hr, role: reader, topics: [salaries, other]}]\n")
+        killed.kill()
+        apply(running, "acls: [{principal: hr, role: reader, topics: [other]}]\n", "--prune", status=1)
+        assert "salaries" in martlet("acl", "list", broker=running, status=0).stdout
+
+
+@pytest.mark.martlet
+def test_the_topic_of_the_audit_is_not_deleted(make_broker):
+    broker = make_broker(settings={"martlet.audit.topic": "audit"}).start()
+    apply(broker, "topics: [{name: audited}]\n")
+    wait_until(lambda: "audit" in topics(broker))
+    refused = apply(broker, "topics: [{name: audit, state: absent}]\n", "--allow", "deletion", status=1)
+    assert "the brokers write their audit to it" in refused.stderr
+
+
+@pytest.mark.martlet
 @pytest.mark.parametrize("access", ["martlet"], indirect=True)
 def test_grants_for_subjects_are_found_by_a_caller_who_may_not_read_settings(access):
     (access.folder / "secrets/team").write_text(password_of("team"))

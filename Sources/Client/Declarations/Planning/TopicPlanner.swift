@@ -42,6 +42,9 @@ struct TopicPlanner {
             if cluster.brokerSettings.contains(where: { $0["delete.topic.enable"] == "false" }) {
                 return "the topic \(name) cannot be deleted, since the brokers have delete.topic.enable=false"
             }
+            if cluster.brokerSettings.contains(where: { $0["martlet.audit.topic"] == name }) {
+                return "the topic \(name) cannot be deleted, since the brokers write their audit to it"
+            }
             return existing.mayBeDeleted ? nil : "the ACLs do not allow you to delete the topic \(name)"
         }
         if let count = declared.partitionCount, count < existing.partitionCount {

@@ -72,6 +72,7 @@ struct DeclarationFilesTests {
             3, "is present in line 2"
         ),
         ("acls:\n- principal: a\n  role: reader\n  topics: s, t\n", 4, "no topic can have this name"),
+        ("acls:\n- principal: 'User: a'\n  role: reader\n  topics: t\n", 2, "no space before the name"),
         ("quotas:\n- {limits: {producer_byte_rate: 1}}\n", 2, "needs user, clientId or ip"),
         ("quotas:\n- {user: a}\n", 2, "needs limits"),
         ("quotas:\n- {user: a, defaultUser: true}\n", 2, "exclude each other"),

@@ -128,7 +128,9 @@ struct TopicPlanTests {
     @Test func aDeletionThatWouldFailIsAnObstacle() {
         var forbidden = makeCluster()
         forbidden.topics["orders"]?.mayBeDeleted = false
-        for cluster in [forbidden, makeCluster(brokers: [["delete.topic.enable": "false"]])] {
+        let withoutDeletion = makeCluster(brokers: [["delete.topic.enable": "false"]])
+        let withAudit = makeCluster(brokers: [["martlet.audit.topic": "orders"]])
+        for cluster in [forbidden, withoutDeletion, withAudit] {
             #expect(makePlan("orders", .absent, in: cluster).obstacles.count == 1)
         }
     }
