@@ -21,7 +21,7 @@ struct ClusterSetFeaturesCommand: ParsableCommand {
     }
 
     @Argument(isRequired: true, valueName: "FEATURE=LEVEL", help: "A feature and its new level. Level 0 turns it off.")
-    var assignments: [String]
+    var assignments: [KeyValueArgument]
     @Flag(help: "Lower the levels instead of raising them.")
     var downgrade = false
     @Flag(help: "Have the brokers check the levels, and change nothing.")
@@ -44,12 +44,13 @@ struct ClusterSetFeaturesCommand: ParsableCommand {
     private func parseLevels() throws -> [String: Int16] {
         var levels: [String: Int16] = [:]
         for assignment in assignments {
-            let parts = assignment.split(separator: "=", omittingEmptySubsequences: false).map(String.init)
-            guard parts.count == 2, !parts[0].isEmpty, let level = Int16(parts[1]), level >= 0 else {
-                throw ValidationError("'\(assignment.printable)' is not FEATURE=LEVEL, as in share.version=2")
+            guard let level = Int16(assignment.value), level >= 0 else {
+                let text = assignment.argumentText.printable
+                throw ValidationError("'\(text)' is not FEATURE=LEVEL, as in share.version=2")
             }
-            guard levels[parts[0]] == nil else { throw ValidationError("\(parts[0].printable) is named twice") }
-            levels[parts[0]] = level
+            let feature = assignment.key
+            guard levels[feature] == nil else { throw ValidationError("\(feature.printable) is named twice") }
+            levels[feature] = level
         }
         return levels
     }

@@ -66,7 +66,8 @@ struct ImportCommand: ParsableCommand {
         session.write(
             output.choose(list.diagnosis.text(session.terminal.outputStyle) + "\n", object: list.diagnosis.json))
         if dryRun {
-            if !output.json { session.write("Nothing was changed. Without --dry-run the import begins.\n") }
+            let outlook = isClear ? "Without --dry-run the import begins." : "Fix the errors above before the import."
+            if !output.json { session.write("Nothing was changed. \(outlook)\n") }
             return session.finish(isClear ? .success : .failure)
         }
         if let status = facts.status {
