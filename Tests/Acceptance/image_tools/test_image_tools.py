@@ -8,6 +8,7 @@ import subprocess
 import pytest
 from confluent_kafka import Producer
 
+from testkit import mirrors
 from testkit.cli import martlet
 from testkit.clusters import Cluster
 from testkit.groups import committed
@@ -16,7 +17,7 @@ from testkit.pages import shell_blocks
 from testkit.raw import Raw
 from testkit.reserved_ports import reserve_port
 from testkit.sasl import jaas
-from testkit.secured import Secured
+from testkit.secured import AUTHORIZER, Secured
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
@@ -256,3 +257,35 @@ def test_a_partition_without_a_leader_holds_up_no_other(tools, tmp_path):
         stopped.stop()
         assert tools.run(consume).stdout == "tea\n"
         assert tools.run(f"{consume} --group after").stdout == "tea\n"
+
+
+@pytest.mark.nightly
+def test_a_reset_that_a_missing_broker_prevents_is_a_failure(tools, tmp_path):
+    with Cluster(tmp_path / "cluster", {"offsets.topic.replication.factor": 3}) as cluster:
+        running, _, stopped = cluster.brokers
+        assignments = [{"partitionIndex": 0, "brokerIds": [3]}]
+        topic = {"name": "t", "numPartitions": -1, "replicationFactor": -1, "assignments": assignments}
+        Raw(running).call("CreateTopics", 5, topics=[topic], timeoutMs=30_000)
+        reset = f"kafka-consumer-groups --bootstrap-server {running.address} --group g --topic t"
+        reset += " --reset-offsets --to-earliest --execute"
+        tools.run(reset)
+        stopped.stop()
+        assert "the leader of t-0 is not known" in tools.run(f"{reset} --timeout 3000", status=1).stderr
+
+
+@pytest.mark.nightly
+def test_a_denial_that_is_added_again_outlives_the_mirror_that_brought_it(tools, make_broker):
+    settings = mirrors.SETTINGS | AUTHORIZER | {"super.users": "User:ANONYMOUS"}
+    source = make_broker("source", settings=settings).start()
+    target = make_broker("target", settings=settings).start()
+
+    def acls(broker, options):
+        return tools.run(f"kafka-acls --bootstrap-server {broker.address} --topic t {options}").stdout
+
+    acls(source, "--add --operation Read --deny-principal User:eve --deny-principal User:witness")
+    mirrors.create(source, target, "*", "--acls", "all")
+    wait_until(lambda: "User:witness" in acls(target, "--list"), seconds=120)
+    acls(target, "--add --operation Read --deny-principal User:eve")
+    acls(source, "--remove --force")
+    wait_until(lambda: "User:witness" not in acls(target, "--list"), seconds=120)
+    assert "User:eve" in acls(target, "--list")
