@@ -39,7 +39,6 @@ class KafkaNode(brokers.Kafka):
     """A broker of a Kafka cluster. Node 1 is its controller too."""
 
     CLUSTER_ID = "d2lyZS1jb21wYXJpc29uMw"
-    ready_within = 240
 
     def __init__(self, directory, node, port, controller_port):
         super().__init__(

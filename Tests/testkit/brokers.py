@@ -177,6 +177,8 @@ Configuration:
 
 class Kafka(Broker):
     logging = LOGGING
+    # Beside other tests, its JVM can take more than a minute to start.
+    ready_within = 300
 
     def command(self):
         if not self.port:

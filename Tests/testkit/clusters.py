@@ -170,8 +170,6 @@ class Cluster:
 class KafkaNode(brokers.Kafka):
     """A broker of Apache Kafka, or with the id 0 the controller, with the heap that Kafka's own script gives it."""
 
-    ready_within = 300
-
     def __init__(self, directory, node, ports, settings):
         super().__init__(directory / f"node-{node}")
         self.port = ports[node]

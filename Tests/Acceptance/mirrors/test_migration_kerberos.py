@@ -52,7 +52,6 @@ def test_unchanged_clients_go_on_at_martlet(tmp_path):
     with KDC(tmp_path / "realm") as kdc:
         kafka_keytab = kdc.add(SERVICE)
         kafka = kerberos.kerberize_kafka(brokers.Kafka(tmp_path / "kafka", TAKEN_OVER), kafka_keytab)
-        kafka.ready_within = 300
         admin = client_file(tmp_path / "admin.properties", keytab_entry("admin", kdc.add("admin")))
         applications = Applications(kdc, kafka, tmp_path)
 
