@@ -56,7 +56,10 @@ public struct SASLOptions: Sendable {
 
     /// Kerberos (GSSAPI) with a principal's keytab. It needs the library `libgssapi_krb5`, and reads `krb5.conf`.
     ///
-    /// - Parameter serviceName: the first component of the brokers' principals: `sasl.kerberos.service.name`.
+    /// - Parameters:
+    ///   - principal: who logs in, such as `orders@EXAMPLE.COM`.
+    ///   - keytab: the path of the file with that principal's keys.
+    ///   - serviceName: the first component of the brokers' principals: `sasl.kerberos.service.name`.
     public static func kerberos(principal: String, keytab: String, serviceName: String = "kafka") -> Self {
         Self(properties: [
             "sasl.mechanism": "GSSAPI", "sasl.kerberos.service.name": serviceName,
