@@ -32,7 +32,8 @@ SOME_WAITING, MUCH_WAITING = PROCESSORS * 3 // 2, PROCESSORS * 2
 # seeds, in an optimized build; and those that are long and have one thread.
 DAMAGE = "Damage|TornTailTests"
 LONG_SIMULATIONS = (
-    r"^BrokerTests\.(Backup|Cluster|Combined|Transaction)ModelTests|\.(Log|Compaction)ModelTests|EtcdLogRunTests"
+    r"^BrokerTests\.(Backup|Cluster|Combined|Deferral|Growth|Transaction)ModelTests|"
+    r"\.(Log|Compaction)ModelTests|EtcdLogRunTests"
 )
 SINGLE_THREADED = (
     r"ModelTests|DamageTests|CrashTests|ProducerLossTests|LogCommandTests|"
