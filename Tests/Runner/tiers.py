@@ -28,9 +28,10 @@ THREAD_BUILD = ".build/thread/release"
 WITH_RELEASE = {"MARTLET_BINARY": os.environ.get("MARTLET_BINARY") or str(ROOT / ".build/release/martlet")}
 # For tests that wait about a third of their time, and for those that wait more than half of it.
 SOME_WAITING, MUCH_WAITING = PROCESSORS * 3 // 2, PROCESSORS * 2
-# Patterns of Swift suites: those of the part `damage`; those whose models the part `simulations` runs with far more
-# seeds, in an optimized build; and those that are long and have one thread.
+# Patterns of Swift suites: those of the parts `damage` and `scale`; those whose models the part `simulations` runs with
+# far more seeds, in an optimized build; and those that are long and have one thread.
 DAMAGE = "Damage|TornTailTests"
+SCALE = r"^BalancingTests\.RandomClusterTests"
 LONG_SIMULATIONS = (
     r"^BrokerTests\.(Backup|Cluster|Combined|Deferral|Growth|Transaction)ModelTests|"
     r"\.(Log|Compaction)ModelTests|EtcdLogRunTests"
@@ -191,16 +192,18 @@ def containers():
 
 def address_sanitizer():
     # Under the sanitizer one random seed of a cluster can take ten minutes, so these have the seeds of `make test`.
+    # The largest plan of the balancer takes more than twenty minutes, so it is left to the part `scale`.
+    too_long = f"{LONG_SIMULATIONS}|{SCALE}"
     yield from swift_tests(
         "address",
         ADDRESS_BUILD,
-        only=LONG_SIMULATIONS,
+        only=too_long,
         by_suite=True,
         TEST_TIER="quick",
         MARTLET_SEED="1",
         **ADDRESS_SANITIZER,
     )
-    yield from swift_tests("address", ADDRESS_BUILD, without=LONG_SIMULATIONS, TEST_TIER="nightly", **ADDRESS_SANITIZER)
+    yield from swift_tests("address", ADDRESS_BUILD, without=too_long, TEST_TIER="nightly", **ADDRESS_SANITIZER)
 
 
 def damage():
@@ -214,6 +217,10 @@ def damage():
         MARTLET_FLIPS="10000",
         MARTLET_STARTS="200",
     )
+
+
+def scale():
+    return swift_tests("scale", DEVELOPMENT_BUILD, only=SCALE, TEST_TIER="nightly")
 
 
 def thread_sanitizer():
@@ -279,6 +286,7 @@ TIERS = {
             Part("address", address_sanitizer, ("build-address",), width=SOME_WAITING),
             Part("thread", thread_sanitizer, ("build-thread",), width=SOME_WAITING),
             Part("damage", damage, ("build-tests",), width=PROCESSORS),
+            Part("scale", scale, ("build-tests",)),
             Part("fuzzers", fuzzers, ("build-fuzzers",)),
             Part("planted", planted_bugs, ("build-simulators",), width=PROCESSORS),
             Part("simulations", simulations, ("build-simulators",), width=PROCESSORS),
