@@ -2,14 +2,19 @@
  *
  * One epoll thread checks the ticket, signs the offer and checks the client's choice. The keytab is copied into memory once,
  * and the replay cache is a file in memory. The responses are otherwise constant. There are no rules for names, no limits and no
- * metrics. Each read has to bring one whole request, which holds for the benchmark's client on loopback.
+ * metrics. Each read has to bring one whole request, which holds for the benchmark's client on loopback. That client also
+ * waits for each response before it sends more or closes.
  *
- *     kerberos_limit PORT KEYTAB
+ *     kerberos_limit PORT KEYTAB THREADS
+ *
+ * With 2 threads, the second one checks the ticket. A broker needs that, because the library examines krb5.conf and a folder of
+ * plugins for each ticket, wherever the keys are. A slow file system would otherwise hold up all connections of the event loop.
  */
 #include <arpa/inet.h>
 #include <gssapi/gssapi_ext.h>
 #include <gssapi/gssapi_krb5.h>
 #include <krb5.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -22,17 +27,23 @@
 enum { SASL_AUTHENTICATE = 36, EVENTS = 64 };
 enum { KEY_OFFSET = 4, CORRELATION_OFFSET = 8, CLIENT_ID_OFFSET = 12 };
 
-struct connection {
-    int descriptor;
-    gss_ctx_id_t context;
-};
-
 struct response {
     uint8_t bytes[256];
     size_t count;
 };
 
+struct connection {
+    int descriptor;
+    gss_ctx_id_t context;
+    bool is_refused;
+    struct response response;
+    uint8_t request[4096];
+};
+
 static gss_cred_id_t credential;
+static bool has_second_thread;
+/* Pipes that carry pointers to connections: to the second thread, and back. */
+static int unchecked[2], checked[2];
 
 static void require(bool condition, const char *step) {
     if (condition) return;
@@ -105,21 +116,60 @@ static bool authenticate(struct connection *connection, gss_buffer_desc token, s
     return true;
 }
 
-/* Responds to one request. Returns false if the connection is to be closed. */
+static void pass_on(int pipe_end, struct connection *connection) {
+    require(write(pipe_end, &connection, sizeof connection) == sizeof connection, "writing to a pipe");
+}
+
+static struct connection *take_from(int pipe_end) {
+    struct connection *connection;
+    require(read(pipe_end, &connection, sizeof connection) == sizeof connection, "reading from a pipe");
+    return connection;
+}
+
+static void take_login_step(struct connection *connection) {
+    connection->is_refused = !authenticate(connection, token_in(connection->request), &connection->response);
+}
+
+_Noreturn static void *check_tickets(void *unused) {
+    for (;;) {
+        struct connection *connection = take_from(unchecked[0]);
+        take_login_step(connection);
+        pass_on(checked[1], connection);
+    }
+}
+
+/* Returns false if the connection is to be closed. */
+static bool respond(struct connection *connection) {
+    if (connection->is_refused) return false;
+    struct response *response = &connection->response;
+    response->bytes[3] = (uint8_t)(response->count - 4);
+    return send(connection->descriptor, response->bytes, response->count, MSG_NOSIGNAL) > 0;
+}
+
+/* Reads one request, and responds unless the second thread has to check it. Returns false if the connection is to be closed. */
 static bool serve(struct connection *connection) {
-    static uint8_t request[16384];
-    if (recv(connection->descriptor, request, sizeof request, 0) <= 0) return false;
-    struct response response = {.count = 4};
-    append(&response, request + CORRELATION_OFFSET, 4);
-    if (read_uint16(request + KEY_OFFSET) == SASL_AUTHENTICATE) {
-        if (!authenticate(connection, token_in(request), &response)) return false;
-    } else {
+    uint8_t *request = connection->request;
+    if (recv(connection->descriptor, request, sizeof connection->request, 0) <= 0) return false;
+    connection->response.count = 4;
+    append(&connection->response, request + CORRELATION_OFFSET, 4);
+    if (read_uint16(request + KEY_OFFSET) != SASL_AUTHENTICATE) {
         /* For SaslHandshake and for ApiVersions: no error, and an empty list. */
         const uint8_t success[6] = {0};
-        append(&response, success, sizeof success);
+        append(&connection->response, success, sizeof success);
+    } else if (has_second_thread && connection->context == GSS_C_NO_CONTEXT) {
+        pass_on(unchecked[1], connection);
+        return true;
+    } else {
+        take_login_step(connection);
     }
-    response.bytes[3] = (uint8_t)(response.count - 4);
-    return send(connection->descriptor, response.bytes, response.count, MSG_NOSIGNAL) > 0;
+    return respond(connection);
+}
+
+static void close_connection(struct connection *connection) {
+    OM_uint32 minor;
+    gss_delete_sec_context(&minor, &connection->context, GSS_C_NO_BUFFER);
+    close(connection->descriptor);
+    free(connection);
 }
 
 static int listen_on(uint16_t port) {
@@ -131,33 +181,41 @@ static int listen_on(uint16_t port) {
     return listener;
 }
 
-static void watch(int poll, int descriptor, struct connection *connection) {
-    struct epoll_event event = {.events = EPOLLIN, .data.ptr = connection};
+static void watch(int poll, int descriptor, void *source) {
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = source};
     epoll_ctl(poll, EPOLL_CTL_ADD, descriptor, &event);
 }
 
+static void start_second_thread(int poll) {
+    pthread_t thread;
+    require(!pipe(unchecked) && !pipe(checked) && !pthread_create(&thread, NULL, check_tickets, NULL), "starting a thread");
+    watch(poll, checked[0], checked);
+}
+
 int main(int argc, char **argv) {
-    if (argc != 3) return 2;
+    if (argc != 4) return 2;
     acquire_credential(argv[2]);
     int listener = listen_on((uint16_t)atoi(argv[1]));
     int poll = epoll_create1(0);
-    watch(poll, listener, NULL);
+    watch(poll, listener, &listener);
+    has_second_thread = atoi(argv[3]) == 2;
+    if (has_second_thread) start_second_thread(poll);
     puts("ready");
     fflush(stdout);
     for (;;) {
         struct epoll_event events[EVENTS];
         int count = epoll_wait(poll, events, EVENTS, -1);
         for (int index = 0; index < count; index++) {
-            struct connection *connection = events[index].data.ptr;
-            if (!connection) {
-                connection = calloc(1, sizeof *connection);
+            void *source = events[index].data.ptr;
+            if (source == &listener) {
+                struct connection *connection = calloc(1, sizeof *connection);
                 connection->descriptor = accept(listener, NULL, NULL);
                 watch(poll, connection->descriptor, connection);
-            } else if (!serve(connection)) {
-                OM_uint32 minor;
-                gss_delete_sec_context(&minor, &connection->context, GSS_C_NO_BUFFER);
-                close(connection->descriptor);
-                free(connection);
+            } else if (source == checked) {
+                struct connection *connection = take_from(checked[0]);
+                if (!respond(connection)) close_connection(connection);
+            } else if (!serve(source)) {
+                close_connection(source);
             }
         }
     }

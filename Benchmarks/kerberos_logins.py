@@ -3,11 +3,12 @@
 
     Benchmarks/kerberos_logins.py [--rounds N] [--logins N] [--warm-up N] [--binary PATH]
 
-A login is a new connection with SaslHandshake, the messages of GSSAPI, and one ApiVersions, which shows that the broker
-serves it. The client asks for no mutual authentication, like Java's. Both brokers have the same keytab with AES-256,
-and a replay cache, which is tested before the measurement. The least server in C (kerberos_limit.c) runs beside them,
-and shows what the kernel and MIT's library cost alone. All three are warmed; each round runs on all, in turn and then
-in reverse. It needs KAFKA_HOME, and the Debian packages krb5-kdc, krb5-admin-server, krb5-user and libkrb5-dev.
+A login is a new connection with SaslHandshake, the messages of GSSAPI, and one ApiVersions, which shows that the
+broker serves it. The client asks for no mutual authentication, like Java's. Both brokers have the same keytab with
+AES-256, and a replay cache, which is tested before the measurement. The least server in C (kerberos_limit.c) runs
+beside them, with one thread and with two, and shows what the kernel and MIT's library cost alone. All four are warmed;
+each round runs on all, in turn and then in reverse. It needs KAFKA_HOME, and the Debian packages krb5-kdc, krb5-admin-
+server, krb5-user and libkrb5-dev.
 """
 
 import argparse
@@ -32,8 +33,9 @@ class Limit:
 
     host = "127.0.0.1"
 
-    def __init__(self, folder, keytab):
-        self.program = folder / "kerberos_limit"
+    def __init__(self, folder, keytab, threads):
+        self.program = folder / f"kerberos_limit_{threads}"
+        self.threads = threads
         self.keytab = keytab
         self.port = reserve_port()
         source = pathlib.Path(__file__).with_name("kerberos_limit.c")
@@ -42,7 +44,8 @@ class Limit:
         )
 
     def __enter__(self):
-        self.process = subprocess.Popen([self.program, str(self.port), self.keytab], stdout=subprocess.PIPE, text=True)
+        command = [self.program, str(self.port), self.keytab, str(self.threads)]
+        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
         self.pid = self.process.pid
         assert self.process.stdout.readline() == "ready\n"
         return self
@@ -76,7 +79,6 @@ def microseconds_per_login(broker, cache, count):
 def make_brokers(folder, keytab):
     martlet = brokers.Martlet(folder / "martlet", kerberos.broker_settings(keytab, reserve_port()), host="localhost")
     kafka = brokers.Kafka(folder / "kafka", prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"])
-    kafka.ready_within = 300
     return martlet, kerberos.kerberize_kafka(kafka, keytab)
 
 
@@ -84,7 +86,7 @@ def report(name, ratios):
     ratio = statistics.median(ratios)
     verdict = "met" if ratio <= TARGET else "missed"
     spread = f"{min(ratios):.2f} to {max(ratios):.2f}"
-    print(f"{name}'s CPU per login is {ratio:.2f} of Kafka's ({spread}); the target of {TARGET} is {verdict}")
+    print(f"{name}: the CPU per login is {ratio:.2f} of Kafka's ({spread}); the target of {TARGET} is {verdict}")
 
 
 def main():
@@ -99,10 +101,12 @@ def main():
         cache = kdc.kinit("ann", kdc.add("ann"))
         keytab = kdc.add(kerberos.SERVICE)
         martlet, kafka = make_brokers(pathlib.Path(name), keytab)
-        limit = Limit(pathlib.Path(name), keytab)
-        servers = [martlet, kafka, limit]
+        one_thread = Limit(pathlib.Path(name), keytab, threads=1)
+        two_threads = Limit(pathlib.Path(name), keytab, threads=2)
+        names = {martlet: "Martlet", kafka: "Kafka", one_thread: "C on one thread", two_threads: "C on two threads"}
+        servers = list(names)
         rounds = []
-        with martlet, kafka, limit:
+        with martlet, kafka, one_thread, two_threads:
             for server in servers:
                 require_replay_cache(server, cache)
                 microseconds_per_login(server, cache, options.warm_up)
@@ -110,10 +114,10 @@ def main():
                 order = servers if number % 2 == 0 else reversed(servers)
                 cost = {server: microseconds_per_login(server, cache, options.logins) for server in order}
                 rounds.append(cost)
-                figures = ", ".join(f"{type(server).__name__} {cost[server]:.0f} µs" for server in servers)
+                figures = ", ".join(f"{names[server]} {cost[server]:.0f} µs" for server in servers)
                 print(f"round {number + 1}: {figures}", flush=True)
-    for name, server in ("Martlet", martlet), ("The least server", limit):
-        report(name, [cost[server] / cost[kafka] for cost in rounds])
+    for server in martlet, one_thread, two_threads:
+        report(names[server], [cost[server] / cost[kafka] for cost in rounds])
 
 
 if __name__ == "__main__":
