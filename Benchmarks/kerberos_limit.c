@@ -1,9 +1,9 @@
 /* The least that a server has to do for a Kerberos login with MIT's library, in C.
  *
- * One epoll thread checks the ticket, signs the offer and checks the client's choice. The keytab is copied into memory once,
- * and the replay cache is a file in memory. The responses are otherwise constant. There are no rules for names, no limits and no
- * metrics. Each read has to bring one whole request, which holds for the benchmark's client on loopback. That client also
- * waits for each response before it sends more or closes.
+ * One epoll thread checks the ticket, reads the client's name, signs the offer and checks the client's choice. The keytab is
+ * copied into memory once, and the replay cache is a file in memory. The responses are otherwise constant. There are no rules
+ * for names, no limits and no metrics. Each read has to bring one whole request, which holds for the benchmark's client on
+ * loopback. That client also waits for each response before it sends more or closes.
  *
  *     kerberos_limit PORT KEYTAB THREADS
  *
@@ -91,14 +91,27 @@ static gss_buffer_desc token_in(uint8_t *request) {
     return (gss_buffer_desc){(length[0] & 0x7F) + (length[1] << 7) - 1u, length + 2};
 }
 
+/* Checks the ticket, and reads who has logged in. The library makes a krb5_context for each call that is given a name. */
+static bool accept_ticket(struct connection *connection, gss_buffer_desc token) {
+    OM_uint32 minor;
+    gss_name_t client;
+    gss_buffer_desc reply, principal;
+    OM_uint32 major = gss_accept_sec_context(
+        &minor, &connection->context, credential, &token, GSS_C_NO_CHANNEL_BINDINGS, &client, NULL, &reply, NULL, NULL, NULL);
+    gss_release_buffer(&minor, &reply);
+    if (major != GSS_S_COMPLETE) return false;
+    require(gss_display_name(&minor, client, &principal, NULL) == GSS_S_COMPLETE, "gss_display_name");
+    gss_release_buffer(&minor, &principal);
+    gss_release_name(&minor, &client);
+    return true;
+}
+
 /* Takes the next step of the login. Returns false if the token is refused. */
 static bool authenticate(struct connection *connection, gss_buffer_desc token, struct response *response) {
     OM_uint32 minor;
     gss_buffer_desc reply = GSS_C_EMPTY_BUFFER;
     if (connection->context == GSS_C_NO_CONTEXT) {
-        OM_uint32 major = gss_accept_sec_context(
-            &minor, &connection->context, credential, &token, GSS_C_NO_CHANNEL_BINDINGS, NULL, NULL, &reply, NULL, NULL, NULL);
-        if (major != GSS_S_COMPLETE) return false;
+        if (!accept_ticket(connection, token)) return false;
         gss_buffer_desc offer = {4, "\1\1\0\0"};
         if (GSS_ERROR(gss_wrap(&minor, connection->context, 0, GSS_C_QOP_DEFAULT, &offer, NULL, &reply))) return false;
     } else {
@@ -188,7 +201,9 @@ static void watch(int poll, int descriptor, void *source) {
 
 static void start_second_thread(int poll) {
     pthread_t thread;
-    require(!pipe(unchecked) && !pipe(checked) && !pthread_create(&thread, NULL, check_tickets, NULL), "starting a thread");
+    require(!pipe(unchecked), "making a pipe");
+    require(!pipe(checked), "making a pipe");
+    require(!pthread_create(&thread, NULL, check_tickets, NULL), "starting a thread");
     watch(poll, checked[0], checked);
 }
 

@@ -7,8 +7,8 @@ A login is a new connection with SaslHandshake, the messages of GSSAPI, and one 
 broker serves it. The client asks for no mutual authentication, like Java's. Both brokers have the same keytab with
 AES-256, and a replay cache, which is tested before the measurement. The least server in C (kerberos_limit.c) runs
 beside them, with one thread and with two, and shows what the kernel and MIT's library cost alone. All four are warmed;
-each round runs on all, in turn and then in reverse. It needs KAFKA_HOME, and the Debian packages krb5-kdc, krb5-admin-
-server, krb5-user and libkrb5-dev.
+each round runs on all, in turn and then in reverse. It needs KAFKA_HOME, and the Debian packages krb5-kdc,
+krb5-admin-server, krb5-user and libkrb5-dev.
 """
 
 import argparse
@@ -33,15 +33,11 @@ class Limit:
 
     host = "127.0.0.1"
 
-    def __init__(self, folder, keytab, threads):
-        self.program = folder / f"kerberos_limit_{threads}"
+    def __init__(self, program, keytab, threads):
+        self.program = program
         self.threads = threads
         self.keytab = keytab
         self.port = reserve_port()
-        source = pathlib.Path(__file__).with_name("kerberos_limit.c")
-        subprocess.run(
-            ["cc", "-O2", "-D_GNU_SOURCE", "-o", self.program, source, "-lgssapi_krb5", "-lkrb5"], check=True
-        )
 
     def __enter__(self):
         command = [self.program, str(self.port), self.keytab, str(self.threads)]
@@ -53,6 +49,14 @@ class Limit:
     def __exit__(self, *_):
         self.process.kill()
         self.process.wait()
+
+
+def compile_limit(folder):
+    """Returns the path of the program."""
+    program = folder / "kerberos_limit"
+    source = pathlib.Path(__file__).with_name("kerberos_limit.c")
+    subprocess.run(["cc", "-O2", "-D_GNU_SOURCE", "-o", program, source, "-lgssapi_krb5", "-lkrb5"], check=True)
+    return program
 
 
 def log_in(broker, cache):
@@ -101,8 +105,9 @@ def main():
         cache = kdc.kinit("ann", kdc.add("ann"))
         keytab = kdc.add(kerberos.SERVICE)
         martlet, kafka = make_brokers(pathlib.Path(name), keytab)
-        one_thread = Limit(pathlib.Path(name), keytab, threads=1)
-        two_threads = Limit(pathlib.Path(name), keytab, threads=2)
+        program = compile_limit(pathlib.Path(name))
+        one_thread = Limit(program, keytab, threads=1)
+        two_threads = Limit(program, keytab, threads=2)
         names = {martlet: "Martlet", kafka: "Kafka", one_thread: "C on one thread", two_threads: "C on two threads"}
         servers = list(names)
         rounds = []
